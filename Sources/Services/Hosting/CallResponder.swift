@@ -34,7 +34,7 @@ final class CallResponder: MethodMiddleware {
         (self.wire, self.settings, self.policy, self.metrics, self.logger) = (wire, settings, policy, metrics, logger)
     }
 
-    // The synchronous parts are in functions that are not inlined, which keeps the async frames of a call small.
+    // Synchronous work is moved to functions that are not inlined, which keeps the async frame of `run` small.
     func run(_ call: @Sendable () async throws -> ByteBuffer) async throws -> ByteBuffer {
         let start = TimeSource.continuous.now()
         let span = newSpan()
@@ -79,15 +79,15 @@ final class CallResponder: MethodMiddleware {
                 "detail": "\(problem.detail ?? "")",
             ])
         ended(in: span, status: problem.status, problem.detail, since: start)
-        // Rethrow a `GRPCError` unchanged, to keep its details. The exception is an error from a downstream call that
-        // is marked "not processed": this handler did run, so the caller must not take a retry to be safe.
+        // Rethrow a `GRPCError` unchanged, to keep its details, unless it is a downstream call's error that is marked
+        // "not processed". That mark would tell our caller that a retry is safe, although this handler did run.
         return error is GRPCError && !problem.isBeforeWork ? error : problem
     }
 
     @inline(never)
     private func ended(in span: TraceContext, status: Int, _ detail: String?, since start: MonotonicTime) {
         let took = TimeSource.continuous.now() - start
-        // Spans are also recorded for being slow. Streams are exempt from that rule, because they are long by nature.
+        // `span.end` also records a span just for being slow. Avoid that for streams, which are long by nature.
         let isKept =
             (method.streaming == .none || span.isSampled || status >= 500)
             && span.end(after: took, hasFailed: status >= 500) {
@@ -108,7 +108,8 @@ final class CallResponder: MethodMiddleware {
     /// Thrown to leave `policy.run` once it admits a stream. A normal return would be recorded as a very fast call.
     private struct Admitted: Error {}
 
-    /// Checks that `policy` admits a streaming call, then runs the call outside it so as not to hold a permit for days.
+    /// Asks `policy` to admit a streaming call, then runs the call outside `policy`, so that a stream that lasts for
+    /// days does not hold a permit.
     @inline(never)
     private func admittedStream(_ call: @Sendable () async throws -> ByteBuffer) async throws -> ByteBuffer {
         do {
@@ -124,7 +125,8 @@ final class CallResponder: MethodMiddleware {
         let timeout = ownTimeout ?? settings.requestTimeout
         let left = Deadline.current?.remaining(at: start)
         let isHurried = left.map { $0 < min(ServiceResponder.minFairTimeout, timeout) } ?? false
-        // `policy.run` enforces the caller's deadline, so usually the host's `timeout` is needed only if it ends first.
+        // `policy.run` enforces the caller's deadline. Add the host's `timeout` if it ends first, or if the caller's
+        // deadline is so short (`isHurried`) that a miss must be caught here before `policy` counts it as overload.
         let needsDeadline = isHurried || left.map { $0 > timeout } ?? true
         return try await policy.run { _ in
             metrics.inFlight.increment()

@@ -5,7 +5,8 @@ import HTTPTypes
 import Hummingbird
 
 extension GatewayRules {
-    /// Hides gRPC reflection from clients that came through a gateway's catch-all route. It must be exposed by name.
+    /// Hides gRPC reflection from clients that came through a gateway's catch-all route (one that matches every path).
+    /// To expose reflection, the gateway needs a route that names it.
     struct ReflectionGuard: GRPCServerMiddleware {
         func began(_ head: inout GRPCRequestHead) throws {
             guard head.path.utf8.starts(with: "grpc.reflection.".utf8), GatewayRules(head)?.isCatchAll == true else {

@@ -19,8 +19,8 @@ struct HostRegistration: Service {
     func run() async throws {
         let partition: PartitionAnnouncement? = host.settings.partition
         defer { partition?.set(.stopped, of: host.name) }
-        // A shared registry keeps renewing its lease after this host stops, so the entry would never expire. Therefore
-        // a host that serves a partition always removes its entry, even if it is cancelled.
+        // A shared registry keeps renewing its lease after this host stops, so the host's entry would never expire. A
+        // host that serves a partition therefore always removes its entry from such a registry, even if cancelled.
         let entry = ServiceInstance(service: host.name, id: host.id, host: "", port: 0)
         defer {
             if partition != nil, host.settings.sharedRegistry != nil { Task { try? await registry.deregister(entry) } }
@@ -45,9 +45,9 @@ struct HostRegistration: Service {
         if partition == nil {
             try await registry.deregister(instance)
         } else {
-            // Mark the entry as draining and let it expire with its lease, instead of deleting it. Clients take entries
-            // that vanish together without draining for a registry outage, and keep using them (see
-            // `SelfPreservation`). That must not happen when a partition moves to another process.
+            // Mark the entry as draining and let it expire with its lease, instead of deleting it. If entries vanish
+            // together without draining first, clients assume a registry outage and keep using them (see
+            // `SelfPreservation`). They would then keep calling this host after its partition has moved elsewhere.
             var draining: ServiceInstance = labelled(instance)
             draining.isDraining = true
             try await registry.register(draining)

@@ -10,7 +10,7 @@ extension HostSettings {
     /// Settings from the environment: `APUS_PORT`, `APUS_MAX_BODY_BYTES` and so on.
     public static var environment: HostSettings { HostSettings(environment: ProcessInfo.processInfo.environment) }
 
-    /// Settings from these environment variables.
+    /// Reads the settings from the given environment variables.
     ///
     /// `PORT` applies if `APUS_PORT` is not set, and `APUS_INSTANCE` is the default ID of the host. Only one host of a
     /// process listens on `PORT`: the one whose `runService` is called, or else the first that was created.
@@ -29,15 +29,15 @@ extension HostSettings {
         processVariables.namesControlPlane = scoped.text("endpoints") != nil
     }
 
-    /// Reads the settings in `config`; the others keep their defaults.
+    /// Reads the settings from `config`. Settings that it does not contain keep their defaults.
     ///
     /// Keys: `host`, `port`, `rpcPort`, `advertisedHost`, `zone`, `allowedHosts`, `allowedOrigins`, `trustedProxies`,
     /// `maxBodyBytes`, `maxHeaderBytes`, `maxTargetBytes`, `maxConcurrentRequests`, `minConcurrentRequests`,
     /// `maxWaitingRequests`, `maxRequestsPerSecond`, `maxRequestBurst`, `maxConnections`, `requestTimeoutSeconds`,
     /// `readTimeoutSeconds`, `idleTimeoutSeconds`, `deregistrationDelaySeconds`, `drainTimeoutSeconds`,
     /// `leaseTTLSeconds`, `logLevel`, `configNamespace`, `configEnvironment`, `configTags`, `configSnapshotFolder`,
-    /// `tlsCertFile`, `tlsKeyFile`, `tlsClientCaFile`. Empty values are ignored, and so are
-    /// those that Kubernetes sets (`APUS_PORT=tcp://…` for a service called `apus`). An invalid value is reported in
+    /// `tlsCertFile`, `tlsKeyFile`, `tlsClientCaFile`. Empty values are ignored, and so are the service addresses that
+    /// Kubernetes injects (`APUS_PORT=tcp://…` for a service called `apus`). An invalid value is reported in
     /// `warnings`, and the default applies.
     public init(_ config: ConfigReader) {
         self.init(config) { $0 }
@@ -73,7 +73,7 @@ extension HostSettings {
         reader.read("deregistrationDelaySeconds", into: &deregistrationDelay)
         reader.read("drainTimeoutSeconds", into: &drainTimeout)
         reader.read("leaseTTLSeconds", in: Self.leaseSeconds, into: &leaseTTLSeconds)
-        // Read the key in this spelling too, because only this one maps to the variable APUS_LEASE_TTL_SECONDS.
+        // Also read the spelling `Ttl`, because `leaseTTLSeconds` does not map to the variable APUS_LEASE_TTL_SECONDS.
         reader.read("leaseTtlSeconds", in: Self.leaseSeconds, into: &leaseTTLSeconds)
         if let text = reader.text("logLevel") {
             if let level = Logger.Level(rawValue: text.lowercased()) {
@@ -96,7 +96,7 @@ extension HostSettings {
         "APUS_" + key.replacing(/([a-z])([A-Z])/) { "\($0.1)_\($0.2)" }.uppercased()
     }
 
-    /// Parses values leniently, and collects the invalid ones.
+    /// Reads settings from `config`. An invalid value is ignored, and described in `warnings`.
     private struct Reader {
         let config: ConfigReader
         let name: (String) -> String

@@ -13,39 +13,40 @@ public struct HostSettings: Sendable {
     public var port = 0 {
         didSet { processVariables.providesPort = false }
     }
-    /// TLS for `port`, with HTTP/2 and HTTP/1.1 by ALPN; nil for plaintext, where HTTP/2 needs prior knowledge.
+    /// The TLS settings for `port`, where ALPN selects HTTP/2 or HTTP/1.1. With nil the port is plaintext, and an
+    /// HTTP/2 client must connect with prior knowledge.
     public var tls: ServerTLS?
-    /// A second port that serves only the host's `RPCService`s, by frames (Apus's own RPC protocol), gRPC, Go's
-    /// net/rpc, and JSON-RPC over TCP. 0 selects any free port, and nil disables it. `authenticate` applies to this
-    /// port, but the router's middleware does not.
+    /// A second port that serves only the host's `RPCService`s. It accepts Apus's own RPC protocol ("frames"), gRPC,
+    /// Go's net/rpc, and JSON-RPC over TCP. 0 selects any free port, and nil disables it. `authenticate` applies to
+    /// this port, but the router's middleware does not.
     public var rpcPort: Int?
     /// Whether calls on `rpcPort` begin on the event loop of their connection. That saves two hops between threads, but
     /// a handler that computes for long holds up other connections.
     public var callsOnEventLoop = false
     /// Whether an HTTP/1 request that arrives complete begins on the event loop of its connection. That saves the hops
-    /// between threads, but a handler that blocks or computes for long before it first waits stalls other connections.
-    /// Once a handler has waited, the later requests of its connection begin on the global pool.
+    /// between threads, but a handler that blocks or computes for long before it first suspends stalls other
+    /// connections. Once a handler has suspended, later requests on its connection begin on the global thread pool.
     ///
-    /// Such a handler does not inherit the task-local values of `ServiceHost.run`. Hummingbird's
-    /// `consumeWithInboundCloseHandler` and `consumeWithCancellationOnInboundClose` report a closed connection to it
-    /// immediately; requests that accept `text/event-stream` therefore take the default path. A response body with a
-    /// known length of at most 64 KiB is collected before it is sent.
+    /// A handler started this way does not inherit the task-local values of `ServiceHost.run`. Hummingbird's
+    /// `consumeWithInboundCloseHandler` and `consumeWithCancellationOnInboundClose` immediately tell it that the
+    /// connection has closed, even if it is open. Requests that accept `text/event-stream` therefore ignore this
+    /// setting. A response body with a known length of at most 64 KiB is collected before it is sent.
     public var requestsOnEventLoop = false
     /// The host name or address that is registered for callers to connect to; nil to use `host`.
     public var advertisedHost: String?
     /// The data centre or rack of this instance, which is stored in the service registry.
     public var zone: String?
-    /// The partition of a partitioned service that this host serves, which is published in the host's registry entry.
-    /// It caps `deregistrationDelay` at 50 ms, because no other process can take the partition until this host stops.
+    /// The partition of a partitioned service that this host serves; it is published in the host's registry entry.
+    /// Setting it caps `deregistrationDelay` at 50 ms, as no other process can take the partition while this host runs.
     public var partition: PartitionAnnouncement?
-    /// Further domain names that a plaintext request over the loopback may have as its `Host`; others get 403, which
+    /// Extra domain names allowed in the `Host` header of a plaintext loopback request. Unknown names get 403, which
     /// prevents DNS rebinding. `*` stands for any text, as in `*.shop.example`. See docs/guides/network/security.md.
     public var allowedHosts: [String] = []
     /// Further origins whose pages may send requests, such as `https://app.example`; other cross-site requests get 403.
     /// `*` stands for any text. Origins that the service's own CORS middleware allows need no entry.
     public var allowedOrigins: [String] = []
-    /// Verifies the bearer token of a call, on every protocol; handlers get the result as `Caller.current`. An error
-    /// that it throws is the response, so throw `Problem.unauthorized` for an invalid token.
+    /// Verifies the bearer token of a call, on every protocol; handlers get the result as `Caller.current`. If the
+    /// closure throws, its error becomes the response, so throw `Problem.unauthorized` for an invalid token.
     ///
     /// A call without a bearer token is anonymous, and reaches its handler. A malformed token or two `Authorization`
     /// headers get 400. Health checks and metrics are exempt. With nil, tokens are ignored.
@@ -60,8 +61,8 @@ public struct HostSettings: Sendable {
     /// The maximum number of concurrent requests, 1 to 100,000; further ones get 503 with Retry-After. The host lowers
     /// the actual limit when latency rises, and rejects the requests with the lowest priority first.
     public var maxConcurrentRequests = 256
-    /// The lower bound of the adaptive limit, 1 to `maxConcurrentRequests`; set both to the same value for a fixed
-    /// limit.
+    /// The lowest value to which the host lowers its concurrency limit, from 1 to `maxConcurrentRequests`. Set the two
+    /// to the same value for a fixed limit.
     public var minConcurrentRequests = 64
     /// How many requests may wait for the concurrency limit, 0 to 1,000,000, for as long as their deadlines allow.
     ///
@@ -75,8 +76,8 @@ public struct HostSettings: Sendable {
 
     /// The timeout of a request that has no deadline, and the upper bound for a caller's deadline.
     public var requestTimeout = Duration.seconds(10)
-    /// How long a client may take to send its request, before a 408, and how long it may pause reading the response.
-    /// Keep it shorter than `requestTimeout`: otherwise a client that does not complete its request gets 504.
+    /// How long a client may take to send its request (or it gets 408), and how long it may pause reading the response.
+    /// Keep it shorter than `requestTimeout`, or a client that does not complete its request gets 504 instead of 408.
     public var readTimeout = Duration.seconds(9)
     /// How long a connection may be idle.
     public var idleTimeout = Duration.seconds(60)
@@ -110,12 +111,12 @@ public struct HostSettings: Sendable {
     /// entries, so a host that registers a loopback address also records the network in which that address is valid.
     package var sharedRegistry: ServiceRegistry?
 
-    /// Returns the CORS headers for an origin. They are empty if it is not allowed; nil leaves it to the middleware.
+    /// Returns the CORS headers for an origin: none if the origin is not allowed, or nil to let the middleware decide.
     package var corsHeaders: (@Sendable (_ origin: String) -> HTTPFields?)?
     /// Replaces the explanation in the 403 for a request from another origin.
     package var foreignOriginDetail: String?
 
-    /// The body limits and timeouts of single routes, keyed by `RequestRules.key`. `requestsOnEventLoop` must be off.
+    /// Per-route body limits and timeouts, keyed by `RequestRules.key`. They require `requestsOnEventLoop` to be off.
     package var routeLimits: [String: (maxBodyBytes: Int?, timeout: Duration?)] = [:]
     /// Whether HTTP/1 requests for RPC methods bypass Hummingbird's request loop, which makes connections much cheaper.
     /// Middleware must then not use `consumeWithInboundCloseHandler`, which would report a disconnect immediately.

@@ -11,8 +11,8 @@ public import ServiceLifecycle
 /// Serves `RPCService`s by JSON-RPC 2.0 over TCP. Requests are consecutive JSON texts, optionally separated by
 /// newlines. Each response ends with a newline, and is sent as soon as it is ready.
 ///
-/// Run it beside a `ServiceHost`, or as one of its `services`. It has no middleware and admits every call, so keep it
-/// inside your network.
+/// Run it beside a `ServiceHost`, or as one of the host's `services`. It has no middleware and no admission control, so
+/// keep it inside your network.
 public struct JSONRPCServer: Service {
     private let responder: JSONRPCResponder
     private let settings: HostSettings
@@ -32,7 +32,7 @@ public struct JSONRPCServer: Service {
         self.logger = logger.lateBound
     }
 
-    /// Waits until the server listens.
+    /// The address on which the server listens. Reading it waits until the server has bound its port.
     ///
     /// - Throws: the error of `run` if it could not listen, or `CancellationError`.
     public var boundAddress: ServiceAddress {

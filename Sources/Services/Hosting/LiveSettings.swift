@@ -39,7 +39,7 @@ final class LiveSettings: Sendable {
         output.write(given ?? Logger(label: "apus.host").lateBound)
     }
 
-    /// - Parameter logLevel: nil for the level of the underlying logger.
+    /// - Parameter logLevel: the level that overrides that of the underlying logger, or nil for no override.
     func update(_ new: HostSettings, logLevel: Logger.Level?) {
         level.write(logLevel)
         settings.write(new)

@@ -12,7 +12,7 @@ extension Problem {
         for (name, value) in headers {
             if let name = HTTPField.Name(name) { fields[name] = value }
         }
-        // Try the faster encoder first, because an overloaded host sends many problems. Both give the same bytes.
+        // Try the faster encoder first, as an overloaded host sends many error responses. Both give the same bytes.
         let json: [UInt8] = (try? JSONCoding.encodeQuickly(self)) ?? encoded()
         return Response(
             status: HTTPResponse.Status(code: status), headers: fields,
@@ -37,8 +37,8 @@ extension Problem {
         }
     }
 
-    /// Creates the problem for a request that `policy` rejected; nil for any other error. The request has not started,
-    /// so it can be retried on another instance whatever its method.
+    /// Creates the problem for a request that `policy` rejected; nil for any other error. The handler has not started,
+    /// so the request can be retried on another instance even if it is not idempotent.
     public init?(refusal error: ResilienceError, of policy: ResiliencePolicy) {
         guard error.cause == nil, error.policy.hasPrefix(policy.name + " ") else { return nil }
         switch error.code {

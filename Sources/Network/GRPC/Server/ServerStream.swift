@@ -2,7 +2,7 @@ import ApusPrimitives
 import NIOCore
 
 /// The server's state for one call, from its request headers until its HTTP/2 stream closes.
-// Safe: only the connection's event loop touches its state. Other threads pass it on, and use `connection` and `pipe`.
+// Safe: only the event loop mutates it. Other threads only pass the reference on, and use `connection` and `pipe`.
 final class ServerStream: @unchecked Sendable, MessagePort {
     enum Phase {
         /// The request is arriving, or the handler is running.
@@ -22,7 +22,7 @@ final class ServerStream: @unchecked Sendable, MessagePort {
     var decoder: MessageDecoder
     /// The one message of a unary call.
     var message: ByteBuffer?
-    /// The bytes buffered for this call's incomplete request, which `ServerConnection.heldBytes` includes.
+    /// The bytes buffered for this call's incomplete request. They also count towards `ServerConnection.heldBytes`.
     var heldBytes = 0
     var compresses = false
     var task: Task<Void, Never>?
@@ -30,7 +30,7 @@ final class ServerStream: @unchecked Sendable, MessagePort {
     /// Carries messages between the handler's task and the event loop; nil for a unary call.
     var pipe: MessagePipe?
     var hasSentHeaders = false
-    /// The number of middlewares whose `began` succeeded, and which therefore get `ended`.
+    /// The number of middlewares whose `began` succeeded. Only these middlewares get a call to `ended`.
     var middlewareBegun = 0
     var responseMetadata = GRPCMetadata()
     var trailers = GRPCMetadata()

@@ -4,8 +4,8 @@ import SwiftProtobuf
 
 /// The gRPC health service (grpc.health.v1: Check, List and Watch).
 ///
-/// The name "" stands for the whole server, and is serving from the start. For a service that was never set, Check
-/// fails with NOT_FOUND, and Watch reports SERVICE_UNKNOWN and keeps watching.
+/// The empty service name stands for the whole server, whose initial status is SERVING. For a name that was never
+/// passed to `set`, Check fails with NOT_FOUND, and Watch reports SERVICE_UNKNOWN and keeps watching.
 public final class GRPCHealth: Sendable {
     /// The maximum number of services. `set` ignores further names.
     public static let maximumServices = 1000
@@ -29,8 +29,8 @@ public final class GRPCHealth: Sendable {
         }
     }
 
-    /// Permanently reports every service as not serving, before a shutdown. Watches are notified and then end, so that
-    /// the server does not wait for them.
+    /// Permanently reports every service as not serving, before a shutdown. Open Watch streams send the new status and
+    /// then end, so that they do not delay the shutdown.
     public func beginDraining() {
         change { $0.isDown = true }
     }

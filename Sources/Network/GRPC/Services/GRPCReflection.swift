@@ -2,12 +2,12 @@ import SwiftProtobuf
 
 /// The gRPC reflection service (v1 and v1alpha), which describes services and messages to tools such as grpcurl.
 ///
-/// swift-protobuf messages do not carry their descriptors, so pass in those that protoc writes:
+/// swift-protobuf messages do not carry their descriptors, so pass in the descriptor sets that protoc writes:
 /// `protoc --include_imports --descriptor_set_out=FILE …`.
 public struct GRPCReflection: Sendable {
     private let names: [String]
     private let files: [String: Google_Protobuf_FileDescriptorProto]
-    /// The file that defines each message, enum, service, method and field.
+    /// Maps the full name of each message, enum, service, method and field to the name of the file that defines it.
     private let symbols: [String: String]
     private let extensions: [String: [Int32: String]]
 

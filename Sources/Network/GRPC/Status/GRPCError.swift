@@ -4,8 +4,8 @@ public import SwiftProtobuf
 
 /// The status of a failed call, thrown by handlers and by clients.
 ///
-/// A handler's `CancellationError` becomes `.cancelled`, and a `ResilienceError` is mapped by its code. Any other error
-/// becomes `.unknown`, with a message that reveals nothing.
+/// If a handler throws a `CancellationError`, the status is `.cancelled`, and a `ResilienceError` is mapped by its
+/// code. Any other error becomes `.unknown`, with a generic message that hides the error from the client.
 public struct GRPCError: Error, Sendable {
     /// How far a call got, which decides whether it is safe to retry.
     public enum Reach: Hashable, Sendable {
@@ -13,7 +13,7 @@ public struct GRPCError: Error, Sendable {
         case notSent
         /// The call was sent but not processed: the server sent REFUSED_STREAM, or a GOAWAY that excludes its stream.
         case refused
-        /// It was sent, and no response arrived. It may have run, or may still be running.
+        /// The call was sent, and no response arrived. It may have run, or may still be running.
         case unknown
         /// The server responded with this status.
         case answered
@@ -22,7 +22,7 @@ public struct GRPCError: Error, Sendable {
     public var code: GRPCCode
     /// A human-readable message. It is sent percent-encoded, and truncated to `maximumMessageBytes`.
     public var message: String
-    /// Rich details, as in google.rpc.Status: any messages that the caller can decode by their type.
+    /// Structured details, as in google.rpc.Status: protobuf messages that the caller can decode by their type.
     public var details: [Google_Protobuf_Any]
     /// The trailers that accompany the status.
     public var metadata: GRPCMetadata
@@ -57,10 +57,10 @@ public struct GRPCError: Error, Sendable {
         self.cause = cause
     }
 
-    /// Whether a retry is safe even if the call is not idempotent, because no handler has seen it.
+    /// Whether no handler has seen the call, which makes a retry safe even if the call is not idempotent.
     public var mayRepeat: Bool { reach == .notSent || reach == .refused }
 
-    /// Adds a detail that the caller can unpack with `Google_Protobuf_Any(unpackingAny:)`.
+    /// Adds a detail, which the caller can unpack with the `init(unpackingAny:)` of the detail's message type.
     ///
     /// - Throws: `SwiftProtobufError` when the message lacks a required field.
     public mutating func add(detail: some Message) throws {

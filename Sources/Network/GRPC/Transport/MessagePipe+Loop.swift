@@ -6,9 +6,10 @@ import NIOCore
 extension MessagePipe {
     /// Takes the complete messages from `decoder`, to which `count` bytes have just been added.
     ///
-    /// - Returns: the bytes to give back to the HTTP/2 flow-control window now. A queued message's bytes are given back
-    ///   only when it is read. An incomplete message's bytes are given back as soon as no message is queued before it,
-    ///   because the peer could otherwise run out of window and never send the rest.
+    /// - Returns: the number of bytes to give back to the HTTP/2 flow-control window now. The bytes of a queued message
+    ///   are given back only when the task reads it. Those of an incomplete message are given back as soon as no
+    ///   message is queued before it. If they were held longer, the peer could run out of window before sending the
+    ///   rest.
     func feed(_ decoder: inout MessageDecoder, _ count: Int) throws(GRPCError) -> Int {
         var free = 0
         var kept =
@@ -33,11 +34,12 @@ extension MessagePipe {
         }
     }
 
-    /// A received message is a slice of a larger read buffer, which it keeps alive. If that buffer is more than this
-    /// many times the size of the message and of its last chunk, the message is copied before it is queued.
+    /// A received message is a slice that keeps its whole read buffer alive. The message is copied before it is queued
+    /// if that buffer is more than this many times as large as both the message and the last chunk received for it.
     static let storageRatio = 16
 
-    /// Hands a message to the waiting reader and returns true, or queues it. `count` is its last chunk's size.
+    /// Hands a message to the waiting reader and returns true, or queues the message and returns false. `count` is the
+    /// size of the received chunk that completed the message.
     private func received(_ message: ByteBuffer, heldBytes: Int, cameWith count: Int) -> Bool {
         let reader = state.withLock { state -> CheckedContinuation<ByteBuffer?, any Error>? in
             if let reader = state.reader {
@@ -67,7 +69,7 @@ extension MessagePipe {
         }
     }
 
-    /// Fails the stream. Writers get `error` immediately, and the reader after the queued messages.
+    /// Fails the stream. Writers get `error` immediately; the reader gets it after reading the queued messages.
     func failed(_ error: GRPCError) {
         receivedEnd(.failure(error))
         let writers = state.withLock { state in

@@ -2,7 +2,7 @@ import ApusPrimitives
 import DequeModule
 import NIOCore
 
-/// Notifies a pipe's connection, from any thread, that it has work to do on its event loop.
+/// Notifies the connection of a `MessagePipe`, from any thread, that there is work for the connection's event loop.
 protocol MessagePort: AnyObject, Sendable {
     /// Tells the event loop that the pipe has messages to send, which it fetches with `MessagePipe.takeOutgoing`.
     func postOutgoing()
@@ -24,7 +24,7 @@ final class MessagePipe: Sendable {
         var heldBytes: Int
     }
 
-    /// A message as it is sent, compressed or not.
+    /// A serialized message that is ready to send, and whether its bytes are compressed.
     typealias Prepared = (bytes: ByteBuffer, isCompressed: Bool)
 
     enum Outgoing: Sendable {
@@ -62,7 +62,7 @@ final class MessagePipe: Sendable {
 
     let state = Locked(State())
     let port: any MessagePort
-    /// Flow-control credit is given back only once this many bytes were read, so small messages rarely wake the loop.
+    /// Read bytes are given back to the flow-control window in batches of this size, to wake the event loop less often.
     private let creditBytes: Int
 
     /// - Parameter window: the stream's flow-control window, in bytes.
@@ -146,7 +146,7 @@ final class MessagePipe: Sendable {
 
     /// Enqueues a message, and waits until there is room for another.
     ///
-    /// - Throws: the `GRPCError` that ended the stream, or `CancellationError`. The message may still be sent.
+    /// - Throws: the `GRPCError` that ended the stream, or `CancellationError`. Even then the message may be sent.
     func send(_ message: ByteBuffer, isCompressed: Bool) async throws {
         if try !handOver({ $0.append((message, isCompressed)) }) { try await waitForRoom() }
     }

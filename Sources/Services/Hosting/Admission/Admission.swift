@@ -16,15 +16,15 @@ final class Admission: Sendable {
     struct Terms {
         var deadline: Deadline? = .current
         var priority: RequestPriority = .current
-        /// Whether the caller allowed so little time that a missed deadline must not count as a sign of overload.
+        /// Whether the caller's deadline is so short that missing it must not count as a sign of overload.
         let isHurried: Bool
     }
 
     private typealias Request = Waiter<ConcurrencyLimit.Permit?>
     private typealias Queue = AdmissionQueue<Request>
 
-    /// The concurrency limit may grow while requests take less than this, because concurrent requests can share work,
-    /// such as a database write, which makes each of them cheaper.
+    /// The concurrency limit may grow while the request latency is below this. Higher concurrency can make each request
+    /// cheaper, because concurrent requests can share work such as a database write.
     private static let targetLatency: Duration = .milliseconds(250)
     private static let initialLimit: Int = 256
     /// The maximum number of 503 responses that are held back at one time to slow down clients that retry too fast.
@@ -36,7 +36,7 @@ final class Admission: Sendable {
     private let delayed: Locked<Int> = Locked(0)
     private let record: @Sendable (PolicyEvent) -> Void
 
-    /// - Parameter name: the name of the host's policy, whose metrics count the decisions.
+    /// - Parameter name: the name of the host's `ResiliencePolicy`, under which rejections are recorded.
     init(of kind: Kind, name: String, settings: HostSettings, record: @escaping @Sendable (PolicyEvent) -> Void) {
         self.kind = kind
         self.name = name
@@ -68,7 +68,7 @@ final class Admission: Sendable {
     ///
     /// - Parameters:
     ///   - client: returns a key that identifies the request's client.
-    ///   - connection: nil for an RPC call, whose rejection is never delayed, so that it can be retried elsewhere.
+    ///   - connection: nil for an RPC call. Its rejection is never delayed, so the caller can retry another instance.
     ///   - hasFailed: returns whether a result represents an error.
     /// - Throws: `Problem` 503 without running `body`; `CancellationError`; the error of `body`.
     @inline(__always)
@@ -124,8 +124,8 @@ final class Admission: Sendable {
         if let retry = connection?.retry, retry.client == client, retry.time > start {
             try await time.sleep(until: min(retry.time, halfway))
         }
-        // All critical requests are queued as one client (key 0). They run soon, but a flood of requests that claim
-        // to be critical gets only one client's share of the round-robin.
+        // Requests below normal priority are not queued. Critical requests all share one client key, 0. They get a turn
+        // in each round of the round-robin, but a flood of requests that claim to be critical gets no more than that.
         if terms.priority >= .normal,
             let permit = try await permit(of: terms.priority == .critical ? 0 : client, until: deadline, on: time)
         {
@@ -133,13 +133,13 @@ final class Admission: Sendable {
                 record(.admitted(waited: time.now() - start))
                 return permit
             }
-            // The client closed its side while queued, so it has probably left. If it still reads, it gets the 503.
+            // The client closed its side while queued, so it has probably left. Return the permit and send a 503.
             release(permit, .ignored, isAbandoned: true, on: time)
         }
         try await reject(client, on: connection, delayingUntil: halfway, on: time)
     }
 
-    /// Rejects a request with 503. It is not inlined, so that waiting requests do not hold its large async frame.
+    /// Rejects a request with 503. Inlining this would enlarge the async frame that every queued request holds.
     @inline(never)
     private func reject(
         _ client: Int, on connection: ConnectionControl?, delayingUntil halfway: MonotonicTime, on time: TimeSource

@@ -2,7 +2,7 @@ import ApusPrimitives
 import ApusResilience
 import DequeModule
 
-/// A concurrency limit, and the requests that wait for it. It is a value without I/O, which `Admission` drives.
+/// A concurrency limit, and the queue of requests that wait for a permit. `Admission` drives it; it does no I/O.
 ///
 /// Clients are served round-robin, and each client's requests run in order of arrival.
 struct AdmissionQueue<Request: AnyObject> {
@@ -13,7 +13,7 @@ struct AdmissionQueue<Request: AnyObject> {
         let isFlood: Bool
     }
 
-    /// The counts of the current throughput measurement, which runs only while requests wait.
+    /// The request counts of the current throughput measurement. Throughput is measured only while requests wait.
     private struct Window {
         let start: MonotonicTime
         var ended: Int = 0
@@ -34,7 +34,8 @@ struct AdmissionQueue<Request: AnyObject> {
     private var window: Window?
     /// The measured number of requests that finish per second; nil until the first measurement is complete.
     private var throughput: Double?
-    /// Whether the newest request runs first. Set while many clients disconnect, as old requests are then likely stale.
+    /// Whether the newest request runs first (LIFO). This is set while many clients disconnect, because the clients of
+    /// the oldest requests have then probably given up.
     private var servesNewest: Bool = false
     private var nextRetry: MonotonicTime = .zero
 
@@ -49,7 +50,7 @@ struct AdmissionQueue<Request: AnyObject> {
         return try? limit.acquire(priority, at: now)
     }
 
-    /// Adds a request, unless the queue is full or the request would not end before its deadline.
+    /// Adds a request. Returns nil instead if the queue is full or the request is expected to miss its deadline.
     ///
     /// - Returns: the time at which the request expires, and another client's request if one was evicted to make room.
     mutating func enqueue(_ request: Request, of client: Int, until deadline: MonotonicTime, at now: MonotonicTime)
@@ -64,8 +65,8 @@ struct AdmissionQueue<Request: AnyObject> {
         if let throughput, ahead > limit.limit, Double(ahead) > throughput * maxWait.seconds { return nil }
         var evicted: Request?
         if waiting >= maxWaiting {
-            // The queue is full, so evict a request of the client with the most, if it has at least two more than this
-            // client. The first condition only skips the search when no such client can exist.
+            // The queue is full. Evict a request of the client that has the most queued, provided that it has at least
+            // two more than this client. The first condition is a shortcut for when no such client can exist.
             guard waiting - own - (clients.count - min(own, 1)) > own,
                 let longest = rotation.max(by: { clients[$0]?.count ?? 0 < clients[$1]?.count ?? 0 }),
                 let count = clients[longest]?.count, count > own + 1
@@ -88,14 +89,14 @@ struct AdmissionQueue<Request: AnyObject> {
         _ = take(from: client, at: index)
     }
 
-    /// Returns the permit of a finished request, and updates the measured throughput.
+    /// Releases the permit of a finished request, and updates the measured throughput.
     ///
     /// - Parameter isAbandoned: whether the client has disconnected.
     /// - Returns: the limit, if it has changed.
     mutating func release(
         _ permit: ConcurrencyLimit.Permit, _ outcome: ConcurrencyLimit.Outcome, isAbandoned: Bool, at now: MonotonicTime
     ) -> Int? {
-        // Throughput is unusually low while `limit` is lowered to measure the base latency, so restart the count.
+        // While `limit` probes the base latency it admits fewer requests. Restart the count to leave that period out.
         if limit.isProbing, window != nil { window = Window(start: now) }
         window?.ended += 1
         if isAbandoned { window?.abandoned += 1 }
@@ -109,7 +110,7 @@ struct AdmissionQueue<Request: AnyObject> {
         return limit.release(permit, outcome, at: now)
     }
 
-    /// Removes and returns the next request, if there is room for it.
+    /// Removes and returns the next request with its permit, if the concurrency limit allows another request.
     mutating func next(at now: MonotonicTime) -> (request: Request, permit: ConcurrencyLimit.Permit)? {
         guard limit.inFlight < limit.limit, let client = rotation.first, let count = clients[client]?.count,
             let permit = try? limit.acquire(.normal, at: now)

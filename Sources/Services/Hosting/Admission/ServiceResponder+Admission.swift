@@ -5,19 +5,18 @@ import Hummingbird
 import HummingbirdCore
 import NIOCore
 
-/// Queues HTTP requests for admission.
 extension ServiceResponder {
     /// A request with a longer body counts as an upload.
     private static let maxSmallBodyBytes: Int = 16 << 10
 
-    /// Whether `policy` has a rate limit, a bulkhead or load shedding. If so, `servesMethodsDirectly` is ignored: these
-    /// limits must apply before the admission queue, but that setting queues a request before `policy` sees it.
+    /// Whether `policy` has a rate limit, a bulkhead or load shedding. If so, `HostSettings.servesMethodsDirectly` is
+    /// ignored. Those limits must apply before a request is queued, but with that setting the queue would come first.
     var policyLimitsRequests: Bool {
         let parts: ResiliencePolicy.Configuration = policy.configuration
         return parts.rateLimit != nil || parts.bulkhead != nil || parts.loadShedding != nil
     }
 
-    /// Waits until a request is admitted, and then routes it. This overload serves Hummingbird's request loop.
+    /// Waits until a request from Hummingbird's request loop is admitted, and then routes the request.
     @inline(never)
     func whenAdmitted(_ request: Request, _ context: ServiceContext, on control: ConnectionControl, isHurried: Bool)
         async throws -> Response
@@ -43,9 +42,9 @@ extension ServiceResponder {
         ) { try await routed(request, context) }
     }
 
-    /// Queues a request that bypasses Hummingbird's loop. Calls `reply` with nil once admitted, or with the rejection.
+    /// Queues a request that bypasses Hummingbird's request loop, then calls `reply` with nil or the rejection.
     ///
-    /// Queuing here, before `respond` is called, saves memory: a waiting request holds none of its large async frames.
+    /// Queuing before `respond` is called saves memory, as a waiting request does not yet hold its async frames.
     @inline(never)
     func whenAdmitted(
         _ request: DirectRequest, on channel: any Channel, _ control: ConnectionControl,

@@ -7,7 +7,7 @@ import Hummingbird
 /// The channel runs on the event loop, and a handler on any thread. Everything that passes between them, apart from the
 /// stream of request parts, goes through this object.
 final class ConnectionControl: Sendable {
-    // Safe: the task is used only under the lock, and removes itself under the lock before it ends.
+    // Safe: `task` is used only under the lock, and that task clears the field under the lock before it ends.
     private struct State: @unchecked Sendable {
         var isGone = false
         var task: UnsafeCurrentTask?
@@ -29,7 +29,7 @@ final class ConnectionControl: Sendable {
     /// Whether the client can no longer receive a response.
     var isGone: Bool { state.withLock { $0.isGone } }
 
-    /// Whether the client has disconnected or closed its sending side, which usually also means that it has left.
+    /// Whether the client has disconnected or closed its sending side. A client that stops sending has usually left.
     var hasEnded: Bool { state.withLock { $0.isGone || $0.hasInputEnded } }
 
     /// The client that `Admission` last rejected on this connection, and the time at which its `Retry-After` ends.
@@ -38,7 +38,7 @@ final class ConnectionControl: Sendable {
         set { state.withLock { $0.retry = newValue } }
     }
 
-    /// Whether the body of the current request may take as long as its handler runs, instead of the read timeout.
+    /// Whether the current request's body is exempt from the read timeout, and may arrive as long as its handler runs.
     var waitsForBody: Bool {
         get { state.withLock { $0.waitsForBody && $0.task != nil } }
         set { state.withLock { $0.waitsForBody = newValue } }
@@ -55,7 +55,7 @@ final class ConnectionControl: Sendable {
 
     func takeResponse() -> Response? { state.withLock { $0.response.take() } }
 
-    /// Registers the current task until `endHandler`, so that it is cancelled if the client disconnects or already has.
+    /// Registers the current task until `endHandler`. The task is cancelled if the client has left, or when it leaves.
     func beginHandler(until deadline: Deadline) {
         state.withLock { state in
             state.task = withUnsafeCurrentTask { $0 }
@@ -66,7 +66,7 @@ final class ConnectionControl: Sendable {
 
     func endHandler() { state.withLock { $0.task = nil } }
 
-    /// Cancels the running handler, but only if `deadline` is its own: a late timer must not cancel the next request.
+    /// Cancels the running handler if `deadline` is that handler's. A late timer must not cancel the next request.
     func deadlinePassed(_ deadline: MonotonicTime) {
         state.withLock { if $0.deadline == deadline { $0.task?.cancel() } }
     }

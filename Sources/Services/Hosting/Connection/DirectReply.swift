@@ -2,7 +2,7 @@ import HTTPTypes
 import Hummingbird
 import NIOCore
 
-/// A fully received request that goes from the event loop straight to its handler, bypassing the connection's task.
+/// A fully received request that goes from the event loop straight to its handler, not via Hummingbird's request loop.
 final class DirectRequest: Sendable {
     let head: HTTPRequest
     let body: ByteBuffer
@@ -40,7 +40,7 @@ enum DirectReply: Sendable {
             self = .stream(response, to: request)
             return
         }
-        // Hummingbird's response body cannot be read, only written to a writer, so write it to one that collects it.
+        // Hummingbird's response body cannot be read, only written out, so write it to a `Collector` to get its bytes.
         let collector = Collector()
         do {
             try await response.body.write(collector)

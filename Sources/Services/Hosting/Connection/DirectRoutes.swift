@@ -3,7 +3,8 @@ import HummingbirdCore
 
 /// Recognizes the requests that can only reach a method of an `RPCService`, for `HostSettings.servesMethodsDirectly`.
 ///
-/// These requests may bypass Hummingbird's request loop, as RPC methods do not need it to notice a closed connection.
+/// These requests may bypass Hummingbird's request loop. Other handlers may rely on that loop to notice a closed
+/// connection, but RPC methods do not.
 struct DirectRoutes: Sendable {
     /// The path patterns of the routes that need Hummingbird's request loop, split into segments, by HTTP method.
     private var others: [Substring: [[Substring]]] = [:]

@@ -58,7 +58,6 @@ struct DrainingServer: Service {
 }
 
 extension HostError {
-    /// Describes why a server could not listen.
     init(_ error: any Error, listeningOn address: ServiceAddress) {
         cause = error
         message =

@@ -7,8 +7,8 @@ import NIOHTTP1
 
 /// Validates an HTTP/1.1 or HTTP/2 request head and converts it to an `HTTPRequest`, before routing.
 enum HeadCheck {
-    /// - Parameter fields: the fields of the connection's previous request, which are overwritten. A client repeats
-    ///   most fields in the same order, and comparing them is cheaper than validating and copying them again.
+    /// - Parameter fields: the header fields of the connection's previous request, which are overwritten. Clients
+    ///   repeat most fields in the same order, and comparing them is cheaper than validating and copying them again.
     static func request(_ head: RequestHead, scheme: String, reusing fields: inout HTTPFields) throws(Problem)
         -> HTTPRequest
     {
@@ -27,7 +27,7 @@ enum HeadCheck {
                         }
                         count += 1
                     } else if let name = HTTPField.Name(bytes[field.name].text) {
-                        // Do not assign in place: `HTTPFields` would keep the old upper or lower case of an equal name.
+                        // Do not assign in place: that keeps the old name if the new name differs only in case.
                         if count < fields.count { fields.removeSubrange(count..<fields.count) }
                         fields.append(HTTPField(name: name, value: value.text))
                         count += 1

@@ -23,7 +23,7 @@ final class InProcessListener: Sendable {
         self.logger = logger
     }
 
-    /// Begins to accept connections to the address of the host's socket.
+    /// Begins to accept in-process connections to `bound`, the address on which the host's socket listens.
     func open(at bound: SocketAddress) {
         let loopback = bound.ipAddress.flatMap { ["0.0.0.0": "127.0.0.1", "::": "::1"][$0] }
         let address = loopback.flatMap { try? SocketAddress(ipAddress: $0, port: bound.port ?? 0) } ?? bound

@@ -74,7 +74,7 @@ final class MemoryChannel: Channel, ChannelCore, @unchecked Sendable {
         }
     }
 
-    /// Whether bytes or the end of the stream can be passed on. Once the peer has closed, this waits for no `read`.
+    /// Whether bytes or end-of-stream can be passed to the pipeline. After the peer closes, no `read` call is required.
     private var canDeliver: Bool { isActive && (peer == nil || isReadWanted && unread != nil) }
 
     /// Schedules a delivery. It is never immediate, so that a write does not call back into the writer.

@@ -7,16 +7,16 @@ import Hummingbird
 import NIOCore
 import NIOHTTPTypes
 
-/// Serves direct requests, which go from the event loop straight to their handler, bypassing the connection's task.
-/// `HostSettings.requestsOnEventLoop` and `servesMethodsDirectly` enable them.
+/// Serves direct requests, which go from the event loop straight to their handler, bypassing Hummingbird's request
+/// loop. `HostSettings.requestsOnEventLoop` and `servesMethodsDirectly` enable them.
 extension RequestGate {
     /// A worker task (see `startWorker`) that waits for a request. Resume it with the next request, or nil to end it.
     typealias IdleWorker = UnsafeContinuation<DirectRequest?, Never>
 
-    /// Returns whether a request can bypass the connection's task, which requires that its whole body has been read.
+    /// Returns whether a request can bypass Hummingbird's request loop. Its whole body must already be buffered.
     ///
-    /// The connection's task is still needed in two cases: if the client is not reading, as only that task waits for
-    /// the channel to be writable; and for server-sent events, as only there can a handler notice a disconnect.
+    /// The loop is still needed if the client is not reading, because only the loop waits for the channel to become
+    /// writable. It is also needed for server-sent events, whose handlers rely on it to notice a disconnect.
     func isDirect(
         _ head: RequestHead, _ request: HTTPRequest, bufferedBytes: Int, _ context: ChannelHandlerContext
     ) -> Bool {
@@ -33,9 +33,9 @@ extension RequestGate {
 
     /// Starts the handler on the event loop, or in the connection's worker task if an earlier handler has suspended.
     ///
-    /// The handler and its response are each scheduled instead of run inline. A busy event loop thus reads all
-    /// requests, then runs all handlers, then writes all responses, with no system calls in between to evict the CPU's
-    /// caches.
+    /// The handler and the write of its response are scheduled on the event loop instead of run inline. A busy loop
+    /// thus reads all requests, then runs all handlers, then writes all responses. The handlers run back to back, with
+    /// no system calls in between that would evict their data from the CPU's caches.
     func serve(_ head: HTTPRequest, body: ByteBuffer, _ context: ChannelHandlerContext) {
         let request = DirectRequest(head, body: body, arrival: service.responder.arrival(of: head, isDirect: true))
         guard service.directRoutes == nil else { return startOnPool(request, context) }
@@ -51,7 +51,7 @@ extension RequestGate {
         setAlarm(for: request)
     }
 
-    /// Runs the handler in a new task on the global pool. Reusing a task would keep its stack while the client is idle.
+    /// Runs the handler in a new task on the global pool. A reused task would hold its stack while the client is idle.
     private func startOnPool(_ request: DirectRequest, _ context: ChannelHandlerContext) {
         let loop: any EventLoop = context.eventLoop
         let bound = NIOLoopBound((gate: self, context: context), eventLoop: loop)
@@ -76,7 +76,7 @@ extension RequestGate {
         if case .finished = direct { return }
         control.directTask = task
         hasWaited = true
-        // Only now that the handler has suspended does it need a deadline timer. Other handlers save that cost.
+        // Set the deadline timer only now that the handler has suspended. A handler that never suspends needs no timer.
         setAlarm(for: request)
     }
 
@@ -87,9 +87,8 @@ extension RequestGate {
 
     /// Starts a task that serves one request after the other on the global pool.
     ///
-    /// A handler that suspends resumes on the global pool anyway, so starting it on the event loop gains little.
-    /// Reusing one task avoids allocating a stack for each request, which costs several times as much as switching
-    /// threads.
+    /// A handler that suspends resumes on the global pool anyway, so starting it on the event loop gains little. The
+    /// task is reused because allocating a stack for each request costs several times as much as switching threads.
     private func startWorker(with first: DirectRequest, _ context: ChannelHandlerContext) {
         let loop = context.eventLoop
         let bound = NIOLoopBound((gate: self, context: context), eventLoop: loop)
@@ -112,7 +111,7 @@ extension RequestGate {
 
     func stopIdleWorker() { idleWorker.take()?.resume(returning: nil) }
 
-    /// Sends a handler's reply. `worker` is the handler's task if it now waits for another request, or nil if it ends.
+    /// Sends a handler's reply. `worker` is the handler's task, now awaiting a request, or nil if that task is ending.
     private func completed(_ reply: DirectReply, by worker: IdleWorker?, _ context: ChannelHandlerContext) {
         if case .waiting(let alarm) = direct { alarm.cancel() }
         if worker == nil { control.directTask = nil }

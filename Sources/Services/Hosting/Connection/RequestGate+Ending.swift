@@ -2,7 +2,6 @@ import ApusHTTP
 import NIOCore
 import NIOSSL
 
-/// Closing the connection, and its timeouts.
 extension RequestGate {
     /// Closes the connection once the output has been written.
     ///
@@ -29,22 +28,22 @@ extension RequestGate {
         }
     }
 
-    /// Postpones the close when more input arrives, because a client may read the response only after it has sent all.
+    /// Postpones the close when more input arrives, because some clients read the response only after sending the body.
     func extendLinger(_ context: ChannelHandlerContext) {
         guard let lingeringSince else { return }
         let now = NIODeadline.now()
         expire(in: LingeringClose.deadline(afterInputAt: now, respondedAt: lingeringSince) - now, context)
     }
 
-    /// Closes the connection immediately. If only the close marks the end of the response body (`resetsOnClose`), this
-    /// skips TLS's `close_notify`, which would make the truncated body appear complete.
+    /// Closes the connection immediately. If the response body is delimited only by the close (`resetsOnClose`), this
+    /// skips TLS's `close_notify`, because that alert would make the truncated body appear complete.
     func abort(_ context: ChannelHandlerContext, promise: EventLoopPromise<Void>? = nil) {
         let tls = resetsOnClose ? try? context.pipeline.syncOperations.context(handlerType: NIOSSLHandler.self) : nil
         (tls ?? context).close(mode: .all, promise: promise)
     }
 
     func close(context: ChannelHandlerContext, mode: CloseMode, promise: EventLoopPromise<Void>?) {
-        // The request loop closes the output when it is done. Close gracefully, as the client may still be reading.
+        // Hummingbird's request loop closes the output when done. Close gracefully, as the client may still be reading.
         if mode == .output, exchange == nil { finish(context) }
         // If `finish` has not been called, a response was aborted or the service is being cancelled.
         guard isFinishing else { return abort(context, promise: promise) }
@@ -54,14 +53,15 @@ extension RequestGate {
 
     // MARK: Time
 
-    /// Gives the client `delay` for whatever the connection now waits for, such as a request. Then `expired` is called.
+    /// Sets the timeout for the client's next step, such as sending a request. `expired` is called after `delay`.
     func expire(in delay: TimeAmount, _ context: ChannelHandlerContext) {
         let now = NIODeadline.now()
         expires = now + delay
         schedule(at: min(now + delay, now + limits.readTimeout), context)
     }
 
-    /// Sets `timer` to `moment`, unless it is due earlier. If it fires before `expires`, it is set again for then.
+    /// Sets `timer` for `moment`, unless it is already set to fire earlier. A timer that fires before `expires`
+    /// reschedules itself for `expires`.
     private func schedule(at moment: NIODeadline, _ context: ChannelHandlerContext) {
         if timer != nil, timerFires <= moment { return }
         guard context.channel.isActive else { return }

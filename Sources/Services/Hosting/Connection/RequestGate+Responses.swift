@@ -6,7 +6,6 @@ import NIOCore
 import NIOHTTP1
 import NIOHTTPTypes
 
-/// Writes responses and rejections.
 extension RequestGate {
     /// Fails the incoming request. The error goes to the request's handler if one has started, or else to the client.
     func fail(_ fault: RequestFault, _ context: ChannelHandlerContext) {
@@ -15,7 +14,7 @@ extension RequestGate {
         reading = .discarding
         service.rejected(problem)
         context.fireErrorCaught(problem)
-        // The handler's error now becomes the response, unless one has already begun. Limit how long that may take.
+        // The handler should now fail with `problem`, or end a response that it has begun. Limit how long it may take.
         expire(in: limits.readTimeout, context)
     }
 

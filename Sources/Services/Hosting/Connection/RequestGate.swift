@@ -27,8 +27,8 @@ final class RequestGate: ChannelDuplexHandler {
         let lingerTimeout = TimeAmount.seconds(2)
         /// How long a response may still take after the client has half-closed the connection.
         let halfCloseGrace = TimeAmount.seconds(1)
-        /// The shorter `halfCloseGrace` for a request with a deadline header. Such a request comes from another
-        /// service, which closes its connection only when it has given up on the response.
+        /// The grace period that replaces `halfCloseGrace` if the request has a deadline header. Such a request comes
+        /// from another service, which closes its connection only when it has given up on the response.
         let serviceCloseGrace = TimeAmount.milliseconds(20)
 
         init(_ settings: HostSettings) {
@@ -66,7 +66,7 @@ final class RequestGate: ChannelDuplexHandler {
         var isChunked = false
     }
 
-    /// The progress of a direct request, whose handler is started from the event loop instead of Hummingbird's loop.
+    /// The progress of a direct request, whose handler is started from the event loop, not Hummingbird's request loop.
     enum Direct {
         /// The body is being read.
         case reading(HTTPRequest, body: ByteBuffer?)
@@ -101,9 +101,10 @@ final class RequestGate: ChannelDuplexHandler {
     var isFinishing = false
     /// When the last response was written. From then on, the connection only waits for the client to close its side.
     var lingeringSince: NIODeadline?
-    /// Set while writing a body that only the close delimits. An abort then sends a TCP reset, to show the truncation.
+    /// Whether an abort sends a TCP reset. It is set while writing a body that has no length and ends with the
+    /// connection, because after a normal close the client would take a truncated body to be complete.
     var resetsOnClose: Bool = false
-    /// Whether the consumer of the requests has asked for more input since the last read.
+    /// Whether the pipeline has called `read` to ask for more input since bytes last arrived.
     var isReadWanted = false
     private var isReadHeld = false
 
@@ -125,7 +126,7 @@ final class RequestGate: ChannelDuplexHandler {
             maxTargetBytes: limits.targetBytes, maxHeaderBytes: limits.headerBytes, maxBodyBytes: limits.bodyBytes)
     }
 
-    /// Starts Hummingbird's request loop unless it is running. It is not needed while all requests bypass it.
+    /// Starts Hummingbird's request loop for this connection, unless it is already running.
     func beginConversation(on channel: any Channel) throws {
         guard !hasConversation else { return }
         hasConversation = true
@@ -135,7 +136,7 @@ final class RequestGate: ChannelDuplexHandler {
     /// Passes a request to Hummingbird's request loop, which runs the handler in the connection's task.
     func forward(_ head: HTTPRequest, _ context: ChannelHandlerContext) {
         do { try beginConversation(on: context.channel) } catch { return abort(context) }
-        // A request loop that was just started assumes that the channel is writable, so notify it if that is wrong.
+        // A newly started request loop assumes that the channel is writable, so notify the loop if the channel is not.
         if !context.channel.isWritable { context.fireChannelWritabilityChanged() }
         context.fireChannelRead(wrapInboundOut(.head(head)))
     }
@@ -250,7 +251,7 @@ final class RequestGate: ChannelDuplexHandler {
         case is ChannelShouldQuiesceEvent:
             isDraining = true
             if exchange == nil { finish(context, lingers: false) }
-        // The parser cannot adopt changed limits, so in that case close the connection after the next response.
+        // The parser's limits are fixed. If the settings change them, close the connection after the next response.
         case let changed as Limits: isDraining = isDraining || changed != limits
         case is MutualPeer.RetireEvent: isDraining = true
         default: context.fireUserInboundEventTriggered(event)
@@ -266,7 +267,7 @@ final class RequestGate: ChannelDuplexHandler {
             // A client that stops sending has probably left, but may still read. Cancel its handler after a delay.
             let grace = exchange.isFromService ? limits.serviceCloseGrace : limits.halfCloseGrace
             context.eventLoop.scheduleTask(in: grace) { [control] in control.clientDisconnected() }
-            // Do not pass the event on while a `direct` request runs: the request loop would see no request, and close.
+            // Hold the event back during a `direct` request: Hummingbird's loop is idle and would close the connection.
             if reader.bufferedBytes == 0, direct == nil {
                 context.fireUserInboundEventTriggered(ChannelEvent.inputClosed)
             }

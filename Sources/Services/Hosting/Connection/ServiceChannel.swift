@@ -12,18 +12,18 @@ import NIOCore
 /// created there support all of Hummingbird's API: see `DirectBodies`. With `HostSettings.requestsOnEventLoop` or
 /// `servesMethodsDirectly`, `RequestGate` bypasses that loop for requests that arrive complete.
 final class ServiceChannel: ServerChildChannel {
-    /// A sequence of requests: an HTTP/1.1 connection, or an HTTP/2 stream.
+    /// A source of requests for one run of Hummingbird's request loop: an HTTP/1.1 connection, or an HTTP/2 stream.
     struct Conversation: Sendable {
         let parts: HTTP1Channel.Value
         let control: ConnectionControl
 
-        /// Adds the last handlers to the pipeline of `channel`. Call it on the channel's event loop.
+        /// Wraps `channel` in an `NIOAsyncChannel`, which completes its pipeline. Call it on the channel's event loop.
         init(on channel: any Channel, control: ConnectionControl) throws {
             self.control = control
             parts = try NIOAsyncChannel(
                 wrappingChannelSynchronously: channel, configuration: .init(isOutboundHalfClosureEnabled: true))
-            // Keep `parts` alive until the channel closes, because NIO traps if it is freed earlier. That would happen
-            // when a server that is stopping drops a connection that it has just accepted.
+            // Keep `parts` alive until the channel closes, because NIO traps if `parts` is freed earlier. Without this,
+            // a server that is stopping would free it by dropping a connection that it has just accepted.
             channel.closeFuture.whenComplete { [parts] _ in withExtendedLifetime(parts) {} }
         }
     }

@@ -23,7 +23,7 @@ final class StreamChannel: Channel, ChannelCore, @unchecked Sendable {
     private let closePromise: EventLoopPromise<Void>
     private var hasBody: Bool
     private var hasResponded = false
-    /// The latest chunk of the response body. It is held back until a flush, so that the last can carry END_STREAM.
+    /// The latest response body chunk, held until the next write or flush so that the final chunk can carry END_STREAM.
     private var unsent: ByteBuffer?
     private var bodyBytes = 0
     /// The number of bytes passed to the handler, but not yet returned to the client's flow-control window.

@@ -73,7 +73,7 @@ final class StreamGate: HTTP2Driver {
         child.begin(request, isComplete: endStream)
     }
 
-    /// Returns the header list of a response, or of trailers if `status` is nil.
+    /// Returns the HTTP/2 header list for a response head, or for trailers if `status` is nil.
     func list(status: HTTPResponse.Status?, _ given: HTTPFields) -> HTTP2Headers {
         fields.removeAll()
         if let status {

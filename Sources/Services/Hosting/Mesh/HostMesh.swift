@@ -19,7 +19,7 @@ package struct HostMesh: Sendable {
         package var header: @Sendable (String) -> [String] = { _ in [] }
         /// The names of all headers, in lower case.
         package var headerNames: @Sendable () -> [String] = { [] }
-        /// The changes to the response, which `HostMesh.decide` fills in; nil unless the request came by HTTP.
+        /// Receives the response changes that `HostMesh.decide` asks for; nil unless the request came by HTTP.
         package var reply: Locked<Reply>?
 
         /// A copy of the call with the empty path segments removed, or nil if there are none. The router skips empty
@@ -80,7 +80,7 @@ package struct HostMesh: Sendable {
     /// Authorizes a call synchronously, or returns nil if the asynchronous `decide` is needed.
     let check: @Sendable (Call) -> Verdict?
     let decide: @Sendable (Call) async -> Verdict
-    /// Throws if the policy denies any of the HTTP paths, such as the REST path, that lead to the same RPC method.
+    /// Throws if the policy denies the call under any of the HTTP paths of its RPC method, such as the REST path.
     package var checkPaths: @Sendable (Call, [CallPath]) async throws -> Void = { _, _ in }
 
     package init(
@@ -105,7 +105,7 @@ package struct HostMesh: Sendable {
         return verdict
     }
 
-    /// Returns the request with the authorization policy's changes to its target and headers, or throws its rejection.
+    /// Returns the request with the authorization policy's changes to its target and headers. Throws if it is denied.
     func admitted(_ request: Request, from peer: MutualPeer, reply: inout Reply) async throws(Problem) -> Request {
         var call = Call(request, from: peer)
         switch await verdict(on: call, reply: &reply) {
