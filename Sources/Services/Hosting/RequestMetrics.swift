@@ -20,7 +20,7 @@ struct RequestMetrics: Sendable {
     let origin: SharedOrigin
     private let service: String
     private let registry: PrometheusRegistry
-    /// The timer of each series, cached because a lookup by labels costs more than the rest of a small request.
+    /// Caches each series' timer. Looking one up in `registry` costs more than all other work for a small request.
     private let timers = Locked<[Series: Timer]>([:])
 
     private static let maxTimers = 4096
@@ -37,7 +37,7 @@ struct RequestMetrics: Sendable {
         registry.describe(Self.callDuration, as: .timer, "Duration of calls on the RPC port, by method.")
     }
 
-    /// - Parameter route: the route's pattern, never the actual path, or clients could create unlimited metric series.
+    /// - Parameter route: the route's pattern. Actual paths would let clients create unlimited metric series.
     func record(route: String?, method: String, status: Int, took: Duration) {
         let series = Series(route: route ?? "none", method: method, status: status)
         timers.withLock { timers in

@@ -13,10 +13,10 @@ package struct RequestRules: RouterMiddleware, RPCMiddleware {
     static let forwardedFor: HTTPField.Name = HTTPField.Name("x-forwarded-for")!
 
     let settings: HostSettings
-    /// The peer of the connection that this middleware serves; nil for HTTP and gRPC, whose requests carry it.
+    /// The remote address of the connection; nil for HTTP and gRPC, where each request provides that address.
     var peer: SocketAddress?
 
-    /// Returns a route's key in `HostSettings.routeLimits`. It ignores parameter names, and treats HEAD as GET.
+    /// Returns a route's key in `HostSettings.routeLimits`. The key omits parameter names, and has GET instead of HEAD.
     package static func key(_ method: String, _ path: String) -> String {
         let parts: [String] = RouterPath(path).components.map(\.description)
         let pattern: String = parts.map { $0.first == "{" && $0.last == "}" ? "*" : $0 }.joined(separator: "/")
@@ -53,7 +53,8 @@ package struct RequestRules: RouterMiddleware, RPCMiddleware {
     }
 
     private func run<T>(for peer: SocketAddress?, _ fields: [String], _ body: () async throws -> T) async throws -> T {
-        // Each proxy appends its peer's address. Only the last `trustedProxies` entries cannot be forged by the client.
+        // `fields` are the `X-Forwarded-For` values, to which each proxy appends its peer's address. The client can
+        // forge all but the last `trustedProxies` entries, so take the first of those as the client's address.
         let hops: [Substring] = fields.flatMap { $0.split { $0 == "," || $0 == " " } }.suffix(settings.trustedProxies)
         let hop: String = hops.count == settings.trustedProxies ? String(hops.first ?? "") : ""
         let host: String = HostPort(hop)?.host ?? peer?.ipAddress ?? ""

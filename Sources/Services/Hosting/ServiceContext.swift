@@ -7,9 +7,9 @@ public import NIOCore
 /// The context that a handler gets with each request.
 public struct ServiceContext: RequestContext, RemoteAddressRequestContext {
     public var coreContext: CoreRequestContextStorage
-    /// When the caller stops waiting. Also `Deadline.current`.
+    /// The time at which the caller stops waiting. It is also available as `Deadline.current`.
     public internal(set) var deadline: Deadline?
-    /// The span of this request. Also `TraceContext.current`.
+    /// The span of this request. It is also available as `TraceContext.current`.
     public internal(set) var trace: TraceContext
     /// The authenticated caller, set by `HostSettings.authenticate` or by a middleware. If a middleware sets it, RPC
     /// handlers get it as `Caller.current`, unless the host has already authenticated the request.

@@ -5,7 +5,7 @@ extension ServiceHost {
     /// Fails the readiness check while the program has created a component, such as a saga coordinator, but has not run
     /// it or has not migrated its database. Each such component has a `PartMonitor` that detects this.
     ///
-    /// Call this only if the process has no other host, because it checks all components of the process.
+    /// This checks every component in the process, so call it only if the process has no other host.
     func watchForgottenParts() {
         watch { PartMonitor.all }
     }

@@ -37,7 +37,8 @@ extension ServiceHost {
             router.on(RouterPath(method.path), method: verb) { request, context in
                 let path = method.pathNames.map { context.parameters.get($0) ?? "" }
                 let body = try await method.hasBody ? json(of: request, context) : ByteBuffer()
-                // Apply the gateway's path rules only behind a catch-all route. A specific route has allowed this path.
+                // Enforce the gateway's path rules only if the gateway forwarded the request by a catch-all route. If
+                // it used a route that names this path, it has already allowed the request.
                 let rules = GatewayRules(request).flatMap { $0.isCatchAll ? $0 : nil }
                 return try await GatewayRules.applying(rules) {
                     try await context.runningCalls {
@@ -59,7 +60,7 @@ extension ServiceHost {
                 }
             }
         }
-        // Serve the .proto files. There are none if protobuf cannot represent a type, which `grpcServices` logs.
+        // Serve the .proto files, unless a type has no protobuf representation. `grpcServices` logs that case.
         for (name, text) in describesProto ? (try? ProtoFiles(services))?.texts ?? [:] : [:] {
             router.get(RouterPath(name)) { request, _ in
                 try GatewayRules.requireNamedRoute(request)

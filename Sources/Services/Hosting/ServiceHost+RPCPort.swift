@@ -21,7 +21,7 @@ extension ServiceHost {
         }
     }
 
-    /// Creates the RPC port's server. HTTP/2 clients get gRPC; any other client's first bytes select its protocol.
+    /// Creates the RPC port's server. HTTP/2 is served as gRPC, and other protocols are detected by their first bytes.
     func rpcServer(metrics: PrometheusRegistry, logger: Logger) throws -> RPCPort {
         let requestMetrics = RequestMetrics(origin: origin, registry: metrics)
         func services(by wire: String) -> [RPCService] { self.services(by: wire, metrics: requestMetrics) }
@@ -34,7 +34,7 @@ extension ServiceHost {
         let mesh = settings.mesh
         server.mutualTLS = mesh?.tls
         if settings.callsOnEventLoop { server.handlers = .eventLoop }
-        // Allow a new connection to be silent for long, as Go's net/rpc clients send nothing until their first call.
+        // Give the handshake the long idle timeout, because Go's net/rpc clients are silent until their first call.
         server.handshakeTimeout = settings.idleTimeout
 
         var limits = NetRPCSettings()
@@ -125,7 +125,7 @@ extension ServiceHost {
     static func serve(
         _ responder: JSONRPCResponder, on channel: any NIOCore.Channel, _ settings: HostSettings, _ logger: Logger
     ) throws {
-        // Keep the connection open after the client stops sending: tools like `nc` do so and then read the response.
+        // Allow half-closure, because tools like `nc` close their sending side before they read the response.
         try channel.syncOptions?.setOption(.allowRemoteHalfClosure, value: true)
         try channel.pipeline.syncOperations.addHandlers(
             IdleStateHandler(allTimeout: TimeAmount(settings.idleTimeout)),

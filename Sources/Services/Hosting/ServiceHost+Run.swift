@@ -19,8 +19,9 @@ public import ServiceLifecycle
 public import UnixSignals
 
 extension ServiceHost {
-    /// The maximum number of connections waiting to be accepted. It is high because the kernel drops further ones and
-    /// TCP retries only after a second, by which time a gateway has timed out and regards the instance as down.
+    /// The maximum number of connections waiting to be accepted. It is high because the kernel drops any excess
+    /// connection and TCP retries only after a second. By then a gateway has timed out and regards the instance as
+    /// down.
     private static let listenBacklog = 4_096
     /// The maximum number of connections accepted in one event loop iteration. With NIO's default of 4, a burst of new
     /// connections is accepted so slowly that health checks have to wait behind it.
@@ -74,8 +75,8 @@ extension ServiceHost {
         all.append(registration)
         do {
             let group: ServiceGroup = ServiceGroup(configuration: .init(services: all.named, logger: logger))
-            // Clear the task-local `PartitionRoute`, or all calls made by handlers would go to the partition that it
-            // names. Skip this if it is already nil, because a binding adds a cost to every new task.
+            // Clear any inherited `PartitionRoute`, which would send every call made by a handler to one partition. If
+            // there is none, do not bind nil, because each task-local binding adds a cost to every new task.
             if PartitionRoute.current == nil {
                 try await group.run()
             } else {
@@ -100,12 +101,13 @@ extension ServiceHost {
     /// Runs the host as the only service of its process. Sets up logging, metrics and telemetry export (from the
     /// `OTEL_…` variables), then serves until SIGTERM or SIGINT. SIGHUP calls the `ReloadHandler`s, as in `runServer`.
     ///
-    /// - Throws: as `run`. On Linux, if `main` rethrows the error, the process prints one line and exits with status 1.
+    /// - Throws: the same errors as `run`. On Linux, if `main` rethrows the error, the process prints one line and
+    ///   exits with status 1.
     public func runService(gracefulShutdownSignals: [UnixSignal] = [.sigterm, .sigint]) async throws {
         try await runService(beside: [], gracefulShutdownSignals: gracefulShutdownSignals)
     }
 
-    /// Like `runService`, with other services that must outlive the host, such as its store.
+    /// Runs the host as `runService()` does, together with `others`: services that must outlive it, such as its store.
     public func runService(
         beside others: [any Service], gracefulShutdownSignals: [UnixSignal] = [.sigterm, .sigint]
     ) async throws {
@@ -130,7 +132,8 @@ extension ServiceHost {
         recorder.begin(PolicyMetrics(policy.name, logger: logger, factory: metrics))
         let responder = ServiceResponder(self, metrics: requestMetrics)
         let tls = try tlsFront(logger: logger)
-        // If `DirectBodies` cannot be created, as when no file descriptors are left, requests take the default path.
+        // `DirectBodies` lets requests bypass Hummingbird's request loop. If it cannot be created, for example because
+        // no file descriptors are left, all requests go through that loop.
         let directBodies =
             settings.requestsOnEventLoop || directRoutes != nil ? await DirectBodies(logger: logger) : nil
         let channel = ServiceChannel(

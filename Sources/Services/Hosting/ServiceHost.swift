@@ -27,8 +27,8 @@ public struct ServiceHost: Service {
     public let config: ConfigCenter
     /// The checks of `/livez` and `/readyz`; add your own.
     public let health: HealthRegistry
-    /// Admission control: rate limit, load shedding and bulkhead, initially as in `HostSettings.admission`; `update`
-    /// changes them at run time. Health and metrics bypass it.
+    /// The host's admission control: rate limit, load shedding and bulkhead. It starts with `HostSettings.admission`,
+    /// and `policy.update` changes it at run time. Requests for health checks and metrics bypass it.
     public let policy: ResiliencePolicy
 
     let admissions: Locked<[Admission.Kind: Admission]> = Locked([:])
@@ -55,13 +55,13 @@ public struct ServiceHost: Service {
     /// - Parameters:
     ///   - id: the instance ID. If it is the same after a restart, the instance immediately replaces its old registry
     ///     entry. Nil uses `APUS_INSTANCE` if the settings come from the environment, or else generates an ID.
-    ///   - store: where to register, and where the settings are; the caller runs it.
-    ///     Nil for a private store in memory, which the host runs.
+    ///   - store: the store that holds the service registry and the config center's settings. The caller must run it.
+    ///     If nil, the host creates and runs a private in-memory store.
     ///   - settings: by default from the environment (`APUS_PORT` and so on).
     ///   - metrics: the registry for `/metrics`; nil for the process's own.
     ///   - metadata: stored in the registration.
-    ///   - services: run as long as the service, such as coordinators and sweepers. They start before the first request
-    ///     and stop after the last.
+    ///   - services: background services that the host runs, such as coordinators and sweepers. They start before the
+    ///     first request and stop after the last.
     ///   - routes: adds the routes. `/livez`, `/readyz` and `/metrics` already exist.
     public init(
         _ name: String, id: String? = nil, store: (any CoordinationStore)? = nil,
@@ -74,9 +74,9 @@ public struct ServiceHost: Service {
             logger: logger, services: services, rpc: [], routes: routes)
     }
 
-    /// Creates a host with both HTTP routes and `RPCService`s. Their methods are served by REST and JSON-RPC 2.0
-    /// (`POST /rpc`), behind the middleware that `routes` adds, and `GET /openapi.json` describes them in OpenAPI 3.1.
-    /// With `HostSettings.rpcPort`, a second port serves them by frames, gRPC, net/rpc, and JSON-RPC over TCP.
+    /// Creates a host with both HTTP routes and `RPCService`s. The RPC methods are served over REST and JSON-RPC 2.0
+    /// (`POST /rpc`), behind the middleware that `routes` adds. `GET /openapi.json` describes them in OpenAPI 3.1.
+    /// `HostSettings.rpcPort` also serves them over `RPCWire.frames`, gRPC, net/rpc, and JSON-RPC on plain TCP.
     ///
     ///     let host = ServiceHost("arith", rpc: [arith]) { router in router.get("/") { _, _ in "Arithmetic" } }
     ///
@@ -131,10 +131,10 @@ public struct ServiceHost: Service {
     /// The current settings: `settings` with the config center's changes applied.
     public var currentSettings: HostSettings { live.current }
 
-    /// The host's logger. Like those of requests, it follows the log level of the config center.
+    /// The host's logger. This logger and the request loggers follow the log level that is set in the config center.
     public var logger: Logger { live.logger }
 
-    /// Adds services that run as long as this one.
+    /// Adds background services, which run as long as the host does.
     public mutating func add(_ services: any Service...) {
         self.services += services
         watchOwnParts()

@@ -33,7 +33,7 @@ public struct ServiceJSON: RequestDecoder, ResponseEncoder {
         }
     }
 
-    /// Rejects a body that is not uncompressed UTF-8 JSON. One without a content type is assumed to be JSON.
+    /// Throws 415 unless the headers declare uncompressed UTF-8 JSON. A missing content type is taken to mean JSON.
     static func checkMediaType(of request: Request) throws {
         // Check for plain `application/json` in one pass first, because looking up header fields by name is slower.
         var (types, isPlain) = (0, true)

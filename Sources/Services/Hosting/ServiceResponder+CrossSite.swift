@@ -29,8 +29,8 @@ extension ServiceResponder {
         }
     }
 
-    /// Adds CORS headers to an error response, so that the calling web page may read it. Errors do not pass through the
-    /// CORS middleware, which would add them. `known` holds the headers if they have already been computed.
+    /// Adds CORS headers to an error response, so that the calling web page may read it. The CORS middleware cannot add
+    /// them, because error responses bypass it. `known` holds the headers if they have already been computed.
     func addCORSHeaders(_ known: HTTPFields?, to response: inout Response, of request: Request) {
         guard let origin = request.headers[.origin], !response.headers.contains(.accessControlAllowOrigin),
             let headers = known ?? settings.current.corsHeaders?(origin)
@@ -41,8 +41,8 @@ extension ServiceResponder {
         response.headers.append(HTTPField(name: .vary, value: "Origin"))
     }
 
-    /// Returns the CORS headers for the request's origin, or nil if the origin is not allowed. Unless
-    /// `HostSettings.corsHeaders` decides, this sends a preflight request through the router.
+    /// Returns the CORS headers for the request's origin, or nil if the origin is not allowed. The headers come from
+    /// `HostSettings.corsHeaders` or, if that gives nil, from a synthetic preflight request sent through the router.
     func corsHeaders(for request: Request, _ context: ServiceContext) async -> HTTPFields? {
         guard let origin = request.headers[.origin] else { return nil }
         if let headers = settings.current.corsHeaders?(origin) { return headers.isEmpty ? nil : headers }

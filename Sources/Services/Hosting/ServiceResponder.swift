@@ -10,7 +10,6 @@ import Logging
 
 /// Wraps every HTTP handler: tracing, deadline, priority, admission, error format, metrics and logging.
 final class ServiceResponder: Sendable {
-    /// The parameters for running the handler of one request.
     private struct Terms {
         let control: ConnectionControl
         let peer: MutualPeer?
@@ -40,8 +39,8 @@ final class ServiceResponder: Sendable {
     private static let unmatched = "NotFound"
     /// The paths that bypass admission control, because an overloaded service must still report that it is alive.
     static let unlimitedPaths = ["/livez", "/readyz", "/metrics"]
-    /// A request that misses a deadline shorter than this does not count as a sign of overload. Otherwise any client
-    /// could lower the concurrency limit by sending deadlines that nothing can meet.
+    /// A request that misses a deadline shorter than this does not count as a sign of overload. If it counted, any
+    /// client could lower the adaptive concurrency limit by sending deadlines that are impossible to meet.
     static let minFairTimeout = Duration.milliseconds(500)
 
     init(_ host: ServiceHost, metrics: RequestMetrics, time: TimeSource = .continuous) {
@@ -88,7 +87,7 @@ final class ServiceResponder: Sendable {
             deadline: arrival.deadline, isHurried: arrival.isHurried, isDirect: arrival.isDirect,
             admissionError: arrival.admissionError)
         var result = await TraceContext.$current.withValue(arrival.trace) {
-            // Bind `priority` only if it differs, because each task-local binding is copied into the handler's task.
+            // Do not rebind an unchanged `priority`: each task-local binding must be copied into the handler's task.
             guard priority != RequestPriority.current else { return await self.dispatch(request, context, terms) }
             return await RequestPriority.$current.withValue(priority) { await self.dispatch(request, context, terms) }
         }
@@ -155,7 +154,7 @@ final class ServiceResponder: Sendable {
                 if TargetSpelling.hasEscapes(request.head.path ?? "") { request = try spelling.respelled(request) }
                 result = try await admitted(request, context, terms)
             }
-            // An error status without a body gets a problem as its body.
+            // If the handler returned an error status with an empty body, send a `Problem` as the body.
             guard result.status.code >= 400, result.body.contentLength == 0, request.method != .head else {
                 return result
             }
@@ -172,7 +171,6 @@ final class ServiceResponder: Sendable {
         }
     }
 
-    /// Runs the handler if the policy admits the request.
     private func admitted(_ request: Request, _ context: ServiceContext, _ terms: Terms) async throws -> Response {
         if Self.unlimitedPaths.contains(request.uri.path) { return try await handled(request, context, terms) }
         do {
@@ -186,7 +184,7 @@ final class ServiceResponder: Sendable {
                 }
             }
         } catch let rejection as ResilienceError {
-            // Convert only a rejection by the host's own `policy`. One from a policy inside the handler is rethrown.
+            // Convert a rejection by the host's `policy` to a `Problem`. Rethrow errors of the handler's own policies.
             if let problem = Problem(refusal: rejection, of: policy) { throw problem }
             throw rejection
         }
@@ -197,7 +195,8 @@ final class ServiceResponder: Sendable {
     private func handled(_ request: Request, _ context: ServiceContext, _ terms: Terms) async throws -> Response {
         let (control, deadline) = (terms.control, terms.deadline)
         if terms.isDirect {
-            // Register this task for cancellation first, so that it cannot miss a deadline timer that fires meanwhile.
+            // Register this task with `control` before the deadline check. In the opposite order, a deadline timer that
+            // fires between the two steps would find no task to cancel.
             control.beginHandler(until: deadline)
             defer { control.endHandler() }
             return try await deadline.runInCurrentTask(on: time) {
@@ -270,7 +269,7 @@ final class ServiceResponder: Sendable {
     private func response(_ problem: Problem, to request: Request, context: ServiceContext) -> Response {
         var problem = problem
         if problem.instance == nil { problem.instance = "urn:trace:\(context.trace.traceID)" }
-        // A trace span has only the status, so for a 5xx in a sampled trace, log the detail at a level that is visible.
+        // A span records the status but not the problem's detail, so log a 5xx of a sampled trace at notice level.
         context.logger.log(
             level: problem.status >= 500 && context.trace.isSampled && TelemetryRecorder.isOn ? .notice : .debug,
             "rejected",

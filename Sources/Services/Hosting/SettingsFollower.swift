@@ -37,7 +37,7 @@ struct SettingsFollower: Service {
             }
         }
         guard valid != before else { return }
-        // Update the policy only if its own settings changed, so as not to undo a `policy.update` made by the program.
+        // Update the policy only if its settings changed, because doing so overwrites a `policy.update` by user code.
         if policy(valid) != policy(before) { host.policy.update(policy(valid)) }
         let settings = settings(valid)
         host.live.update(settings, logLevel: valid[.logLevel] == nil ? nil : settings.logLevel)

@@ -15,7 +15,7 @@ package struct SimulatedHost: Sendable {
 
 /// A simulated network, which gives each `ServiceHost` a port number and serves it without real sockets.
 package protocol SimulatedListener: AnyObject, Sendable {
-    /// Returns a new port, on which `host` is served in the current process.
+    /// Starts serving `host` on a new simulated port of the current process, and returns the port number.
     func open(_ host: SimulatedHost) -> Int
     /// Refuses further connections to a port.
     func close(port: Int)

@@ -3,8 +3,8 @@ import Foundation
 import Hummingbird
 
 /// Normalizes a request target for route lookup (RFC 3986, section 6.2.2), so that a route matches every equivalent
-/// spelling. Characters that a segment cannot hold, above all a slash, stay escaped until `ParameterDecoding` decodes
-/// them after routing. Dot segments are not resolved: `..` is a segment like any other, escaped or not.
+/// spelling. Characters that a path segment must escape, such as a slash, stay escaped until `ParameterDecoding`
+/// decodes them after routing. Dot segments are not resolved: `..` is an ordinary segment, whether escaped or not.
 struct TargetSpelling: Sendable {
     /// The literal route segments that a URI would have to escape, such as `grüße`.
     private let literals: Set<String>
@@ -20,8 +20,8 @@ struct TargetSpelling: Sendable {
         self.literals = Set(literals.filter { Self.spelled($0) != $0 && !$0.contains(where: "%?#".contains) })
     }
 
-    /// - Throws: `Problem` 400 for a null byte, which databases truncate at or reject (RFC 3986, section 7.3); in the
-    ///   path also for a percent sign that begins no escape, and for escapes that are not UTF-8.
+    /// - Throws: `Problem` 400 if the target has a null byte, which databases reject or treat as the end of a string
+    ///   (RFC 3986, section 7.3), or if the path has a malformed percent escape or does not decode to UTF-8.
     func respelled(_ request: Request) throws -> Request {
         guard let target = request.head.path, let respelled = try respelled(target) else { return request }
         var head = request.head
@@ -46,8 +46,8 @@ struct TargetSpelling: Sendable {
         return target.withUTF8 { $0.contains { $0 == UInt8(ascii: "%") || $0 == UInt8(ascii: "+") } }
     }
 
-    /// Normalizes a query. `+` becomes `%20`, as Hummingbird does not always read it as a space. Names are decoded, as
-    /// Hummingbird decodes only values. A stray `%` is taken literally, because browsers send `?off=10%`.
+    /// Normalizes a query. `+` becomes `%20`, because Hummingbird does not always read `+` as a space. Parameter names
+    /// are decoded, because Hummingbird decodes only values. A stray `%` is literal, since browsers send `?off=10%`.
     private func respelled(query: Substring) throws -> String {
         let pairs = try query.utf8.split(separator: UInt8(ascii: "&"), omittingEmptySubsequences: false).map { pair in
             let end = pair.firstIndex(of: UInt8(ascii: "=")) ?? pair.endIndex

@@ -6,7 +6,7 @@ import Logging
 
 /// A client's resilience policy and metrics for one service.
 final class Callee: Sendable {
-    /// An edge of the service call graph. It times the successful or the failed calls from one calling service.
+    /// An edge of the service call graph: the timer for the calls from `caller` that had one outcome (ok or error).
     private struct Edge {
         let caller: String?
         let hasFailed: Bool
@@ -17,10 +17,9 @@ final class Callee: Sendable {
     /// Whether this service has a policy configuration of its own, instead of the client's default configuration.
     let isDedicated: Bool
     private let service: String
-    /// The call timeout. It is kept out of `policy` and applied by the client, because a request may override it.
+    /// The call timeout. The client enforces it instead of `policy`, because a request may override it.
     private let deadline: Locked<Duration?>
     private let successTimer: Timer
-    /// The timers of calls to this service. Each calling service in this process has one per outcome (ok or error).
     private let edges = Locked<[Edge]>([])
     private let partitions: Locked<[Int: Callee]> = Locked([:])
 
@@ -43,7 +42,7 @@ final class Callee: Sendable {
         for callee in partitions.withLock({ $0 }).values { callee.update(configuration) }
     }
 
-    /// Returns the `Callee` for one partition (shard) of the service. It has the same settings but separate state.
+    /// Returns the `Callee` for one partition (shard) of the service. It has a separate policy with the same settings.
     func partition(_ number: Int, on time: TimeSource, _ logger: Logger) -> Callee {
         partitions.withLock { partitions in
             if let known = partitions[number] { return known }

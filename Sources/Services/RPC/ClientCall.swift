@@ -32,7 +32,7 @@ final class ClientCall: @unchecked Sendable {
         /// Whether the service's circuit breaker has already counted this call as failed.
         var isCounted = false
 
-        /// The instances tried so far, including those yet to respond, so that a hedged attempt goes elsewhere.
+        /// The instances tried so far. It includes attempts still in flight, so that a hedged attempt avoids them too.
         var tried: [EndpointTable.ID] { first.map { [$0] + others } ?? [] }
 
         mutating func add(_ id: EndpointTable.ID) {

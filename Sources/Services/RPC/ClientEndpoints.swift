@@ -5,7 +5,7 @@ import ApusResilience
 
 /// A client's endpoint tables, one for each service that it calls.
 struct ClientEndpoints {
-    /// An instance, with its local endpoint if it runs in this process.
+    /// A service instance. If it runs in this process, `local` reaches it without the network.
     final class Target: Sendable {
         let instance: ServiceInstance
         let local: LocalEndpoint?
@@ -136,8 +136,8 @@ struct ClientEndpoints {
         return service
     }
 
-    /// Returns the indices of the in-process targets, which calls should prefer. Returns none if that would override
-    /// a balancing strategy other than `leastRequest`, or the unequal weights of a canary rollout.
+    /// Returns the indices of the in-process targets, which calls should prefer. Returns none if the strategy is not
+    /// `leastRequest` or the weights differ (as in a canary rollout), because a preference would override that choice.
     private func preferred(among targets: [Target]) -> [Int] {
         let weight = targets[0].instance.weight
         guard configuration.balancing == .leastRequest, targets.allSatisfy({ $0.instance.weight == weight }) else {

@@ -25,14 +25,15 @@ struct ClientPolicies {
         return callee
     }
 
-    /// Replaces the default policy. Returns the `Callee`s that use it, for the caller to update after unlocking.
+    /// Replaces the default configuration. Returns the `Callee`s that use it, which the caller must update after
+    /// releasing the lock.
     mutating func update(_ configuration: ResiliencePolicy.Configuration) -> [Callee] {
         self.configuration = configuration
         return callees.values.filter { !$0.isDedicated } + (others.map { [$0] } ?? [])
     }
 
-    /// Gives `service` a policy configuration of its own. Returns nil if that creates a new `Callee`. If the service
-    /// already has a dedicated `Callee`, returns it unchanged, for the caller to update after unlocking.
+    /// Creates a dedicated `Callee` for `service` with `configuration`, and returns nil. If the service already has a
+    /// dedicated `Callee`, returns that one unchanged, and the caller must update it after releasing the lock.
     mutating func dedicate(
         _ configuration: ResiliencePolicy.Configuration, to service: String, on time: TimeSource, _ logger: Logger
     ) -> Callee? {

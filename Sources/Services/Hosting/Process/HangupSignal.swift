@@ -6,7 +6,7 @@ public import ServiceLifecycle
 import UnixSignals
 
 /// Runs the services of a server until SIGTERM or SIGINT, and then shuts them down in reverse order. SIGHUP calls the
-/// process's `ReloadHandler`s; if it comes from a closed terminal, it acts as SIGTERM.
+/// process's `ReloadHandler`s. A SIGHUP caused by closing the terminal also shuts the services down.
 ///
 /// - Parameters:
 ///   - shutdownTimeout: the time after which a graceful shutdown becomes a cancellation; nil for no limit.
@@ -68,7 +68,7 @@ package enum HangupSignal {
         }
     }
 
-    /// Why the controlling terminal cannot be opened; nil if it can.
+    /// The `errno` from opening the controlling terminal; nil if the terminal can be opened.
     private static var terminalError: Int32? {
         let descriptor: Int32 = open("/dev/tty", O_RDONLY | O_NONBLOCK | O_CLOEXEC)
         guard descriptor >= 0 else { return errno }

@@ -15,7 +15,7 @@ final class HostClaim: Sendable {
         let processPort: Int?
     }
 
-    /// The claims of all hosts in the process, in order of precedence.
+    /// The claims of all hosts in the process. If several hosts want `PORT`, the first in this list gets it.
     private static let entries: Locked<[Entry]> = Locked([])
 
     let id: String
@@ -46,7 +46,7 @@ final class HostClaim: Sendable {
         Self.entries.withLock { [token] entries in entries.removeAll { $0.token == token } }
     }
 
-    /// Moves this host to the front, so that it gets `PORT` even if other hosts were created before it.
+    /// Moves this host to the front of `entries`, so that it gets `PORT` even if other hosts were created before it.
     func takePrecedence() {
         Self.entries.withLock { entries in
             entries = entries.filter { $0.token == token } + entries.filter { $0.token != token }

@@ -6,8 +6,8 @@ package import Logging
 import Metrics
 public import ServiceLifecycle
 
-/// Reads a configuration again when the process gets SIGHUP. It takes effect while it runs as a service, anywhere in a
-/// process that was started by `runServer`, `ServiceHost.runService` or `AppProcess.run`.
+/// Reloads a configuration when the process gets SIGHUP. The handler is active only while it runs as a service,
+/// anywhere in a process that was started by `runServer`, `ServiceHost.runService` or `AppProcess.run`.
 ///
 /// ```swift
 /// host.add(ReloadHandler("prices") { try prices.replace(with: PriceList(file: path)) })
@@ -31,7 +31,7 @@ public final class ReloadHandler: Service {
     private let lastResult: Locked<Bool?> = Locked(nil)
 
     /// - Parameters:
-    ///   - name: the configuration's name in the log and in the label `config`, such as "rules".
+    ///   - name: the configuration's name, such as "rules", used in the log and as the gauge's `config` label.
     ///   - action: reads and applies the configuration. If it throws, it must change nothing. Calls never overlap.
     public convenience init(_ name: String, action: @escaping @Sendable () async throws -> Void) {
         self.init(name, isWatched: false, action: action)
@@ -45,7 +45,7 @@ public final class ReloadHandler: Service {
         self.action = action
     }
 
-    /// Creates a handler that only validates a certificate and its key. The next TLS handshake loads them by itself.
+    /// Creates a handler that only validates a certificate and its key, since the next TLS handshake reloads them.
     package convenience init(certificate: String, key: String) {
         self.init("certificate \(certificate)", isWatched: true) {
             _ = try CertificateFiles(certificate: certificate, key: key)
@@ -92,7 +92,7 @@ public final class ReloadHandler: Service {
 }
 
 extension Logger {
-    /// A copy of the logger that always logs notices, because only the log shows an operator what a signal did.
+    /// A copy of the logger that never filters out notices. The log is an operator's only way to see a signal's effect.
     var withNotices: Logger {
         var logger: Logger = self
         logger.logLevel = min(logLevel, .notice)

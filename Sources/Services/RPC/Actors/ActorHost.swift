@@ -14,9 +14,9 @@ public import ServiceLifecycle
 ///     let host = ServiceHost("carts", id: id, store: store, services: [actors], rpc: [actors.rpc])
 public final class ActorHost: Service {
     public struct Settings: Sendable {
-        /// The maximum number of active actors. A call that needs another is rejected with 503.
+        /// The maximum number of active actors. A call that would activate one more is rejected with 503.
         public var maxActors = 100_000
-        /// An idle actor is dropped after at least this long, and at most twice as long.
+        /// The time after which an idle actor is dropped. It can take up to twice this long.
         public var maxIdle = Duration.seconds(900)
 
         public init() {}
@@ -25,14 +25,15 @@ public final class ActorHost: Service {
     private struct Activation {
         let actor = Signal<any DistributedActor>()
         var calls = 0
-        /// Set by each `dropIdle` sweep and cleared when a call ends. The next sweep drops the actor if it is set.
+        /// Set by each `dropIdle` sweep and cleared when a call ends. A sweep that finds it already set drops the
+        /// actor, unless a call is running.
         var isIdle = false
         /// Set when the actor has moved to another instance. New calls are rejected, and the actor is dropped as soon
         /// as its running calls have ended.
         var isRetired = false
     }
 
-    /// The maximum size of a key in UTF-8.
+    /// The maximum length of an actor's key, in UTF-8 bytes.
     public static let maxKeyBytes = 1024
 
     private let system: ServiceActorSystem
@@ -47,7 +48,7 @@ public final class ActorHost: Service {
         self.kinds = Dictionary(kinds.map { ($0.name, $0) }) { first, _ in first }
     }
 
-    /// The service to pass to the `ServiceHost`, which needs a port for RPC.
+    /// The RPC service that receives the actors' calls. Pass it to a `ServiceHost` that has `HostSettings.rpcPort` set.
     public var rpc: RPCService {
         RPCService(ActorCall.method.signature.service) { $0.on(ActorCall.method) { try await self.handle($0) } }
             .internalOnly
@@ -95,8 +96,8 @@ public final class ActorHost: Service {
         let (address, kind) = (call.address, try kind(for: call))
         let (signal, isFirst) = try enter(address)
         defer { leave(address, signal) }
-        // Check ownership only after `enter` has added the actor to `activations`. If the actor moves to another
-        // instance after this check, `run` then finds it there and retires it.
+        // Check ownership only after `enter` has added the actor to `activations`. If ownership moves to another
+        // instance after this check, `run` is then sure to find the actor in `activations` and retire it.
         guard owns(address) else {
             let problem = Self.rejection("\(address) does not live on \(instance).", policy: "actor-placement")
             retire(address)

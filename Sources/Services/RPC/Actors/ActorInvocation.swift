@@ -15,7 +15,7 @@ struct ActorCall: Codable {
     let address: ActorAddress
     /// The mangled name of the method.
     let target: String
-    /// Each argument is encoded as JSON.
+    /// The JSON encoding of each argument.
     let arguments: [Data]
 }
 

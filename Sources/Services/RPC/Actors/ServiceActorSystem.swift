@@ -12,8 +12,9 @@ public import Logging
 ///     let cart = try system.actor(Cart.self, key: "ada", of: "carts")
 ///     let count = try await cart.add("nest-box")
 ///
-/// Calls use `RPCWire.frames`. They throw the method's error if it is a `Problem` or one of `errors`, and 502 or 503
-/// while the actor's instance is down (see `ServiceClient.send`). A call that may have begun is never retried.
+/// Calls use `RPCWire.frames`. They rethrow the method's error if it is a `Problem` or its type is listed in `errors`.
+/// They throw a `Problem` with status 502 or 503 while the actor's instance is down (see `ServiceClient.send`). A call
+/// that may have started running is never retried.
 public final class ServiceActorSystem: DistributedActorSystem {
     public typealias ActorID = ActorAddress
     public typealias InvocationEncoder = ActorInvocation
@@ -83,7 +84,8 @@ public final class ServiceActorSystem: DistributedActorSystem {
     public func resolve<Actor: DistributedActor>(id: ActorAddress, as type: Actor.Type) throws -> Actor?
     where Actor.ID == ActorAddress { nil }
 
-    /// An actor that was not created by an `ActorHost` gets no service name, so it can only be used locally.
+    /// Returns a new actor's address. Unless an `ActorHost` creates the actor, the address has no service name, and the
+    /// actor can be used only locally.
     public func assignID<Actor: DistributedActor>(_ type: Actor.Type) -> ActorAddress where Actor.ID == ActorAddress {
         let name = String(reflecting: type)
         if let address = Self.activating, address.type == name { return address }

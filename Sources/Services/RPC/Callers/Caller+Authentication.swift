@@ -4,7 +4,7 @@ extension Caller {
     /// Verifies a bearer token and returns its caller.
     package typealias Authenticate = @Sendable (_ bearerToken: String) async throws -> Caller
 
-    /// Returns the caller for the `Authorization` fields of a call, which is anonymous without a bearer token.
+    /// Authenticates a call from its `Authorization` fields. Returns `anonymous` if they hold no bearer token.
     ///
     /// - Throws: `Problem` 400 for several fields or a malformed token, or what `authenticate` throws.
     package static func authenticated(_ fields: [String], by authenticate: Authenticate) async throws -> Caller {
@@ -16,7 +16,8 @@ extension Caller {
 }
 
 extension RPCService {
-    /// Returns a service that sets `Caller.current` from the token of each call, on protocols other than plain HTTP.
+    /// Returns a copy of the service that sets `Caller.current` from each call's bearer token. HTTP requests do not
+    /// need this wrapper, because `ServiceResponder` authenticates them.
     package func authenticating(by authenticate: Caller.Authenticate?) -> RPCService {
         guard let authenticate else { return self }
         return withinEach(method: { _ in CallAuthenticator(authenticate) })

@@ -33,7 +33,7 @@ public struct Caller: Sendable, Hashable, CustomStringConvertible {
         claims = [:]
     }
 
-    /// The subject of a caller that must have authenticated.
+    /// The caller's `subject`, for handlers that require an authenticated caller.
     ///
     /// - Throws: `Problem` 401 with `WWW-Authenticate` if the caller is anonymous.
     public var user: String {
@@ -59,7 +59,7 @@ public struct Caller: Sendable, Hashable, CustomStringConvertible {
         try await CallCredentials.$current.withValue(.outgoing(BearerToken(token))) { try await body() }
     }
 
-    /// Runs work that is shared between callers, without the caller and the token of the current task.
+    /// Runs `body` without the current task's caller and token. Use it for work that is shared between callers.
     package static func anonymously<Value>(_ body: () async throws -> Value) async rethrows -> Value {
         try await $current.withValue(.anonymous) {
             try await CallCredentials.$current.withValue(nil) { try await body() }

@@ -3,14 +3,14 @@ import ApusObservability
 import ApusPrimitives
 import ApusResilience
 
-/// Delays a batch, so that calls that arrive together end up in the same one.
+/// A queue that can delay its next batch, so that calls that arrive together end up in the same batch.
 package protocol BatchHolding: Sendable {
     /// Stops scheduling batches. The caller must call `release` afterwards, with no `await` between the two calls.
     func hold()
     func release()
 }
 
-/// A batch handler did not return one result for each input.
+/// The error thrown when a batch handler does not return exactly one result for each input.
 struct BatchCountError: Error, CustomStringConvertible {
     let description: String
 
@@ -20,8 +20,8 @@ struct BatchCountError: Error, CustomStringConvertible {
     }
 }
 
-/// Collects the calls of a batch handler. The first call schedules a task, which takes all calls that have arrived by
-/// the time it starts. No timer is involved, and batches grow only when the executor is busy.
+/// Groups calls into batches for a batch handler. The first call schedules a task, which takes all calls that have
+/// arrived by the time the task starts. No timer is involved, so batches grow only when the executor is busy.
 package final class BatchQueue<Input: Sendable, Output: Sendable>: BatchHolding {
     package typealias Handler = @Sendable ([RPCCall<Input>]) async throws -> [Result<Output, any Error>]
 
@@ -31,7 +31,7 @@ package final class BatchQueue<Input: Sendable, Output: Sendable>: BatchHolding 
         let crashScope: CrashScope? = CrashScope.current
     }
 
-    // Safe: it is used only under the lock of its queue.
+    // Safe: a batch is accessed only under the lock of its queue's `state`.
     private final class Batch: @unchecked Sendable {
         var entries: [Entry] = []
         var task: Task<Void, Never>?
@@ -67,7 +67,8 @@ package final class BatchQueue<Input: Sendable, Output: Sendable>: BatchHolding 
     package func release() {
         state.withLock { state in
             state.holds -= 1
-            // Start the open batch even if `holds` is not zero yet, or overlapping `hold` calls could delay it forever.
+            // Start the open batch even if other holds remain. Waiting for `holds` to reach zero could take forever,
+            // because holds can keep overlapping.
             if let batch = state.open { schedule(batch) }
         }
     }

@@ -1,10 +1,10 @@
-/// An HTTP path that identifies an RPC call: its REST path or "/Service/Method". Access rules for either path apply to
-/// the call on every protocol.
+/// An HTTP path that identifies an RPC call: either the method's REST path or "/Service/Method". An access rule that
+/// matches either path applies to the call, whichever protocol the call arrives on.
 package struct CallPath: Sendable {
     /// A function that throws if the access rules deny a call with these paths.
     package typealias Check = @Sendable ([CallPath]) async throws -> Void
 
-    /// Boxes a `Check` for the task-local below. Optimized Swift 6.3 code crashes if it holds the closure directly.
+    /// Boxes a `Check`, because optimized Swift 6.3 code crashes if the task-local below holds the closure directly.
     private struct Binding: Sendable {
         let check: Check
     }
@@ -20,7 +20,7 @@ package struct CallPath: Sendable {
     /// True for the method's REST path, and false for a path derived from the method's name.
     package let isREST: Bool
 
-    /// Runs a handler without the access rules of its incoming call, which must not apply to the calls that it makes.
+    /// Runs a handler with the incoming call's access rules cleared, so that they do not apply to its outgoing calls.
     static func unchecked<Value>(_ body: () async throws -> Value) async rethrows -> Value {
         try await $binding.withValue(nil) { try await GatewayRules.$current.withValue(nil) { try await body() } }
     }
@@ -52,8 +52,8 @@ extension RPCSignature {
 }
 
 extension RPCService {
-    /// A copy of this service whose methods count as paths under `/internal`, so that a gateway that denies those paths
-    /// also denies these methods to outside clients.
+    /// A copy of this service whose calls are also checked against gateway rules as "/internal/Service/Method". A
+    /// gateway that denies `/internal` therefore denies these methods to outside clients.
     package var internalOnly: RPCService {
         replacingBodies { method, body in
             let paths = [CallPath(method: "POST", path: "/internal/\(method.service)/\(method.method)", isREST: false)]

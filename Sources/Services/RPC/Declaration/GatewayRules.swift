@@ -3,8 +3,8 @@ import ApusPatterns
 
 /// The rules by which a gateway allows or denies paths for one request. The gateway sends them in a header.
 ///
-/// The service host checks non-REST calls against them, because only the host knows the REST path of each method.
-/// A call must pass every value of the header, so a client that adds a value of its own cannot gain access.
+/// The service host checks non-REST calls against the rules, because only the host knows each method's REST path. Every
+/// value of the header must allow a call, so a client cannot gain access by adding a value of its own.
 package struct GatewayRules: Sendable {
     private typealias Rule = GatewayRulesHeader.Rule
 
@@ -15,7 +15,7 @@ package struct GatewayRules: Sendable {
     package let isCatchAll: Bool
     private var lists: [[(rule: Rule, regex: LinearRegex?)]] = []
 
-    /// Returns nil for a request that did not come through a gateway.
+    /// Parses the header's values. Returns nil if there are none, as for a request that did not come through a gateway.
     package init?(_ values: [String]) {
         guard !values.isEmpty else { return nil }
         let isShort = values.reduce(0) { $0 + $1.utf8.count } <= GatewayRulesHeader.maxBytes
@@ -54,9 +54,7 @@ package struct GatewayRules: Sendable {
         return try await $current.withValue(rules) { try await CallPath.checking(by: { try rules.check($0) }, body) }
     }
 
-    /// Checks the paths of one call.
-    ///
-    /// - Throws: `Problem` 403 if one of them is denied.
+    /// - Throws: `Problem` 403 if the rules deny any of `paths`, which all identify the same call.
     package func check(_ paths: [CallPath]) throws(Problem) {
         for call in paths where !lists.allSatisfy({ Self.allows(call, by: $0) }) {
             throw .forbidden("The gateway does not allow this call.")

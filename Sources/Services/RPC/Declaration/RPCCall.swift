@@ -1,10 +1,10 @@
 public import ApusObservability
 public import ApusResilience
 
-/// One call in a batch: its input, and the context that an ordinary handler reads from its task.
+/// One call in a batch: its input, and the context that a non-batch handler would read from task-local values.
 public struct RPCCall<Input: Sendable>: Sendable {
     public let input: Input
-    /// The SPIFFE ID that the caller has proven; nil outside the mesh. See `CallingWorkload.id`.
+    /// The caller's verified SPIFFE ID; nil outside the service mesh. See `CallingWorkload.id`.
     public let caller = CallingWorkload.id
     /// The user or program that made the call. `Caller.current` is anonymous in a batch handler.
     public let principal: Caller = .current

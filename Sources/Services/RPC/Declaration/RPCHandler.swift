@@ -1,6 +1,6 @@
 import NIOCore
 
-/// An encoded value of a call. Each protocol supplies its own encoding.
+/// The encoded input or output of a call. Each RPC protocol supplies its own encoding.
 protocol RPCPayload: Sendable {
     /// The size of the encoded input, which is checked against a method's size limit. The default implementation is 0.
     var byteCount: Int { get }

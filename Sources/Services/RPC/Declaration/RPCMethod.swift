@@ -26,7 +26,7 @@ public struct RPCMethod<Input: Codable & Sendable, Output: Codable & Sendable>: 
 public struct RPCStreamingMethod<Input: Codable & Sendable, Output: Codable & Sendable>: Sendable {
     public let signature: RPCSignature
 
-    /// - Parameter streaming: `.input`: many values in, one out; `.output`: one in, many out; `.both`.
+    /// - Parameter streaming: `.input` for client streaming, `.output` for server streaming, `.both` for bidirectional.
     public init(_ name: String, streaming: RPCSignature.Streaming) {
         precondition(streaming != .none, "\(name) streams nothing: use RPCMethod")
         signature = RPCSignature(name, .other, streaming, rest: nil)

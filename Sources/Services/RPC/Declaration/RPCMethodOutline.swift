@@ -15,6 +15,6 @@ extension RPCService {
 }
 
 extension TypeSchema {
-    /// Returns whether protoc generated the type, whose `Codable` conformance then does not describe its fields.
+    /// Returns whether protoc generated the type. The `Codable` conformance of such a type does not reveal its fields.
     package static func isGenerated(_ type: any Any.Type) -> Bool { type is any Message.Type }
 }

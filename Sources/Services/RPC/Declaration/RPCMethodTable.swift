@@ -1,4 +1,4 @@
-/// The handlers of some services, by the full name of their methods.
+/// The method handlers of a set of services, keyed by full method name, such as "Arith.Multiply".
 struct RPCMethodTable: Sendable {
     private let handlers: [String: RPCHandler]
 
@@ -6,7 +6,7 @@ struct RPCMethodTable: Sendable {
         handlers = Dictionary(services.flatMap(\.handlers).map { ($0.signature.name, $0) }) { first, _ in first }
     }
 
-    /// One hash for each method and its schemas, in ascending order.
+    /// The hash of each method's name and its input and output schemas, in ascending order.
     var fingerprints: [UInt64] { handlers.map { $1.fingerprint.combined(with: $0) }.sorted() }
 
     subscript(name: String) -> RPCHandler? { handlers[name] }

@@ -8,7 +8,7 @@ public protocol RPCMiddleware: Sendable {
     ) async throws -> Answer
 }
 
-/// Like `RPCMiddleware`, but for one method. It allocates less, since `run` is not generic and `call` does not escape.
+/// A one-method middleware that allocates less than `RPCMiddleware`: `run` is not generic and `call` does not escape.
 package protocol MethodMiddleware: AnyObject, Sendable {
     /// See `RPCMiddleware.run`. A streaming call returns an empty buffer.
     func run(_ call: @Sendable () async throws -> ByteBuffer) async throws -> ByteBuffer
@@ -49,7 +49,6 @@ extension RPCService {
         }
     }
 
-    /// Returns the service with `transform` applied to the errors of its calls.
     package func mappingErrors(_ transform: @escaping @Sendable (any Error) -> any Error) -> RPCService {
         replacingBodies { _, body in
             switch body {
@@ -59,8 +58,8 @@ extension RPCService {
         }
     }
 
-    /// Returns a copy in which the unary method `name` runs inside `limit` and rejects inputs above `maxBytes`.
-    /// If `isStrict` is false, that method also decodes JSON input leniently.
+    /// Returns a copy in which the unary method `name` runs inside the middleware `limit` and rejects inputs larger
+    /// than `maxBytes`. If `isStrict` is false, that method also ignores unknown members in JSON input.
     package func limiting(_ name: String, by limit: any MethodMiddleware, maxBytes: Int?, isStrict: Bool) -> Self {
         replacingBodies { signature, body in
             guard signature.name == name, case .unary(let call) = body else { return body }

@@ -12,7 +12,7 @@ struct RPCRoute: Hashable, Sendable, CustomStringConvertible {
     let method: String
     let segments: [Segment]
 
-    /// - Parameter text: such as "GET /products/{id}". It is a constant in the source, so a malformed one traps.
+    /// - Parameter text: a route such as "GET /products/{id}". A malformed route is a programming error, and traps.
     init(_ text: String) {
         let parts = text.split(separator: " ")
         precondition(

@@ -1,6 +1,6 @@
 extension RPCService {
-    /// Adds a handler that gets up to 256 calls that arrive together, on every protocol. A lone call is a batch of one
-    /// and does not wait for further calls. Batches run concurrently.
+    /// Adds a handler that receives calls in batches: up to 256 calls that arrive together, over any protocol. A lone
+    /// call is a batch of one and does not wait for further calls. Batches run concurrently.
     ///
     ///     service.on(batch: Stock.count) { calls in
     ///         let counts = try await store.counts(of: calls.map(\.input))
@@ -11,8 +11,8 @@ extension RPCService {
     /// ends immediately, and the handler is cancelled when no call is left. The handler runs in a task of its own, with
     /// the latest deadline and the highest priority of its calls; each `RPCCall` has its own caller and trace.
     ///
-    /// - Parameter handler: returns one result for each call, in order; any other count fails all calls with 500. An
-    ///   error that it throws fails all calls.
+    /// - Parameter handler: returns one result for each call, in order. If the number of results is wrong, all calls
+    ///   fail with 500. If the handler throws, all calls fail with its error.
     public mutating func on<Input, Output>(
         batch method: RPCMethod<Input, Output>,
         _ handler: @escaping @Sendable ([RPCCall<Input>]) async throws -> [Result<Output, any Error>]
@@ -23,8 +23,8 @@ extension RPCService {
 
     /// Adds a batch handler that gets each distinct input once; calls with equal inputs share its result.
     ///
-    /// Use it only if the response does not depend on the caller. The method must be safe or idempotent. Otherwise it
-    /// behaves as `on(batch:_:)`.
+    /// Use this only if the response does not depend on the caller. The method must be declared safe or idempotent. In
+    /// all other respects this behaves like `on(batch:_:)`.
     ///
     /// - Parameter handler: returns one result for each input, in order.
     public mutating func on<Input: Hashable, Output>(

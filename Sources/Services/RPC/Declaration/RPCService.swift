@@ -87,7 +87,7 @@ public struct RPCService: Sendable {
 }
 
 extension RPCMethod {
-    /// Runs `handler` if the access check allows it. Not inlined, to keep the async frame of unchecked calls small.
+    /// Runs `handler` if `check` allows the call. Inlining this would enlarge the async frame of calls with no check.
     @inline(never)
     fileprivate func respond(
         _ payload: any RPCPayload, checkedBy check: CallPath.Check, _ handler: (Input) async throws -> Output

@@ -5,7 +5,7 @@ struct Frame: Equatable, Sendable {
     enum Kind: UInt8, CaseIterable, Sendable {
         /// The server's first frame. Its `call` field holds the limit of calls in flight instead of a call ID. The
         /// payload is the maximum `FrameEnvelope` size (4 bytes), feature bits (1 byte) and a schema hash for each
-        /// method (8 bytes each). Servers of earlier releases omit the later parts.
+        /// method (8 bytes each). An older server may omit trailing fields of the payload.
         case hello = 1
         /// Begins a unary call. The payload is a `FrameCallHead` followed by the input.
         case call
@@ -30,7 +30,7 @@ struct Frame: Equatable, Sendable {
         case envelope
     }
 
-    /// The bytes that a client sends first. The leading zero tells this protocol from the others that share the port.
+    /// The bytes that a client sends first. The leading zero distinguishes this protocol from others on the same port.
     static let preface = Array("\0APUS/1\n".utf8)
     /// The header size: 4 bytes for the payload length, 1 for the kind and 8 for the call ID.
     static let headerBytes = 13

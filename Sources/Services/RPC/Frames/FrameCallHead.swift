@@ -92,7 +92,7 @@ struct FrameCallHead: Equatable, Sendable {
         return bytes
     }
 
-    /// Writes the head as `init(of:reading:)` reads it.
+    /// Writes the head in the compact form that a `FrameEnvelope` uses, which `init(of:reading:)` reads.
     func write(inEnvelope bytes: inout ByteBuffer) {
         let flags: UInt8 = (trace?.isSampled == true ? 1 : 0) | (trace?.isRandom == true ? 2 : 0)
         bytes.writeMultipleIntegers(trace?.traceID.high ?? 0, trace?.traceID.low ?? 0, trace?.spanID.value ?? 0, flags)
@@ -100,7 +100,7 @@ struct FrameCallHead: Equatable, Sendable {
         writeTail(to: &bytes)
     }
 
-    /// Runs the handler of a call that has just arrived, in the caller's context.
+    /// Runs the handler of a call that has just arrived, with the trace, priority, token and deadline of this head.
     func run(_ body: @Sendable () async throws -> ByteBuffer) async throws -> ByteBuffer {
         guard trace != nil || priority != .normal || token != nil else { return try await withinTimeout(body) }
         return try await TraceContext.$current.withValue(trace?.child()) {

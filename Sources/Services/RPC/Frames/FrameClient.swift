@@ -16,7 +16,8 @@ public final class FrameClient: Sendable {
         package let reason: String
     }
 
-    /// An executor for the connection's event loop. A task that prefers it saves two thread hops per call.
+    /// An executor for the connection's event loop. Using it as a task's executor preference saves two thread hops per
+    /// call.
     public let taskExecutor: any TaskExecutor
     private let handler: FrameClientHandler
     private let loop: any EventLoop
@@ -45,7 +46,8 @@ public final class FrameClient: Sendable {
             .whenFailure { [handler] in handler.end("\($0)") }
     }
 
-    /// Calls a method with the current task's deadline, priority and trace. Cancelling the task cancels the handler.
+    /// Calls a method with the current task's deadline, priority and trace. Cancelling the task also cancels the
+    /// handler on the server.
     ///
     /// - Throws: the service's `Problem`; 502 if the connection failed, 503 if the call was not sent, 504 if the
     ///   deadline passed; `CancellationError`.
@@ -90,7 +92,7 @@ public final class FrameClient: Sendable {
 
     package var takesCalls: Bool { handler.newCallError.withLock { $0 == nil } }
 
-    /// - Throws: the same errors as `WireConnection.call`.
+    /// - Throws: the server's `Problem`; `WireFailure` if there is no response; `CancellationError`.
     func response<Input, Output>(
         to head: FrameCallHead, _ method: RPCMethod<Input, Output>, _ input: Input, encoded: ByteBuffer
     ) async throws -> FrameValue {
@@ -100,7 +102,7 @@ public final class FrameClient: Sendable {
         return FrameValue(bytes: begun.output)
     }
 
-    /// - Throws: `WireFailure` only before `sending` and `receiving` have begun.
+    /// - Throws: `WireFailure` if the stream cannot be opened, but never after `sending` and `receiving` have begun.
     func stream<Input: Encodable, Output: Decodable, Result: Sendable>(
         _ head: FrameCallHead, _ sending: @escaping @Sendable (RPCSender<Input>) async throws -> Void,
         _ receiving: (RPCValues<Output>) async throws -> Result
@@ -130,8 +132,8 @@ public final class FrameClient: Sendable {
         carriesContext ? FrameCallHead(method, on: .continuous) : FrameCallHead(withoutContext: method)
     }
 
-    /// Starts a call with `input`, which is encoded by field number. If the server turns out to have different schemas
-    /// for the method, starts the call with the input that `byName` encodes by field name instead.
+    /// Starts a call with `input`, which is encoded by field number. If the server's schemas for the method differ from
+    /// the client's, starts the call again with the result of `byName`, which is the input encoded by field name.
     private func begin(
         _ kind: Frame.Kind, _ head: FrameCallHead, _ input: ByteBuffer, of schemas: SchemaFingerprint,
         mayShareFrame: Bool, byName: () throws -> ByteBuffer
@@ -148,7 +150,7 @@ public final class FrameClient: Sendable {
         _ kind: Frame.Kind, _ head: FrameCallHead, _ input: ByteBuffer, fingerprint: UInt64?, mayShareFrame: Bool
     ) async throws -> (call: FrameClientHandler.Call, output: ByteBuffer) {
         var call: FrameClientHandler.Call?
-        // `handler.inbox` does not retain `handler`, which must stay alive to reject the call if the connection ends.
+        // Keep `handler` alive so that it can fail the call if the connection ends. Its `inbox` holds it only weakly.
         defer { withExtendedLifetime(handler) {} }
         do {
             let output = try await Waiter<ByteBuffer>.wait { waiter in

@@ -3,7 +3,7 @@ import ApusPrimitives
 import DequeModule
 import NIOCore
 
-/// The client side of a frames connection. Calls queue while the server's limit of calls in flight is reached.
+/// The client side of an `RPCWire.frames` connection. Calls beyond the server's in-flight limit wait in a queue.
 // Safe: it is confined to its event loop, and callers reach it through its inbox.
 final class FrameClientHandler: ChannelInboundHandler, @unchecked Sendable {
     typealias InboundIn = ByteBuffer
@@ -17,7 +17,8 @@ final class FrameClientHandler: ChannelInboundHandler, @unchecked Sendable {
         let kind: Frame.Kind
         let head: FrameCallHead
         let input: ByteBuffer
-        /// The hash of the method's name and schemas, which the server must share; nil if values are encoded by name.
+        /// The hash of the method's name and schemas. The call is sent only if the server has the same hash or lists no
+        /// hashes. Nil if values are encoded by field name, which needs no matching schemas.
         let fingerprint: UInt64?
         /// Whether the call may share a `FrameEnvelope` with other calls of the same method.
         let mayShareFrame: Bool
@@ -120,8 +121,8 @@ final class FrameClientHandler: ChannelInboundHandler, @unchecked Sendable {
         for post in inbox.takeAll() {
             switch post {
             case .begin(let call):
-                // Queue the calls and start them together after this loop, so that several can share one frame. Start
-                // them early only if the queue is full, to make room for this call.
+                // Calls are normally only queued here and started after this loop, so that several can share one frame.
+                // If the queue is full, start the queued calls now to make room for this call.
                 if waiting.count >= max(1, settings.maxCalls) { beginCalls() }
                 if let rejection {
                     call.fail(rejection)
