@@ -4,10 +4,11 @@ public import ApusPrimitives
 ///
 /// This is the client-side throttling of Google's "Site Reliability Engineering" (2016), chapter 21, "Handling
 /// Overload". A call is rejected with the probability `max(0, (requests − k × accepts) / (requests + 1))` over a
-/// window, where locally rejected calls count as requests. The formula alone takes about a window to recover after an
-/// outage, so one call is always admitted in each `probeInterval`. After a success, the probability falls linearly, and
-/// the earlier counts are discarded once no later call has failed for `recovery`. This is a pure value whose owner
-/// passes in the time and random numbers.
+/// window. `accepts` counts the successful calls, and `requests` counts all calls, including those rejected here.
+///
+/// The formula alone takes about a window to recover after an outage. To recover sooner, one call is always admitted in
+/// each `probeInterval`. After a success, the probability falls linearly to zero over `recovery`, and the counts are
+/// discarded if no later call fails by then. This is a pure value whose owner passes in the time and random numbers.
 public struct AdaptiveBreaker: Sendable {
     public typealias Outcome = CircuitBreaker.Outcome
 
@@ -84,7 +85,7 @@ public struct AdaptiveBreaker: Sendable {
         return Permit(started: now)
     }
 
-    /// Records the outcome of the call with `permit`, once for each permit.
+    /// Records the outcome of the call that got `permit`. Call this once for each permit.
     public mutating func record(_ permit: Permit, _ outcome: Outcome, at now: MonotonicTime) {
         switch outcome {
         case .ignored: return

@@ -5,8 +5,8 @@ extension CircuitBreaker {
     public enum Window: Hashable, Sendable {
         /// This many of the most recent calls: 1 to 65,536.
         case calls(Int)
-        /// The calls that ended within this period, 1 ms to a day. It is divided into 1 to 1,000 buckets of at least 1
-        /// ms, each of which expires as a whole.
+        /// The calls that ended within this period: 1 ms to a day. The period is divided into 1 to 1,000 buckets, each
+        /// at least 1 ms long, and the calls in a bucket expire together.
         case time(Duration, buckets: Int = 10)
 
         static let sizes = 1...65_536
@@ -38,14 +38,14 @@ extension CircuitBreaker {
         public let minimumCalls: Int
         /// The failure rate at which the breaker opens: 0.001 to 1.
         public let failureRateThreshold: Double
-        /// A call that takes longer counts as slow, whatever its outcome. It is positive, or nil to ignore latency.
+        /// The latency above which a call counts as slow, whatever its outcome: positive, or nil to ignore latency.
         public let slowCallDuration: Duration?
         /// The rate of slow calls at which the breaker opens: 0.001 to 1.
         public let slowCallRateThreshold: Double
         /// How long an open breaker rejects calls before it admits a trial call (a probe); not negative. It is also how
         /// long a probe may run before another call can replace it.
         public let openFor: Duration
-        /// The number of probes that a half-open breaker admits and computes its rates over: 1 to 1,024.
+        /// The number of trial calls from which a half-open breaker decides whether to close or reopen: 1 to 1,024.
         public let halfOpenProbes: Int
 
         static let rates = 0.001...1.0

@@ -3,11 +3,11 @@ public import ApusPrimitives
 extension Locked where State == CircuitBreaker {
     /// Calls `body` if the breaker permits it, and records the outcome.
     ///
-    /// A cancellation is not counted, unless `Deadline.current` has passed. Then it is a failure, so that a callee that
-    /// hangs opens the breaker.
+    /// A cancelled call is not counted, unless `Deadline.current` has passed. In that case it counts as a failure, so
+    /// that a callee that hangs opens the breaker.
     ///
     /// - Parameter outcome: classifies an error: `.failure` if the callee is at fault (a refused connection, a 500),
-    ///   `.success` if it rejected an invalid request (a 4xx), `.ignored` if it never started the call.
+    ///   `.success` if the callee rejected an invalid request (a 4xx), `.ignored` if it never started the call.
     /// - Throws: a `ResilienceError` with the code `.circuitOpen` if the call is rejected, or the error of `body`.
     public func run<Value>(
         on time: TimeSource = .continuous, outcome: (any Error) -> CircuitBreaker.Outcome = { _ in .failure },

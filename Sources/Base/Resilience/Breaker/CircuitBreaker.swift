@@ -13,7 +13,7 @@ public struct CircuitBreaker: Sendable {
         /// Calls are rejected. → `halfOpen` at the given time.
         case open(until: MonotonicTime)
         /// A few trial calls (probes) are admitted. → `open` as soon as their failure or slow-call rate reaches its
-        /// threshold; → `closed` as soon as the remaining probes can no longer raise either rate that far.
+        /// threshold; → `closed` as soon as neither threshold can be reached, whatever the remaining probes do.
         case halfOpen
         /// Calls are rejected until `forceClosed` or `reset`.
         case forcedOpen
@@ -55,7 +55,7 @@ public struct CircuitBreaker: Sendable {
     struct Verdict: Sendable {
         let counts: Counts
         let threshold: Double
-        /// The slow-call threshold if slow calls opened the breaker; nil if failures did.
+        /// The configured `slowCallDuration` if slow calls opened the breaker; nil if failures did.
         var slowerThan: Duration?
     }
 
@@ -128,7 +128,7 @@ public struct CircuitBreaker: Sendable {
         return Permit(generation: generation, probe: probe, started: now)
     }
 
-    /// Records the outcome of a call, once for each permit. Its latency is the time since `acquire`.
+    /// Records the outcome of a call; call this once for each permit. The call's latency is the time since `acquire`.
     ///
     /// - Returns: the change of state that this outcome caused.
     @discardableResult
@@ -156,8 +156,8 @@ public struct CircuitBreaker: Sendable {
         }
     }
 
-    /// Changes the settings. The outcomes that fit the new window, the time of opening and the probes are kept. New
-    /// thresholds apply from the next outcome.
+    /// Changes the settings. The breaker keeps the recorded outcomes that fit the new window, the time at which it
+    /// opened, and its trial calls. New thresholds apply from the next outcome.
     ///
     /// - Returns: the state change, if the breaker is half-open and `halfOpenProbes` trial calls have already ended.
     @discardableResult
@@ -224,7 +224,7 @@ public struct CircuitBreaker: Sendable {
 }
 
 extension CircuitBreaker.Configuration {
-    /// Returns why the breaker should open if the share of failed or slow calls, out of `all`, reaches its threshold.
+    /// Returns the reason to open the breaker if the failed or slow share of `all` calls reaches its threshold, or nil.
     func verdict(on counts: CircuitBreaker.Counts, of all: Int) -> CircuitBreaker.Verdict? {
         if Double(counts.failures) / Double(all) >= failureRateThreshold {
             return CircuitBreaker.Verdict(counts: counts, threshold: failureRateThreshold)

@@ -2,7 +2,7 @@ import ApusPrimitives
 
 /// The recent outcomes of a closed breaker's calls: either a fixed number of calls, or the calls of a period.
 struct OutcomeWindow: Sendable {
-    // Exactly one of `byCalls` and `byTime` is set. As an enum's payload, the window would be copied on each mutation.
+    // Exactly one of these two is set. They are not an enum, whose payload would be copied on each mutation.
     private var byCalls: CallWindow?
     private var byTime: TimeWindow<CircuitBreaker.Counts>?
 
@@ -13,7 +13,7 @@ struct OutcomeWindow: Sendable {
         }
     }
 
-    /// The counts when the last outcome was added. Unlike `counts(at:)`, it includes calls that have expired since.
+    /// The counts as of the last `append`. Unlike `counts(at:)`, they include calls that have expired since then.
     var counts: CircuitBreaker.Counts { byCalls?.counts ?? byTime?.total ?? .zero }
 
     func counts(at now: MonotonicTime) -> CircuitBreaker.Counts {

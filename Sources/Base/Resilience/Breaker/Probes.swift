@@ -14,9 +14,9 @@ struct Probes: Sendable {
 
     /// The number of probe outcomes that the breaker needs to decide whether to close.
     var limit: Int
-    /// How long a probe (trial call) may run before another call can replace it, so that a probe that never reports
-    /// cannot keep the breaker half-open. A replaced probe's outcome still counts if it arrives later, because the
-    /// breaker could otherwise never close for a callee that always takes longer than this.
+    /// How long a probe (trial call) may run before another call can replace it. Without this limit, a probe that never
+    /// reports would keep the breaker half-open. A replaced probe's late outcome still counts, so that the breaker can
+    /// close even if the callee always takes longer than `timeout`.
     var timeout: Duration
     /// The counts of the probes that have reported an outcome.
     private(set) var ended = CircuitBreaker.Counts.zero

@@ -11,13 +11,13 @@ struct TimeWindow<Count: AdditiveArithmetic & Sendable>: Sendable {
     /// The sum of all buckets, as of the last mutation.
     private(set) var total = Count.zero
 
-    /// `count` must be at least 1, and `length` at least one nanosecond per bucket.
+    /// Creates an empty window. `count` must be at least 1, and `length` at least one nanosecond per bucket.
     init(_ length: Duration, buckets count: Int) {
         step = max(length.nanoseconds / Int64(count), 1)
         buckets = [Count](repeating: .zero, count: count)
     }
 
-    /// Adds to the bucket of `now`, or to the newest one if the clock went backwards.
+    /// Adds `count` to the bucket that contains `now`, or to the newest bucket if the clock went backwards.
     mutating func add(_ count: Count, at now: MonotonicTime) {
         advance(to: now)
         guard let newest else { return }

@@ -15,7 +15,7 @@ extension Deadline {
         return String(min(max(milliseconds, 1), Self.maximumHeaderMilliseconds))
     }
 
-    /// Parses the header's value, the remaining milliseconds: 1 to 86,400,000, in up to 8 digits. Fails otherwise.
+    /// Parses a header value: the remaining milliseconds, 1 to 86,400,000, in up to 8 digits. Anything else gives nil.
     @inlinable
     public init?(headerValue: some StringProtocol, at now: MonotonicTime) {
         let digits = headerValue.utf8

@@ -5,9 +5,9 @@ extension Deadline {
     /// Runs `body` with the earlier of `Deadline.current` and this deadline as its `Deadline.current`.
     ///
     /// When the deadline passes, `body` and its child tasks are cancelled. `run` still waits for `body` to end, even if
-    /// it ignores cancellation. Anything that `body` returns or throws after the deadline is replaced by the deadline
-    /// error, with the thrown error as its `cause`. `body` starts immediately on the caller's thread, unless the
-    /// deadline has already passed.
+    /// `body` ignores cancellation. Anything that `body` returns or throws after the deadline is replaced by the
+    /// deadline error, with the thrown error as its `cause`. `body` starts immediately on the caller's thread, or not
+    /// at all if the deadline has already passed.
     ///
     /// - Throws: `ResilienceError` with the code `.deadlineExceeded`, or the error of `body`.
     @inlinable
@@ -28,7 +28,7 @@ extension Deadline {
         return try await Deadline(after: limit, from: start).run(on: time, from: start, body)
     }
 
-    /// Runs `body` as `run(on:_:)` does, but takes the current time as `start` to save reading the clock again.
+    /// Runs `body` under this deadline, like `run(on:_:)`. `start` is the current time, passed in to save a clock read.
     @inlinable @inline(__always)
     package func run<Value: Sendable>(
         on time: TimeSource, from start: MonotonicTime, _ body: @Sendable () async throws -> Value
@@ -50,9 +50,10 @@ extension Deadline {
         return value
     }
 
-    /// Runs `body` as `run(on:_:)` does, but in the current task, which saves creating another one.
+    /// Runs `body` under this deadline in the current task, which saves the new task that `run(on:_:)` creates.
     ///
-    /// The task's owner must cancel it when this deadline passes. `Deadline.current` must not be an earlier deadline.
+    /// The caller must have the current task cancelled when this deadline passes. `Deadline.current` is replaced, so it
+    /// must not be earlier than this deadline.
     @inlinable
     package func runInCurrentTask<Value>(on time: TimeSource, _ body: () async throws -> Value) async throws -> Value {
         try check(at: time.now())
@@ -70,8 +71,8 @@ extension Deadline {
         return value
     }
 
-    /// Returns the earlier of this deadline and `Deadline.current`. `isEnforced` is true if that is `Deadline.current`
-    /// and the current task is already set up to be cancelled when it passes.
+    /// Returns the earlier of this deadline and `Deadline.current`. `isEnforced` is true if the result is
+    /// `Deadline.current`, and the current task is already set up to be cancelled when that deadline passes.
     ///
     /// - Throws: the deadline's error if it has passed.
     @usableFromInline
@@ -85,7 +86,6 @@ extension Deadline {
         return (deadline, isEnforced)
     }
 
-    /// Throws the deadline's error if it has passed.
     @usableFromInline
     func check(at now: MonotonicTime, cause: (any Error)? = nil) throws {
         if hasPassed(at: now) { throw error(at: now, cause: cause) }

@@ -7,7 +7,7 @@ import Synchronization
 /// must check `isCurrentTask`.
 @usableFromInline
 final class DeadlineEnforcer: Sendable {
-    /// The address of the task that runs the body of `Deadline.run`; zero before it begins, and `ended` afterwards.
+    /// The address of the task that runs the body of `Deadline.run`; zero before `begin`, and `ended` after `end`.
     private let task = Atomic(0)
     private let wasCancelled: Bool
     // Safe: only the task that created this object accesses `alarm`, through `setAlarm` and `cancelAlarm`.
@@ -16,7 +16,7 @@ final class DeadlineEnforcer: Sendable {
     /// The value of `task` once the body has ended. No task has this address.
     private static let ended = -1
 
-    /// Records whether the current task is already cancelled, so that `begin` can pass that on to the task it runs in.
+    /// Records whether the current task is already cancelled. If so, `begin` cancels the task that runs the body too.
     @usableFromInline
     init() {
         wasCancelled = Task.isCancelled
@@ -40,7 +40,7 @@ final class DeadlineEnforcer: Sendable {
 
     @usableFromInline var hasEnded: Bool { task.load(ordering: .acquiring) == Self.ended }
 
-    /// Schedules `action` for `moment`. Only the task that created this object may call this, and later `cancelAlarm`.
+    /// Schedules `action` for `moment`. Only the task that created this object may call this method and `cancelAlarm`.
     @usableFromInline
     func setAlarm(at moment: MonotonicTime, on time: TimeSource, _ action: @escaping @Sendable () -> Void) {
         alarm = time.setAlarm(at: moment, action)
@@ -56,7 +56,7 @@ final class DeadlineEnforcer: Sendable {
         return address != 0 && address == task.load(ordering: .acquiring)
     }
 
-    /// Returns the task's address, or zero for nil. Identifying tasks by hash would double this class's overhead.
+    /// Returns the task's address, or zero for nil. Using the task's hash instead would double this class's overhead.
     private static func address(_ task: UnsafeCurrentTask?) -> Int {
         unsafeBitCast(task, to: Int.self)
     }

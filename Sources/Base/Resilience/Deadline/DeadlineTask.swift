@@ -9,9 +9,10 @@ public import ApusPrimitives
 @usableFromInline
 package final class DeadlineTask: Sendable {
     private struct State {
-        /// The task that `run(_:)` started. It starts synchronously, so this is nil until it first suspends or ends.
+        /// The task that `run(_:)` started synchronously; nil until that task first suspends or ends.
         var task: Task<Void, any Error>?
-        /// The number of closures that have ended. An alarm checks it, so that it never cancels a later closure.
+        /// The number of closures that have ended. A deadline's alarm does nothing if this number has changed since the
+        /// alarm was set, so that a late alarm cannot cancel the next closure.
         var endedBodies = 0
         var hasExpired = false
         var isCallerCancelled = Task.isCancelled
@@ -21,7 +22,7 @@ package final class DeadlineTask: Sendable {
     // Safe: only the task that `run(_:)` starts accesses `alarm`.
     nonisolated(unsafe) private var alarm: TimeSource.Alarm?
 
-    /// Runs `operation` in a new task, which starts immediately and is cancelled with the current one.
+    /// Runs `operation` in a new task, which starts immediately and is cancelled if the calling task is cancelled.
     package static func run(_ operation: @escaping @Sendable (DeadlineTask) async -> Void) async {
         let owner = DeadlineTask()
         let task = Task.startImmediately {
@@ -44,7 +45,7 @@ package final class DeadlineTask: Sendable {
     /// Whether the caller of `run(_:)` was cancelled. Unlike `Task.isCancelled`, an expired deadline does not set it.
     package var isCallerCancelled: Bool { state.withLock { $0.isCallerCancelled } }
 
-    /// Whether this task is cancelled or about to be. Read it in the task, between calls of `run(until:on:from:_:)`.
+    /// Whether the task is cancelled or about to be. Read this inside the task, between calls of `run(until:...)`.
     package var isSpent: Bool { Task.isCancelled || state.withLock { $0.hasExpired } }
 
     /// Runs `body` as `Deadline.run(on:_:)` does. Call it only from the closure given to `run(_:)`, one call at a time.

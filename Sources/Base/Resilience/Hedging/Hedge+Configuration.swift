@@ -6,9 +6,9 @@ extension Hedge {
         public let maxExtraCalls: Int
         /// The maximum number of extra calls, as a share of the original calls: 0.001 to 1.
         public let budget: Double
-        /// The largest burst of extra calls, which caps how much unused `budget` can be saved up: 1 to 10,000.
+        /// The number of extra calls that unused `budget` can add up to, and so the largest burst of them: 1 to 10,000.
         public let burst: Int
-        /// With a quantile delay, hedging starts only after this many latency samples: 1 to 1,000.
+        /// The number of latency samples that a `.quantile` delay needs before hedging starts: 1 to 1,000.
         public let minimumSamples: Int
         /// The lower bound of the delay, whatever the quantile: 0 to 1 h.
         public let minimumDelay: Duration

@@ -2,9 +2,9 @@ public import ApusPrimitives
 
 /// Sends an extra call when the first is unusually slow, and takes the first response.
 ///
-/// These are the hedged requests of J. Dean and L. Barroso, "The Tail at Scale" (CACM 56, 2013). Waiting for the 95th
-/// percentile adds about 5 % of load, and a budget keeps it there when every call is slow. Use it only for calls that
-/// may run twice. This pure value makes the decisions, and `Locked<Hedge>.run` makes the calls.
+/// These are the hedged requests of J. Dean and L. Barroso, "The Tail at Scale" (CACM 56, 2013). Hedging after the 95th
+/// percentile of latency adds about 5 % of load, and a budget caps the extra load even when every call is slow. Hedge
+/// only calls that may run twice. This pure value makes the decisions, and `Locked<Hedge>.run` makes the calls.
 public struct Hedge: Sendable {
     /// When `latencies` holds this many samples, all of its counts are halved, so that old samples lose weight.
     private static let memory = 2_000
@@ -62,9 +62,9 @@ public struct Hedge: Sendable {
 
     /// Records how long the first call took to succeed, or how long it ran until an extra call overtook it.
     ///
-    /// If an extra call responded first, the first call's true latency is unknown. Its running time is recorded anyway:
-    /// that is above the hedging delay, as the true latency is, so the quantile that sets the delay is unaffected.
-    /// Leaving these slow calls out would make the quantile too low.
+    /// An overtaken call's true latency is unknown, so its running time is recorded instead. Both values are above the
+    /// hedging delay, so the substitution does not change the quantile that sets the delay. Leaving these slow calls
+    /// out would make the quantile too low.
     public mutating func recordFirstCall(_ latency: Duration, wasOvertaken: Bool = false) {
         if wasOvertaken { wins += 1 }
         latencies.record(latency)

@@ -2,7 +2,7 @@ import ApusPrimitives
 
 /// A 2 KB latency histogram with 16 buckets for each power of two, which gives quantiles to within 6 %.
 ///
-/// The layout is that of HdrHistogram (G. Tene) with four significant bits; from 1 µs to 19 hours.
+/// It covers 1 µs to 19 hours, and has the layout of HdrHistogram (G. Tene) with four significant bits.
 public struct LatencyHistogram: Sendable {
     private static let highestExponent = 35
     private static let bucketCount = (highestExponent - 3) * 16 + 16
@@ -53,7 +53,7 @@ public struct LatencyHistogram: Sendable {
         count = 0
     }
 
-    /// Returns a latency's bucket. The first 16 are 1,024 ns wide, and each further power of two has 16 buckets.
+    /// Returns a latency's bucket. The first 16 buckets are 1,024 ns wide, and each further power of two has 16 more.
     static func bucket(of latency: Duration) -> Int {
         let units = UInt64(max(latency.nanoseconds, 0)) >> 10
         guard units >= 16 else { return Int(units) }

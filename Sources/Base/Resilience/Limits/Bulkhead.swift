@@ -16,7 +16,8 @@ public final class Bulkhead: Sendable {
     public let name: String
     private let time: TimeSource
     private let state: Locked<State>
-    /// The free permits, which calls take without locking while no call waits. `state.running` includes them too.
+    /// The free permits, which calls take without locking while no call waits. `state.running` counts these permits as
+    /// if they were taken, so the number of running calls is `state.running - pool.count`.
     private let pool: PermitPool
 
     public init(
@@ -31,7 +32,7 @@ public final class Bulkhead: Sendable {
 
     public var configuration: Configuration { state.withLock { $0.configuration } }
 
-    /// The number of running calls, which can exceed `maxConcurrent` after that is lowered.
+    /// The number of running calls. It can exceed `maxConcurrent` after `reconfigure` has lowered that limit.
     public var running: Int { state.withLock { running($0) } }
 
     /// The number of waiting calls.
@@ -51,7 +52,7 @@ public final class Bulkhead: Sendable {
         try await waitForPermit()
     }
 
-    /// Returns a permit, which goes to the call that has waited longest.
+    /// Releases a permit. If calls are waiting, the one that has waited longest gets it.
     public func release() {
         if pool.giveBack() { return }
         hand(
@@ -65,7 +66,7 @@ public final class Bulkhead: Sendable {
             })
     }
 
-    /// Calls `body` within the limit.
+    /// Acquires a permit, calls `body`, and then releases the permit.
     ///
     /// - Throws: the errors of `acquire`, without calling `body`; or the error of `body`.
     public func run<Value>(_ body: () async throws -> Value) async throws -> Value {

@@ -5,7 +5,7 @@ struct BulkheadState<Waiter: Sendable>: Sendable {
     enum Entrance: Hashable, Sendable {
         /// The call has a permit until `release`.
         case admitted
-        /// The call is queued under this number, until it is admitted or calls `leave`.
+        /// The call is queued with this ticket number, until it is admitted or `leave` removes it.
         case waiting(UInt64)
         case rejected
     }
@@ -26,7 +26,7 @@ struct BulkheadState<Waiter: Sendable>: Sendable {
 
     var waiting: Int { waiters.count }
 
-    /// Takes a free permit. Returns false if there is none, or if a call is waiting, which must not be overtaken.
+    /// Takes a free permit. Returns false if none is free, or if a call is waiting, because waiting calls go first.
     mutating func tryEnter() -> Bool {
         guard running < configuration.maxConcurrent, waiters.isEmpty else { return false }
         running += 1
@@ -46,8 +46,8 @@ struct BulkheadState<Waiter: Sendable>: Sendable {
         waiters[number] = nil
     }
 
-    /// Returns the number of free permits, which the caller must move to the lock-free `PermitPool`, and counts them in
-    /// `running` from now on. Returns 0 while a call waits.
+    /// Marks all free permits as taken in `running`, and returns their number. The caller must add them to the
+    /// lock-free `PermitPool`. While a call waits, this does nothing and returns 0.
     mutating func lend() -> Int {
         guard waiters.isEmpty, running < configuration.maxConcurrent else { return 0 }
         defer { running = configuration.maxConcurrent }
@@ -69,7 +69,7 @@ struct BulkheadState<Waiter: Sendable>: Sendable {
         return passOn()
     }
 
-    /// Passes on a permit whose waiter timed out or was cancelled. Unlike `release`, it leaves `releaseInterval` alone.
+    /// Frees a permit that a waiter no longer wants, and returns the next waiter. `releaseInterval` is not updated.
     mutating func passOn() -> Waiter? {
         running = max(running - 1, 0)
         return admitNext()

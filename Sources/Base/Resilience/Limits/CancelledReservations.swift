@@ -25,7 +25,7 @@ struct CancelledReservations: Sendable {
     }
 
     /// Takes `permits` from the earliest reservation that has enough, and returns the nanoseconds until it is due.
-    /// Returns nil if there is no such reservation, or if that wait is not below `limit`.
+    /// Returns nil if there is no such reservation, or if the wait would be `limit` nanoseconds or more.
     mutating func take(_ permits: Int, at now: MonotonicTime, before limit: Int64) -> Int64? {
         dropPast(now)
         guard let index = reservations.firstIndex(where: { $0.permits >= permits }) else { return nil }

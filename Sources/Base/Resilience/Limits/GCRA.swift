@@ -3,7 +3,7 @@ import ApusPrimitives
 /// The generic cell rate algorithm (ITU-T I.371, Annex A, "virtual scheduling"). It stores the time at which the next
 /// call would arrive at an even rate, and lets a call come up to one burst earlier.
 ///
-/// It admits exactly what a token bucket admits with half the state, which matters with one limiter per key.
+/// It admits exactly the calls that a token bucket admits, but needs half the state, which matters with many keys.
 struct GCRA: Sendable {
     /// When the next call would arrive at an even rate, in nanoseconds times `LimitRate.permits` to avoid fractions.
     private var arrival: Int128

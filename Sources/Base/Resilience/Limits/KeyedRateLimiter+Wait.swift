@@ -4,7 +4,7 @@ extension Locked {
     /// Takes `permits` from the key's limit and waits until they are due. A cancelled wait gives them back.
     ///
     /// - Throws: a `ResilienceError` with the code `.rateLimited`, immediately, if the wait would exceed `maxWait` or
-    ///   `Deadline.current`; `CancellationError`.
+    ///   `Deadline.current`; `CancellationError` if the task is cancelled while it waits.
     @inlinable
     public func wait<Key>(
         _ permits: Int = 1, for key: Key, on time: TimeSource = .continuous

@@ -3,9 +3,9 @@ public import ApusPrimitives
 /// A rate limit for each key (a user, an address, a tenant), in bounded memory.
 ///
 /// A key whose limiter has all its permits available can be evicted to make room. When `maxKeys` keys are in use, all
-/// further keys share one limiter until there is room, so a client that invents keys gains only that one limit. A key
-/// can get up to twice its limit once, when it moves from the shared limiter to its own. This is a pure value, like
-/// `RateLimiter`. Use `.gcra` for many keys.
+/// further keys share one limiter until there is room, so inventing more keys gains a client only that shared limit. A
+/// key that moves from the shared limiter to its own starts with full permits, so it can get up to twice its limit
+/// once. This is a pure value, like `RateLimiter`. With many keys, use the `.gcra` algorithm, which needs less memory.
 public struct KeyedRateLimiter<Key: Hashable & Sendable>: Sendable {
     public private(set) var configuration: KeyedRateLimit
 

@@ -21,7 +21,8 @@ struct LimiterState: Sendable {
             }
     }
 
-    /// Returns the nanoseconds to wait for `count` permits (at most a burst), and takes them if that is within `limit`.
+    /// Returns the wait in nanoseconds for `count` permits, and takes them if the wait is at most `limit`. `count` must
+    /// not exceed the burst.
     mutating func reserve(_ count: Int, _ rate: LimitRate, at now: MonotonicTime, limit: Int64) -> Int64 {
         guard !cancelled.isEmpty else { return take(count, rate, at: now, limit: limit) }
         let dryRun: Int64 = -1
@@ -31,8 +32,8 @@ struct LimiterState: Sendable {
         return wait <= limit ? take(count, rate, at: now, limit: limit) : wait
     }
 
-    /// Offers the permits of a cancelled wait to later calls. It ignores them if `due` is after the time at which the
-    /// next permit becomes free, because this limiter cannot have made such a reservation.
+    /// Offers the permits of a cancelled wait to later calls. The permits are ignored if `due` is later than the time
+    /// at which the next permit becomes free, because this limiter cannot have made a reservation that late.
     mutating func giveBack(_ count: Int, _ rate: LimitRate, due: MonotonicTime, at now: MonotonicTime) {
         guard now + .nanoseconds(take(1, rate, at: now, limit: -1)) >= due else { return }
         cancelled.add(count, due: due, at: now)

@@ -10,7 +10,7 @@ struct LimiterTable: Sendable {
         var newer: Int
     }
 
-    /// The number of least recently used slots in which `reuse` looks for an idle limiter to give to a new key.
+    /// `reuse` searches this many of the least recently used slots for an idle limiter to give to a new key.
     static let maxReuseCandidates = 8
 
     @usableFromInline let name: String
@@ -77,7 +77,7 @@ struct LimiterTable: Sendable {
         return slots.count - 1
     }
 
-    /// Resets an idle slot for another key; returns nil if none of the examined slots is idle.
+    /// Resets a slot whose permits are all available, and returns its index for a new key; nil if none is found.
     @usableFromInline
     mutating func reuse(at now: MonotonicTime) -> Int? {
         var slot = oldest

@@ -3,8 +3,8 @@ import ApusPrimitives
 
 /// Runs password checks under a `LoginThrottle`.
 ///
-/// An attempt that is blocked while other checks for its account are still running waits for their results, so that
-/// many clients with the right password can log in concurrently.
+/// The throttle counts a running check as a failure, so concurrent logins can block an account. A blocked attempt
+/// therefore waits for the account's running checks, so that many clients with the right password can log in together.
 public final class LoginGuard: Sendable {
     /// The account has had too many wrong passwords.
     public struct BlockedError: Error {
@@ -29,7 +29,7 @@ public final class LoginGuard: Sendable {
         self.time = time
     }
 
-    /// Returns the result of `check`, which returns nil for a wrong password. An attempt that throws is not counted.
+    /// Runs `check` and returns its result, which is nil for a wrong password. If it throws, no failure is counted.
     ///
     /// - Parameter account: the account's canonical name, which must be of bounded length.
     /// - Throws: `BlockedError`, `CancellationError`, or the error of `check`.

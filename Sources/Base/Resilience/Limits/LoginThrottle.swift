@@ -5,9 +5,9 @@ package import ApusPrimitives
 /// An attempt counts as failed from its start, so that concurrent attempts get no more guesses than sequential ones.
 /// This is a pure value whose owner passes in the time.
 public struct LoginThrottle: Sendable {
-    /// The number of failures that an account may have, and the backoff after further ones.
+    /// The number of failed logins that an account may have without delay, and the backoff from then on.
     public struct Limits: Hashable, Sendable {
-        /// The number of failures that cause no backoff.
+        /// The number of attempts that may fail without any wait between them. The last of them starts the backoff.
         public var freeFailures = 5
         /// The initial backoff, which doubles with each further failure.
         var initialBackoff = Duration.seconds(1)
@@ -44,7 +44,8 @@ public struct LoginThrottle: Sendable {
         records[account].flatMap { now < $0.blockedUntil ? $0.blockedUntil - now : nil }
     }
 
-    /// Starts a login attempt, counts it as failed for now, and returns nil. If blocked, returns the time left instead.
+    /// Starts a login attempt, counts it as failed until `succeed` or `abandon` is called, and returns nil. If the
+    /// account is blocked, starts nothing and returns how long the block still lasts.
     package mutating func begin(_ account: String, limits: Limits, at now: MonotonicTime) -> Duration? {
         var record = records[account] ?? Record(failures: 0, lastFailure: now, blockedUntil: .zero, order: 0)
         if now - record.lastFailure >= limits.memory { record.failures = 0 }
@@ -60,7 +61,6 @@ public struct LoginThrottle: Sendable {
         return nil
     }
 
-    /// Clears the account's failures after a successful attempt.
     mutating func succeed(_ account: String) {
         records[account] = nil
     }

@@ -38,7 +38,7 @@ struct PermitPool: ~Copyable, Sendable {
         return false
     }
 
-    /// Returns whether the bulkhead had spare capacity since the last call of this method, as seen by `giveBack`.
+    /// Returns whether `giveBack` has succeeded since the last `takeLull`, meaning that the bulkhead had free permits.
     func takeLull() -> Bool {
         hadLull.load(ordering: .relaxed) && hadLull.exchange(false, ordering: .relaxed)
     }

@@ -9,8 +9,8 @@ extension QuotaShares {
         public let burst: Int?
         /// The longest time that a call may wait for its permits: 0 to 1 day.
         public let maxWait: Duration
-        /// The part of the limit that is divided evenly regardless of demand, so that an idle instance can start
-        /// immediately: 0 to 1.
+        /// The fraction of the limit that is divided evenly among the instances regardless of demand, so that an idle
+        /// instance can admit calls as soon as they arrive: 0 to 1.
         public let evenShare: Double
         /// While the shared store is down, the limit is split evenly among at least this many instances: 1 to 100,000.
         public let expectedInstances: Int

@@ -1,6 +1,6 @@
 extension QuotaShares {
-    /// Divides `total` with max-min fairness (Bertsekas and Gallager, "Data Networks", 1992, section 6.5.2). Any
-    /// surplus is divided evenly on top.
+    /// Divides `total` with max-min fairness (Bertsekas and Gallager, "Data Networks", 1992, section 6.5.2). Whatever
+    /// remains after all demands are met is divided evenly among all recipients.
     ///
     /// - Parameters:
     ///   - total: the amount to divide, in any unit; not negative.
@@ -10,7 +10,7 @@ extension QuotaShares {
         guard !demands.isEmpty else { return [] }
         var parts = [Int](repeating: 0, count: demands.count)
         var rest = total
-        // Serve the smallest demand first, so that whatever it does not need of its even split goes to larger demands.
+        // Serve the smallest demand first. If it needs less than an even split, the larger demands share the rest.
         let order = demands.indices.sorted { (demands[$0], $0) < (demands[$1], $1) }
         for (position, index) in order.enumerated() {
             let part = min(demands[index], rest / (order.count - position))

@@ -29,8 +29,8 @@ extension QuotaShares {
         limiter?.giveBack(permits, due: due, at: now)
     }
 
-    /// Returns this instance's demand, in thousandths of a permit per period. Call it once before each exchange with
-    /// the store. It is a moving average in which the newest sample has half the weight.
+    /// Returns this instance's demand, in thousandths of a permit per period, as a moving average in which the newest
+    /// sample has half the weight. Each call takes a sample, so call this once before each exchange with the store.
     public mutating func measureDemand(at now: MonotonicTime) -> Int {
         demand.measure(per: configuration.per, at: now)
     }
@@ -56,8 +56,8 @@ extension QuotaShares {
     private func limit(share: Int) -> RateLimiter.Configuration? {
         guard share > 0 else { return nil }
         let burst = Int128(configuration.burst ?? configuration.permits) * Int128(share) / Int128(total)
-        // A share is in thousandths of a permit, so the limiter gets `share` permits in 1,000 periods. A large share
-        // could exceed the limiter's range that way, and is rounded down to whole permits in one period instead.
+        // A share is in thousandths of a permit, so the limiter gets `share` permits in 1,000 periods. A large `share`
+        // could exceed the limiter's maximum `permits`, so it is rounded down to whole permits in one period instead.
         let isLarge = share >= Self.unit * Self.unit
         return RateLimiter.Configuration(
             permits: isLarge ? share / Self.unit : share,

@@ -2,17 +2,17 @@ public import ApusPrimitives
 
 /// One instance's share of a rate limit that applies to all instances of a service together.
 ///
-/// A store records each instance's grant. A grant is raised only in a transaction that finds enough unassigned quota,
-/// so the grants never add up to more than the limit. This pure value makes one instance's decisions: it applies a
-/// lower share before writing it, applies a higher one only after the store confirms it, and falls back to an even
-/// share while the store is unavailable. Shares and demands are in thousandths of a permit per period, so that a limit
-/// can be smaller than the number of instances. `SharedQuota` in Coordination does the I/O.
+/// A shared store records the share that each instance is granted. A share is raised only in a transaction that finds
+/// enough unassigned quota, so the shares never add up to more than the limit. This pure value makes one instance's
+/// decisions. It applies a lower share before writing it, and a higher one only after the store confirms the write.
+/// While the store is unavailable, it falls back to an even share. Shares and demands are in thousandths of a permit
+/// per period, so that the limit can be below the number of instances. `SharedQuota` in Coordination does the I/O.
 ///
 /// Calls are admitted by a local limiter that follows the share.
 public struct QuotaShares: Sendable {
     /// One instance's entry in the shared store: its granted part of the rate limit, and how much it asks for.
     public struct Member: Hashable, Sendable {
-        /// The instance's ID, by which all instances sort the members in the same order.
+        /// The instance's ID. Members are sorted by it, so that every instance sees them in the same order.
         public var id: String
         public var share: Int
         public var demand: Int
@@ -35,18 +35,19 @@ public struct QuotaShares: Sendable {
         case raise(to: Int)
     }
 
-    /// Whether the shared store has granted this instance a share of the limit, which decides the share that it uses.
+    /// The state of this instance's grant from the shared store. It decides which share of the limit the instance uses.
     public enum Standing: String, Hashable, Sendable {
-        /// `start` has not been called, or `stop` has, and the share is zero. The next state is `starting`.
+        /// The instance has not started or has stopped, and the share is zero. → `starting` on `start`.
         case stopped
         /// The store has neither responded nor failed yet, and the share is zero. → `granted` or `alone`.
         case starting
-        /// The store has granted the share, and other instances leave it unused. It becomes `cautious` on expiry.
+        /// The store has reserved the share for this instance. → `cautious` when the grant expires.
         case granted
         /// The grant has expired and may have been reassigned. The share is the lesser of the grant and an even split.
-        /// → `granted`, or → `alone` after another `lifetime`, when all disconnected instances' grants have expired.
+        /// → `granted` on renewal. → `alone` after one more `lifetime`, by which time the grants of all other
+        /// disconnected instances have expired too.
         case cautious
-        /// The store is unavailable, and the share is the limit split evenly among the instances. → `granted`.
+        /// The store is unavailable, and the instances split the limit evenly. → `granted` when the store is back.
         case alone
     }
 
@@ -73,7 +74,7 @@ public struct QuotaShares: Sendable {
     var demand: QuotaDemand
     /// The local rate limiter that enforces this instance's share; nil while the share is zero.
     var limiter: RateLimiter?
-    /// When the usable share next changes because a grant expires. `acquire` checks it, to never use an expired share.
+    /// When the usable share next changes as the grant expires. `acquire` recomputes the share once this has passed.
     var nextChange: MonotonicTime?
 
     /// - Parameter lifetime: how long a granted share stays valid after the last contact with the shared store.
@@ -100,7 +101,7 @@ public struct QuotaShares: Sendable {
         apply(at: now)
     }
 
-    /// Computes this instance's fair share from the store's contents, and returns the write that it needs, if any.
+    /// Computes this instance's fair share from the store's contents, and returns the change to write there, if any.
     ///
     /// - Parameters:
     ///   - members: all stored members, including this instance if it is stored.
@@ -174,7 +175,7 @@ public struct QuotaShares: Sendable {
         apply(at: now)
     }
 
-    /// Changes the limit. A lower limit holds globally once every instance has received it and renegotiated its share.
+    /// Changes the limit. The instances together obey a lower limit only once each has it and has updated its share.
     public mutating func reconfigure(_ configuration: Configuration, at now: MonotonicTime) {
         self.configuration = configuration
         apply(at: now)

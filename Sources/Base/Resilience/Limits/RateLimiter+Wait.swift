@@ -4,7 +4,7 @@ extension Locked where State == RateLimiter {
     /// Takes `permits` and waits until they are due. If the wait is cancelled, they are given back.
     ///
     /// - Throws: a `ResilienceError` with the code `.rateLimited`, immediately, if the wait would exceed `maxWait` or
-    ///   `Deadline.current`; `CancellationError`.
+    ///   `Deadline.current`; `CancellationError` if the task is cancelled while it waits.
     public func wait(_ permits: Int = 1, on time: TimeSource = .continuous) async throws {
         let now = time.now()
         let deadline = Deadline.current

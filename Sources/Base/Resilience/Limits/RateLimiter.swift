@@ -2,9 +2,9 @@ public import ApusPrimitives
 
 /// Limits the rate of calls, by delaying or rejecting them.
 ///
-/// This is a pure value whose owner passes in the time. A call reserves permits with `acquire` and proceeds after the
-/// returned wait. It reports nothing afterwards, except with `giveBack` if it stops waiting. `Locked<RateLimiter>.wait`
-/// and `run` do all of that. The arithmetic uses integers, so a limit does not drift.
+/// This is a pure value whose owner passes in the time. A caller reserves permits with `acquire` and proceeds after the
+/// returned wait. A finished call releases nothing, but a caller that stops waiting calls `giveBack`.
+/// `Locked<RateLimiter>.wait` and `run` do these steps. The arithmetic uses integers, so a limit does not drift.
 public struct RateLimiter: Sendable {
     /// The name that identifies this limiter in the errors that it throws.
     public let name: String
@@ -26,7 +26,7 @@ public struct RateLimiter: Sendable {
     /// Waiting calls are served in the order of their arrival.
     ///
     /// - Parameters:
-    ///   - permits: 0 or less is always granted.
+    ///   - permits: the number of permits to take. A request for 0 or fewer is always granted.
     ///   - deadline: the call is rejected if it would have to wait beyond this.
     /// - Returns: how long the caller must wait: zero, or up to the configuration's `maxWait`.
     /// - Throws: a `ResilienceError` with the code `.rateLimited`; no permits are taken then. Its `retryAfter` is the
@@ -45,9 +45,9 @@ public struct RateLimiter: Sendable {
 
     /// Returns permits that were taken in advance and will not be used.
     ///
-    /// The next call that would have to wait beyond `due` gets these permits. If none comes by then, they are lost.
+    /// The next call that would have to wait beyond `due` gets these permits. They are lost if none comes by `due`.
     ///
-    /// - Parameter due: the time of the call's `acquire`, plus its wait.
+    /// - Parameter due: when the permits were to be used: the time passed to `acquire`, plus the wait that it returned.
     public mutating func giveBack(_ permits: Int = 1, due: MonotonicTime, at now: MonotonicTime) {
         state.giveBack(permits, rate, due: due, at: now)
     }
@@ -58,7 +58,7 @@ public struct RateLimiter: Sendable {
     }
 
     /// Changes the settings. Permits that were granted stay granted. Available permits carry over up to the new burst,
-    /// even to another algorithm, and reservations of waiting calls delay new calls by at most the new `maxWait`.
+    /// even to another algorithm. The reservations of waiting calls delay new calls by at most the new `maxWait`.
     public mutating func reconfigure(_ configuration: Configuration, at now: MonotonicTime) {
         guard configuration != self.configuration else { return }
         let next = LimitRate(configuration)

@@ -2,9 +2,9 @@ import ApusPrimitives
 
 /// Admits at most `permits` calls in any interval of the window's length.
 ///
-/// It keeps a log of the calls, which is exact for limits of up to 64 permits. Above that, calls within 1/64 of the
-/// window share an entry that has the time of the last of them. This bounds memory, and may make a call wait up to 1/64
-/// of the window too long, but never too short.
+/// It keeps a log of the calls, which is exact for limits of up to 64 permits. For higher limits, calls within 1/64 of
+/// the window are merged into one entry, which bounds memory. The entry has the time of its latest call, so a call may
+/// wait up to 1/64 of the window longer than necessary, but is never admitted early.
 struct SlidingWindowLimit: Sendable {
     private struct Entry: Sendable {
         let first: MonotonicTime
@@ -16,7 +16,6 @@ struct SlidingWindowLimit: Sendable {
 
     /// The admitted calls in the window, oldest first. A call that still waits is entered with the time it is due.
     private var entries: [Entry] = []
-    /// The sum of the entries' counts.
     private var total = 0
 
     init() {}

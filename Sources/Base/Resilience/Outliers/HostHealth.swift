@@ -7,7 +7,7 @@ struct HostHealth: Sendable {
         case healthy
         /// Receives no calls. → `returning` at the given time.
         case ejected(until: MonotonicTime)
-        /// Receives one probe at a time. → `healthy` on a success; → `ejected` on a failure.
+        /// Receives one trial call (probe) at a time. → `healthy` on a success; → `ejected` on a failure.
         case returning(probe: Probe?)
     }
 
@@ -22,7 +22,8 @@ struct HostHealth: Sendable {
     private(set) var phase = Phase.healthy
     /// Incremented at each ejection. A call's permit carries it, so that calls from before an ejection are ignored.
     private(set) var period: UInt64 = 0
-    /// The recent ejections. An ejection lasts `baseEjection` times this count, and each healthy interval subtracts 1.
+    /// The number of recent ejections, which multiplies `baseEjection` to give the length of an ejection. It drops by 1
+    /// for each `OutlierConfiguration.interval` that ends with the host healthy.
     private(set) var ejections = 0
     private(set) var consecutiveFailures = 0
     /// When the host returned from an ejection and its traffic began to ramp up; nil once it gets its full share.
@@ -88,7 +89,7 @@ struct HostHealth: Sendable {
         }
     }
 
-    /// Ends a call that says nothing about the host. If it was the trial call after an ejection, another may start.
+    /// Ends a call whose outcome is ignored. If it was the trial call after an ejection, a new trial call may start.
     mutating func ended(_ permit: OutlierPermit) {
         if case .returning(let probe) = phase, isProbe(permit, probe) { phase = .returning(probe: nil) }
     }
@@ -110,7 +111,7 @@ struct HostHealth: Sendable {
         consecutiveFailures = settings.consecutiveFailures - 1
     }
 
-    /// Resets the counts after `count` intervals have elapsed.
+    /// Starts a new interval: clears the call counts, and lowers a healthy host's `ejections` by `count` intervals.
     mutating func intervalsEnded(_ count: Int64, at now: MonotonicTime, _ settings: OutlierConfiguration) {
         calls = 0
         successes = 0
@@ -118,7 +119,7 @@ struct HostHealth: Sendable {
         if case .healthy = phase { ejections = Int(max(Int64(ejections) - count, 0)) }
     }
 
-    /// Applies the limits of new settings to the current state.
+    /// Caps the count of consecutive failures and the remaining ejection time at what the new settings allow.
     mutating func limit(at now: MonotonicTime, _ settings: OutlierConfiguration) {
         consecutiveFailures = min(consecutiveFailures, settings.consecutiveFailures - 1)
         if case .ejected(let until) = phase { phase = .ejected(until: min(until, now + settings.maxEjection)) }
@@ -134,7 +135,7 @@ struct HostHealth: Sendable {
         permit.period == period && probe != nil && permit.probe == probe?.id
     }
 
-    /// Returns whether a new probe may start: none is running, or it has run so long that its permit must have leaked.
+    /// Returns whether a new probe may start: none is running, or `probe` is presumed lost after `maxEjection`.
     private func isLost(_ probe: Probe?, at now: MonotonicTime, _ settings: OutlierConfiguration) -> Bool {
         probe.map { now - $0.started >= settings.maxEjection } ?? true
     }

@@ -5,10 +5,10 @@ public struct OutlierConfiguration: Hashable, Sendable {
     /// How often success rates are compared: 100 ms to an hour. Each interval that a host stays healthy also shortens
     /// its next ejection by `baseEjection`.
     public let interval: Duration
-    /// The minimum number of hosts for comparing success rates: 3 to 1,000. With fewer than five hosts, none can be 1.9
-    /// standard deviations from the mean.
+    /// The minimum number of hosts for comparing success rates: 3 to 1,000. With fewer than five hosts, no host can be
+    /// as far from the mean as the default `successRateFactor` of 1.9 standard deviations.
     public let successRateMinimumHosts: Int
-    /// Hosts with fewer calls in the interval are not compared: 1 to 1,000,000.
+    /// The number of calls that a host needs in an `interval` for its success rate to be compared: 1 to 1,000,000.
     public let successRateMinimumCalls: Int
     /// A host is ejected if its success rate is this many standard deviations below the mean: 0 to 100.
     public let successRateFactor: Double

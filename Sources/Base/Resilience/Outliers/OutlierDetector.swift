@@ -29,12 +29,12 @@ public struct OutlierDetector<Host: Hashable & Sendable>: Sendable {
     /// How a call ended.
     public enum Outcome: Hashable, Sendable {
         case success
-        /// The host returned an error. Such outcomes eject no more than `maxEjectedShare`, since one bad request that
-        /// is sent often enough could otherwise eject all hosts.
+        /// The host returned an error. Errors eject at most `maxEjectedShare` of the hosts, because one bad request
+        /// that is sent often enough could otherwise eject them all.
         case failure
-        /// The host did not respond. Such outcomes can eject all hosts but the last.
+        /// The host did not respond. This outcome ignores `maxEjectedShare`, and can eject all hosts but one.
         case unreachable
-        /// The call says nothing about the host.
+        /// The call says nothing about the host's health, and is not counted.
         case ignored
     }
 
@@ -50,7 +50,7 @@ public struct OutlierDetector<Host: Hashable & Sendable>: Sendable {
     private var health: [HostHealth] = []
     private var index: [Host: Int] = [:]
     private var intervalStart: MonotonicTime?
-    /// The number of hosts that are ejected, being probed or in slow start.
+    /// The number of hosts that are ejected, being probed, or still ramping up their traffic after an ejection.
     private var unsettled = 0
 
     public init(configuration: Configuration = Configuration()) {
@@ -76,9 +76,9 @@ public struct OutlierDetector<Host: Hashable & Sendable>: Sendable {
 
     /// Returns the share of its usual traffic that the host should get: 0 to 1, and 1 for an unknown host.
     ///
-    /// It is 0 while the host is ejected or its trial call is running, 1 when it is ready for that trial call, and 0.1
-    /// to 1 while its traffic ramps up afterwards. A load balancer should consider the host with this probability. If
-    /// that leaves no host, it should use any host with a weight above 0, and failing that, any host at all.
+    /// The weight is 0 while the host is ejected or its trial call is running, 1 when it is ready for that trial call,
+    /// and 0.1 to 1 while its traffic ramps up afterwards. A load balancer should keep each host as a candidate with
+    /// this probability. If no candidate remains, it should use any host with a weight above 0, or else any host.
     public func weight(of host: Host, at now: MonotonicTime) -> Double {
         guard unsettled > 0, let position = index[host] else { return 1 }
         return health[position].weight(at: now, configuration)

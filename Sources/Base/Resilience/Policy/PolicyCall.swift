@@ -16,7 +16,7 @@ struct PolicyCall: Sendable {
     var reservation: PolicyPermit<MonotonicTime>?
     /// The call's permit from the `ConcurrencyLimit` that sheds load; nil if it holds none.
     var limitPermit: LimitPermit?
-    /// Whether the call has finished waiting, and holds a permit of the bulkhead if there is one.
+    /// Whether the call has passed the rate limit, load shedding and any bulkhead, whose permit it then holds.
     var isAdmitted = false
     var attempts = 0
     /// The backoff before the current attempt.
@@ -68,7 +68,7 @@ struct PolicyCall: Sendable {
     mutating func begin(at now: MonotonicTime) -> Start {
         begun = now
         if isHedged {
-            // A hedged attempt is several concurrent calls that each enforce `attemptTimeout`, so it is not set here.
+            // Use only the call's deadline: each concurrent call of a hedged attempt enforces `attemptTimeout` itself.
             attempts += 1
             cutOff = CutOff(moment: expires, isOurs: false)
         } else {
@@ -86,7 +86,7 @@ struct PolicyCall: Sendable {
         @usableFromInline let isHedged: Bool
     }
 
-    /// Returns the time limit of a hedged call that starts now, in its own task.
+    /// Returns the time limit for one of a hedged attempt's concurrent calls, which starts at `now` in its own task.
     func hedgedCutOff(at now: MonotonicTime) -> CutOff {
         CutOff(after: attemptTimeout, within: expires, isEnforced: false, from: now)
     }
@@ -94,7 +94,7 @@ struct PolicyCall: Sendable {
     /// The time at which an attempt is cancelled, and whether the policy or the caller's deadline cancels it.
     struct CutOff: Sendable {
         let moment: MonotonicTime?
-        /// Whether the policy must cancel the attempt, because the caller's deadline does not.
+        /// Whether the policy must cancel the attempt at `moment`, because the caller's deadline will not do so.
         let isOurs: Bool
 
         init(moment: MonotonicTime?, isOurs: Bool) {
@@ -116,7 +116,7 @@ struct PolicyCall: Sendable {
         var own: Deadline? { isOurs ? moment.map { Deadline(expires: $0) } : nil }
     }
 
-    /// Returns which time limit, if any, an attempt that ended at `now` exceeded, even if it was never cancelled.
+    /// Returns which time limit, if any, an attempt that ended at `now` exceeded, whether or not it was cancelled.
     func lateness(_ cutOff: CutOff, at now: MonotonicTime) -> Lateness {
         // `cutOff` is never later than the call's deadline, so an attempt that ends before `cutOff` is in time.
         guard let moment = cutOff.moment, now >= moment else { return .inTime }
@@ -141,7 +141,7 @@ struct PolicyCall: Sendable {
     }
 }
 
-/// A policy's settings, shared by the calls that began under them so that each call holds one reference.
+/// An immutable version of a policy's settings. It is a class so that each call keeps it with a single reference.
 final class PolicySettings: Sendable {
     let configuration: ResiliencePolicy.Configuration
     /// The bulkhead and the hedge are kept here, outside `PolicyState`, because they have their own locks.

@@ -1,6 +1,6 @@
 /// The counters of a policy since its creation.
 public struct PolicyCounts: Hashable, Sendable {
-    /// Calls that passed rate limit, load shedding and bulkhead.
+    /// Calls that passed the rate limit, load shedding and the bulkhead.
     public internal(set) var admitted = 0
     /// Admitted calls that returned a value.
     public internal(set) var succeeded = 0

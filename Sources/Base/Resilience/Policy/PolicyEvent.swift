@@ -10,7 +10,7 @@ public enum PolicyEvent: Sendable {
     case rejected(by: ResiliencePolicy.Part, ResilienceError)
     /// Attempt number `attempt` (from 2) begins after this wait, because the one before failed.
     case retrying(attempt: Int, after: Duration, because: any Error)
-    /// An extra concurrent call starts because the earlier ones are slow. The original call is 1, so `call` is from 2.
+    /// An extra concurrent call starts because the earlier ones are slow. `call` is 2 for the first extra call.
     case hedged(call: Int)
     /// An attempt got no response within `attemptTimeout`.
     case attemptTimedOut(attempt: Int)

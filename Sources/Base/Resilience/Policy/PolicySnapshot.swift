@@ -7,15 +7,15 @@ public struct PolicySnapshot: Sendable {
     public let counts: PolicyCounts
     /// The rate-limit permits that are available now.
     public let permits: Int?
-    /// The load-shedding limit, and the number of calls that count against it.
+    /// The concurrency limit above which load is shed. `inFlight` is the number of calls that count against it.
     public let limit: Int?
     public let inFlight: Int?
-    /// The calls that hold a bulkhead permit, and those that wait for one.
+    /// The number of calls that hold a bulkhead permit. `waiting` is the number of calls that wait for one.
     public let inside: Int?
     public let waiting: Int?
     /// Retries that the budget still allows.
     public let retriesLeft: Int?
-    /// The delay before a hedged call; also nil while there are too few latency samples.
+    /// The delay before a hedged call; nil if hedging is disabled or there are too few latency samples.
     public let hedgeDelay: Duration?
     public let breaker: CircuitBreaker.State?
     /// The share of calls that the adaptive breaker rejects: 0 to 1.

@@ -48,7 +48,7 @@ extension PolicyState {
 }
 
 extension PolicySlot {
-    /// Applies `settings` to `part`: creates it with `make` if it was disabled, or else updates it with `change`.
+    /// Creates `part` with `make` if it is nil, or else updates it with `change`. Nil `settings` remove the part.
     mutating func update<Settings>(
         _ settings: Settings?, make: (Settings) -> Part, change: (inout Part, Settings) -> Void
     ) {

@@ -31,8 +31,8 @@ struct PolicyState: Sendable {
     }
 
     /// Tries to admit a new call without waiting. `outer` is the caller's deadline. If `call.isAdmitted` is false
-    /// afterwards, the call must wait until its `reservation` (if any) is due and call `takeLimitPermit`, and in any
-    /// case wait for a permit of the bulkhead.
+    /// afterwards, the call must wait for a bulkhead permit. If it has a rate-limit `reservation`, it must first wait
+    /// until that is due, and then call `takeLimitPermit`.
     mutating func arrive(
         _ call: inout PolicyCall, _ outer: Deadline?, at now: MonotonicTime
     ) throws(PolicyRejection) {
@@ -103,7 +103,7 @@ struct PolicyState: Sendable {
         return nil
     }
 
-    /// Takes a permit from each enabled breaker. `failure` is the previous attempt's error, the cause of any rejection.
+    /// Takes a permit from each enabled breaker. `failure`, the last attempt's error, becomes a rejection's `cause`.
     mutating func askBreakers(
         after failure: (any Error)?, at now: MonotonicTime
     ) throws(PolicyRejection) -> PolicyCall.BreakerPermits {
@@ -114,7 +114,7 @@ struct PolicyState: Sendable {
             }
             if let permit = try breaker.part?.acquire(at: now) { permits.breaker = breaker.tag(permit) }
         } catch {
-            // Return any permit of the adaptive breaker without counting an outcome.
+            // `adaptive` may have issued a permit before `breaker` rejected the call. Release it without counting it.
             _ = record(permits, .ignored, at: now)
             var error = error
             error.cause = failure
