@@ -1,8 +1,8 @@
 import ApusKV
 import ApusPrimitives
 
-/// Estimates how many bytes a write adds to the store, as etcd does (server/etcdserver/quota.go). A write that adds any
-/// is rejected if it would exceed the storage quota, or while the NOSPACE alarm is raised.
+/// Estimates how many bytes a write adds to the store, as etcd does (server/etcdserver/quota.go). A write with a
+/// nonzero cost is rejected if it would exceed the storage quota, or while the NOSPACE alarm is raised.
 enum Quota {
     private static let leaseBytes: Int64 = 64
     private static let keyBytes: Int64 = 256

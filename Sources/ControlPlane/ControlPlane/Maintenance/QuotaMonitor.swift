@@ -6,7 +6,7 @@ import ApusPrimitives
 /// proposed is not enough, because the member that proposed it may have a larger quota.
 final class QuotaMonitor: Sendable {
     private struct State {
-        /// Whether a write that adds data was applied beyond the quota.
+        /// Whether a write that adds data has left the store over its quota since the last `settle`.
         var isPassed = false
         var isRaising = false
     }
@@ -41,7 +41,7 @@ final class QuotaMonitor: Sendable {
             guard case .success(let machine) = machine, machine.store.storedBytes > quotaBytes,
                 !machine.alarms.isRaised(.noSpace)
             else { return state.withLock { $0.isRaising = false } }
-            // If this proposal fails, the next write raises the alarm.
+            // If this proposal fails, the next write over the quota tries again to raise the alarm.
             node.propose(ControlCommand.alarm(.activate(.init(kind: .noSpace, member: memberID))).encoded()) {
                 [self] _ in
                 state.withLock { $0.isRaising = false }

@@ -41,14 +41,15 @@ public enum SnapshotArchive {
         return Status(hash: crc.value, revision: revision, totalKeys: keys, totalBytes: database.size)
     }
 
-    /// Creates the data directory for a member of a new cluster, with the keys, leases, users and roles of the
-    /// snapshot, and the members of `settings`. Restore every member from the same snapshot, and start it with those
-    /// settings.
+    /// Creates the data directory for a member of a new cluster. The keys, leases, users and roles come from the
+    /// snapshot, and the list of members comes from `settings`. Restore every member from the same snapshot, and start
+    /// each member with the `settings` that it was restored with.
     ///
     /// - Parameters:
     ///   - settings: Supplies the name, cluster token, initial cluster, peer URLs and data directory, which must be
     ///     empty.
-    ///   - checkingHash: Rejects a file without the checksum that `snapshot save` appends, such as a copied database.
+    ///   - checkingHash: Whether to require and verify the checksum that `snapshot save` appends. A database file that
+    ///     was copied from etcd has no checksum.
     ///   - revisionBump: How far to advance the store's revision: 0 or more, and the same for all members. A bump also
     ///     compacts the history, so clients with cached revisions must read again. With nil, a `snapshot save` backup
     ///     that has keys under `apus/` is advanced by 1,000,000,000, because Apus's fencing tokens and settings rely on
@@ -102,7 +103,7 @@ public enum SnapshotArchive {
     }
 
     /// Reads a snapshot file and strips its checksum. `isBackup` is true for the output of `snapshot save`, which ends
-    /// in a SHA-256, and false for a database file copied from a stopped etcd, which does not.
+    /// in a SHA-256 checksum. It is false for a database file copied from a stopped etcd, which has no checksum.
     private static func contents(of path: String, checkingHash: Bool) throws -> (database: Data, isBackup: Bool) {
         let data = try Data(contentsOf: URL(filePath: path), options: .mappedIfSafe)
         guard data.count % 512 == SHA256.byteCount else {

@@ -1,6 +1,6 @@
 import ApusBolt
 
-/// Why a snapshot is invalid.
+/// The error for a snapshot file that is invalid or cannot be restored.
 public struct SnapshotError: Error, Sendable, CustomStringConvertible {
     public let description: String
 

@@ -14,8 +14,8 @@ struct WriteQuota: Sendable {
         quotaBytes = member.settings.effectiveQuotaBytes
     }
 
-    /// Returns whether the command fits in the quota. Otherwise raises the NOSPACE alarm, as etcd does, and then fails
-    /// `answer` with `.noSpace`.
+    /// Returns whether the command fits in the quota. If it does not fit, raises the NOSPACE alarm, as etcd does, and
+    /// then fails the gRPC call (`answer`) with `.noSpace`.
     func admits(_ command: Command, orFail answer: GRPCAnswer) -> Bool {
         let cost = Quota.cost(of: command)
         let view = member.view
@@ -27,7 +27,7 @@ struct WriteQuota: Sendable {
         member.logger.error(
             "storage quota exceeded: delete keys, compact the history, then disarm the alarm",
             metadata: ["bytes": "\(view.storedBytes)", "quota": "\(quotaBytes)"])
-        // If this proposal fails, the next write raises the alarm.
+        // If this proposal fails, the next write over the quota tries again to raise the alarm.
         member.propose(.alarm(.activate(AlarmTable.Alarm(kind: .noSpace, member: member.id)))) { _ in
             answer.fail(EtcdError.noSpace.status)
         }

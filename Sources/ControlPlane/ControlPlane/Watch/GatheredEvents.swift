@@ -1,7 +1,7 @@
 import ApusKV
 
 /// Accumulates the events for the next response of a watch that is catching up. As in etcd, a response has up to 1,000
-/// revisions. They are read from the store in several steps, so that other watches are served in between.
+/// revisions. The hub reads them from the store in several steps, and serves other watches between the steps.
 struct GatheredEvents {
     private static let maximumRevisions = 1_000
 

@@ -3,8 +3,8 @@ import ApusPrimitives
 /// The send queue of a stream: an event loop adds elements without blocking, and a task takes and sends them. While
 /// nothing is queued, `add` first tries to send directly through the optional `offer` closure.
 ///
-/// `add` never rejects elements, so producers check `room` first and, if there is none, wait for `whenRoom`. Elements
-/// count against `limitBytes` until the sending task comes back for more, so memory use stays near that limit.
+/// `add` never rejects elements, so producers check `room` first and, if there is none, wait for `whenRoom`. Taken
+/// elements still count against `limitBytes` until the next call of `take`, so memory use stays near that limit.
 final class StreamOutbox<Element: Sendable>: Sendable {
     private struct State {
         var elements: [Element] = []
@@ -69,8 +69,8 @@ final class StreamOutbox<Element: Sendable>: Sendable {
         self.whenRoom = whenRoom
     }
 
-    /// Returns how many bytes may be added, within the lower of `share` and `limitBytes`. If there are none, `whenRoom`
-    /// is called later.
+    /// Returns how many more bytes may be added before the queue reaches `share` or `limitBytes`, whichever is lower.
+    /// If the result is zero or negative, `whenRoom` is called once the queue has room again.
     func room(_ share: Int = .max) -> Int {
         state.withLock { state in
             let room = min(share, limitBytes) - state.bytes - state.takenBytes
@@ -105,7 +105,7 @@ final class StreamOutbox<Element: Sendable>: Sendable {
         taker?.resume(returning: elements)
     }
 
-    /// Closes the queue. Queued elements are still delivered, unless there is an error. Later calls are ignored.
+    /// Closes the queue. Queued elements are still delivered if `error` is nil. Only the first call has an effect.
     func end(_ error: (any Error)? = nil) {
         let ended = state.withLock { state in
             guard state.end == nil else { return Ended() }
@@ -132,7 +132,8 @@ final class StreamOutbox<Element: Sendable>: Sendable {
         }
     }
 
-    /// Waits for elements and returns all of them, or none once the queue is closed. Only one task may take.
+    /// Waits for elements and returns all of them. Returns an empty array once the queue is closed and drained. Only
+    /// one task may call this method.
     ///
     /// - Throws: The error that closed the queue, or `CancellationError`.
     func take() async throws -> [Element] {

@@ -2,7 +2,7 @@ import ApusKV
 import ApusPrimitives
 import NIOCore
 
-/// Encodes watch responses; events that several watchers get are encoded once.
+/// Encodes watch responses. It caches encoded events, so an event that goes to several watchers is encoded only once.
 struct WatchEncoder {
     private struct Key: Hashable {
         let revision: Int64
@@ -12,7 +12,6 @@ struct WatchEncoder {
         let hasPrevious: Bool
     }
 
-    /// The maximum size of the cache.
     private static let cacheBytes = 1 << 20
 
     private var cache: [Key: [UInt8]] = [:]
@@ -37,8 +36,8 @@ struct WatchEncoder {
     ) -> (ByteBuffer, rest: ArraySlice<Event>) {
         if events.count == 1, let event = events.first { return (response(event, of: watch, header), []) }
         let head = ProtoSize.content(header.size) + ProtoSize.field(watch)
-        // Split at the same points as etcd: a response smaller than `fragmentBytes` is sent whole, and otherwise each
-        // fragment takes as many events as stay below that size.
+        // Split the response at the same points as etcd does. A response smaller than `fragmentBytes` is sent whole. In
+        // a larger response, each fragment takes as many events as it can while staying below `fragmentBytes`.
         let limit = fragmentBytes.flatMap { limit in
             events.reduce(head) { $0 + ProtoSize.content($1.wireSize) } < limit ? nil : limit
         }
@@ -61,7 +60,7 @@ struct WatchEncoder {
         return parts
     }
 
-    /// Encodes the events that fit below the limit, but at least one.
+    /// Encodes the leading events whose total size stays below `limitBytes`, and always at least one event.
     private mutating func encoded(_ events: ArraySlice<Event>, below limitBytes: Int) -> [[UInt8]] {
         var parts: [[UInt8]] = []
         var size = 0
@@ -74,7 +73,7 @@ struct WatchEncoder {
         return parts
     }
 
-    /// The maximum size of the fields before the events.
+    /// The maximum encoded size of the fields that precede a response's events: header, watch ID and fragment flag.
     private static let headSize = WireHeader.maximumSize + 2 * ProtoSize.maximumNumber
 
     mutating func response(_ event: Event, of watch: Int64, _ header: WireHeader) -> ByteBuffer {

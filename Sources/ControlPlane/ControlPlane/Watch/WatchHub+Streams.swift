@@ -2,7 +2,8 @@ import ApusKV
 import NIOCore
 
 extension WatchHub {
-    /// Creates a watch stream for a gRPC client, and its send queue. `offer` tries a direct send, on the event loop.
+    /// Creates a watch stream for a gRPC client, and the stream's send queue. The queue calls `offer` on the event loop
+    /// to try to send responses directly, without queueing them.
     func makeWireStream(
         offer: (@Sendable ([ByteBuffer]) -> Bool)? = nil
     ) -> (WatchStream, StreamOutbox<ByteBuffer>) {

@@ -10,8 +10,8 @@ import NIOCore
 /// Serves all watches of a member, on the node's event loop. After each batch of applied commands, it distributes the
 /// changes to the watches round-robin, and encodes each event only once.
 ///
-/// A stream with `streamBytes` of unread responses is skipped until its client reads. Its watches then catch up from
-/// the store's history, or are cancelled if that was compacted. No event is skipped silently.
+/// A stream whose buffer of unread responses is full is skipped until its client reads. Its watches then catch up from
+/// the store's history, or are cancelled if the events they need were compacted. No event is skipped silently.
 // Safe: the mutable state is confined to the event loop.
 final class WatchHub: @unchecked Sendable {
     /// The upper and lower bounds of `shareBytes`, the number of unsent response bytes that one stream may buffer.
@@ -29,7 +29,7 @@ final class WatchHub: @unchecked Sendable {
     private let identity: ClusterIdentity
     private let fragmentBytes: Int
     private let progressInterval: Duration
-    /// The Raft node, from which `serveLater` reads the store. It is set once, before the node runs.
+    /// The Raft node, from which `serveLater` reads the store. This property is set once, before the node runs.
     weak var node: ReplicatedNode<ControlMachine>?
 
     private var set = WatcherSet(at: Revision(1))
@@ -188,7 +188,7 @@ final class WatchHub: @unchecked Sendable {
             switch set.take(watcher, from: store, limit: watch.gathered.room) {
             case .events(let batch):
                 let isAll = set.progress(of: watcher) != nil
-                // The fast path for the common case of a single event.
+                // Fast path: the watch has only this one event pending, so send it without collecting it first.
                 if isAll, watch.gathered.isEmpty, batch.events.count == 1, case .wire = stream.sink {
                     watch.isProgressDue = false
                     send(encoder.response(batch.events[0], of: watch.id, header(batch.revision)), on: stream)
@@ -231,7 +231,7 @@ final class WatchHub: @unchecked Sendable {
         }
     }
 
-    /// Sends a watch's gathered events in responses of bounded size, split between revisions.
+    /// Sends the events in `watch.gathered` as responses of about `limitBytes` each, without splitting a revision.
     private func respond(_ watch: WatchStream.Watch, _ stream: WatchStream, _ limitBytes: Int) {
         guard let batch = watch.gathered.take() else { return }
         var first = batch.events.startIndex
@@ -251,7 +251,6 @@ final class WatchHub: @unchecked Sendable {
         flush(stream)
     }
 
-    /// Sends the unsent events while there is room.
     private func flush(_ stream: WatchStream) {
         while let next = stream.unsent.first, stream.hasRoom(shareBytes) {
             stream.unsent.removeFirst()
@@ -270,7 +269,8 @@ final class WatchHub: @unchecked Sendable {
         }
     }
 
-    /// Sends a response and returns its size. Its fragments are sent consecutively, because clients join them in order.
+    /// Sends a response and returns its size in bytes. If the response is split into fragments, they are sent
+    /// consecutively, because clients reassemble a response from consecutive fragments.
     private func sendResponse(_ unsent: WatchStream.Unsent, on stream: WatchStream) -> Int {
         var rest = unsent.events
         var bytes = 0
@@ -329,7 +329,6 @@ final class WatchHub: @unchecked Sendable {
         send(response, on: stream)
     }
 
-    /// Queues the response for the next `deliver`.
     private func send(_ response: ByteBuffer, on stream: WatchStream) {
         if stream.send(response) { unsentStreams.append(stream) }
     }
@@ -347,7 +346,8 @@ final class WatchHub: @unchecked Sendable {
         return .now() + .nanoseconds(interval + .random(in: 0...interval / 10))
     }
 
-    /// Whether the watch has started, and all its events through `revision` are sent or in the outbox.
+    /// Whether the watch is caught up: its start revision is at most `revision`, and all its events through `revision`
+    /// are sent or in the outbox. A watch that has ended counts as caught up.
     private func isSynced(_ watch: WatchStream.Watch, on stream: WatchStream, at revision: Revision) -> Bool {
         guard let watcher = watch.watcher else { return true }
         return watch.start <= revision && stream.unsent.isEmpty && set.progress(of: watcher) == revision

@@ -1,9 +1,9 @@
-/// Limits the size of watch responses. etcd puts up to 1,000 past revisions in one response, however large that gets.
-/// This server batches in the same way until the large responses that clients have not read use up a memory budget.
+/// Limits the size of watch responses. etcd puts up to 1,000 past revisions in one response, regardless of its size.
+/// This server does the same while unread large responses fit in a memory budget, and then sends smaller responses.
 struct WatchResponseBytes {
-    /// The size limit of a response once `maximumHeld` is used up. A single larger revision is still sent whole.
+    /// The response size limit once the `maximumHeld` budget is used up. A revision above this size is not split.
     private static let usual = 256 << 10
-    /// The approximate budget for the unread large responses of all clients.
+    /// The approximate memory budget, in bytes, for the large responses that clients have not read yet.
     private static let maximumHeld = 128 << 20
 
     private(set) var held = 0

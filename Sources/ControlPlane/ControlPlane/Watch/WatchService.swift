@@ -41,10 +41,11 @@ struct WatchService: Sendable {
         }
     }
 
-    /// Returns once the hub has processed the request, which applies backpressure to the client.
+    /// Passes a request to the hub and waits until it is processed. The wait applies backpressure to the client.
     private func handle(_ request: EtcdWatchRequest, on stream: WatchStream, _ head: GRPCRequestHead) async throws {
         guard let request = request.requestUnion else { return }
-        // Wait until this member has applied the token's login. `accessError` reports any authentication error below.
+        // The caller's auth token may come from a login that this member has not applied yet, so wait for that login.
+        // Errors are ignored here, because `accessError` checks the caller again below.
         if case .createRequest = request { _ = try? await member.knownCaller(head) }
         try await member.read(linearizable: false) { machine throws(EtcdError) in
             switch request {

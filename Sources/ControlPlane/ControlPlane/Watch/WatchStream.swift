@@ -25,7 +25,7 @@ final class WatchStream: @unchecked Sendable {
         }
     }
 
-    /// One watch of a stream. As in etcd, a watch that a compaction has ended keeps its ID until the client cancels it.
+    /// One watch of a stream. As in etcd, a watch that was ended by compaction keeps its ID until the client cancels.
     final class Watch {
         let id: Int64
         let start: Revision
@@ -35,7 +35,7 @@ final class WatchStream: @unchecked Sendable {
         var watcher: WatcherID?
         /// The events collected for the next response while this watch catches up on past revisions.
         var gathered = GatheredEvents()
-        /// Whether the watch is idle, and so gets a progress notification: no event was sent in the current interval.
+        /// Whether no event was sent in the current progress interval, so that a progress notification is due.
         var isProgressDue = true
 
         init(id: Int64, start: Revision, wantsProgress: Bool, wantsFragments: Bool, watcher: WatcherID?) {
@@ -47,7 +47,7 @@ final class WatchStream: @unchecked Sendable {
         }
     }
 
-    /// Events that have been taken from the store's watchers and not sent yet.
+    /// The events of one response, which have been taken from the hub's `WatcherSet` but not sent yet.
     struct Unsent {
         let watch: Watch
         let revision: Revision
@@ -60,12 +60,12 @@ final class WatchStream: @unchecked Sendable {
     private var readyBytes = 0
     /// A cached lower bound on the bytes that the outbox can still accept, which avoids locking it for every response.
     private var knownRoom = 0
-    /// The bytes of unread large responses; see `WatchResponseBytes`.
+    /// The size of this stream's unread large responses, which counts against the budget in `WatchResponseBytes`.
     var heldBytes = 0
     var watches: [Int64: Watch] = [:]
     var nextID: Int64 = 0
     var unsent: Deque<Unsent> = []
-    /// Watchers that were skipped because the stream had no room.
+    /// The watchers that were skipped because the stream's buffer was full. They resume when it has room again.
     var parked: [WatcherID] = []
     /// The number of pending progress requests.
     var owedProgress = 0
@@ -82,7 +82,7 @@ final class WatchStream: @unchecked Sendable {
         return nextID
     }
 
-    /// Whether the stream buffers less than `share` bytes. If not, `WatchHub.hasRoom` is called once it does.
+    /// Whether the stream buffers less than `share` bytes. If not, `WatchHub.hasRoom` is called when room frees up.
     func hasRoom(_ share: Int) -> Bool {
         if knownRoom > 0 { return true }
         deliver()
@@ -90,7 +90,7 @@ final class WatchStream: @unchecked Sendable {
         return knownRoom > 0
     }
 
-    /// Like `hasRoom`, but asks the outbox instead of trusting the cached `knownRoom`.
+    /// Whether the stream buffers less than `share` bytes, according to the outbox and not the cached `knownRoom`.
     func hasNewRoom(_ share: Int) -> Bool {
         knownRoom = 0
         return hasRoom(share)

@@ -3,7 +3,7 @@ import NIOCore
 import SwiftProtobuf
 
 extension Message {
-    /// - Throws: `GRPCError` `.invalidArgument`, because the client sent the malformed message.
+    /// Decodes a client's request. Throws `GRPCError` `.invalidArgument` if the bytes are malformed.
     static func decoded(_ bytes: ByteBuffer) throws(GRPCError) -> Self {
         do {
             return try bytes.withUnsafeReadableBytes { try Self(serializedBytes: $0.isEmpty ? [] : Array($0)) }

@@ -3,7 +3,7 @@ import NIOCore
 
 /// A fast protobuf reader for the few requests that make up nearly all traffic.
 struct ProtoReader {
-    /// The message has something unexpected, so the caller must fall back to the generated decoder.
+    /// Thrown for input that this reader does not handle. The caller must then fall back to the generated decoder.
     struct Unclear: Error {}
 
     private let bytes: UnsafeRawBufferPointer
@@ -44,7 +44,7 @@ struct ProtoReader {
 }
 
 extension ByteBuffer {
-    /// Calls `read` for each field. Returns nil if any field is unexpected.
+    /// Decodes a message by calling `read` with each field's number and wire type. Returns nil if `Unclear` is thrown.
     func readFields<Value>(
         into value: Value, _ read: (inout Value, inout ProtoReader, UInt64, UInt64) throws(ProtoReader.Unclear) -> Void
     ) -> Value? {

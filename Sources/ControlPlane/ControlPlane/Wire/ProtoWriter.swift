@@ -89,7 +89,6 @@ enum ProtoSize {
     static let maximumNumber = 11
 
     static func varint(_ value: UInt64) -> Int {
-        // Each byte holds seven bits.
         value == 0 ? 1 : (64 - value.leadingZeroBitCount + 6) / 7
     }
 

@@ -1,7 +1,7 @@
 import ApusPrimitives
 public import ApusRaft
 
-/// A request to the leader, or its response, outside the Raft protocol. It is not replicated, and may be lost.
+/// A request to the leader, or its response, sent outside the Raft protocol. A call is not replicated and may be lost.
 public struct PeerCall: Sendable {
     enum Kind: UInt8, Sendable {
         /// A request from `ReplicatedNode.askLeader`, which the leader passes to the application's `NodeObserver`.

@@ -79,8 +79,8 @@ extension Driver {
                 metrics.applied(waiter, at: applyingAt)
                 finish(waiter) { machine.apply(command, at: index, term: term, for: $0) }
             case .duplicate:
-                // If the caller is still waiting, this node skipped the first copy by restoring a snapshot, so the
-                // command's result is unknown.
+                // Applying the first copy of the command would have completed the waiter. If the waiter is still here,
+                // that copy reached this node inside a snapshot, so the command's result is unknown.
                 if isOwn, let waiter = outstanding.remove(header.sequence) {
                     finish(waiter) { $0.fail(answerLost()) }
                 }

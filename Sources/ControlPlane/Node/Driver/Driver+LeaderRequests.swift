@@ -1,8 +1,8 @@
 import ApusPrimitives
 import ApusRaft
 
-// Requests to the leader that bypass the log. A request is resent only if it certainly had no effect; if the response
-// is lost, the caller gets an error with `mayHaveHappened`.
+// This extension handles requests that are sent to the leader without going through the Raft log. A request is resent
+// only if it certainly had no effect. If the response is lost, the caller gets an error with `mayHaveHappened`.
 extension Driver {
     func arrived(_ new: [LeaderRequestWaiter]) {
         let deadline = now + UInt64(settings.timeoutTicks)
@@ -17,7 +17,6 @@ extension Driver {
         sendRequests()
     }
 
-    /// Sends the unsent requests if there is a leader and a connection to it.
     func sendRequests() {
         guard !unsentRequests.isEmpty, let leader = raft.standing.leader else { return }
         let waiting = unsentRequests
@@ -120,8 +119,9 @@ extension Driver {
         sendRequests()
     }
 
-    /// Handles a leader change: fails the application's requests to the old leader, and sends waiting requests to the
-    /// new one. Membership changes and leadership transfers keep waiting, because the old leader can still respond.
+    /// Handles a leader change. Application requests that await the old leader's response fail, and unsent requests go
+    /// to the new leader. Membership changes and leadership transfers that were already sent keep waiting, because the
+    /// old leader can still respond to them.
     func redirectRequests() {
         endRequests("the leader changed before it responded") {
             $0.target != raft.standing.leader && $0.kind == .application

@@ -43,8 +43,8 @@ extension Driver {
         }
     }
 
-    /// Completes waiting membership changes after `entry` was applied. A change fails if another leader's entry took
-    /// its index, and succeeds once a non-joint configuration is applied at or after its index.
+    /// Completes waiting membership changes after `entry` was applied. A change fails if another leader's entry has
+    /// replaced it in the log. It succeeds once a non-joint configuration is applied at or after the change's index.
     func settleChanges(_ entry: Entry) {
         changes.removeAll { change in
             if entry.index == change.index, entry.term != change.term {
@@ -78,7 +78,7 @@ extension Driver {
         changes = []
     }
 
-    /// Learns member addresses from configuration entries, which take effect as soon as they are in the log.
+    /// Learns member addresses from new log entries. A configuration takes effect when appended, not when committed.
     func learn(from entries: [Entry]) {
         for entry in entries {
             guard case .configuration(_, let context) = entry.payload else { continue }
@@ -97,12 +97,13 @@ extension Driver {
         updatePeers()
     }
 
-    /// How many recently connected peers `callers` remembers. This node connects back to them even if not members.
+    /// The maximum number of recently connected peers kept in `callers`.
     private static let maximumCallers = 16
 
     func updatePeers() {
         let members = raft.configuration.members
-        // Also connect to non-members that contacted this node: if its log lags, one of them may be the new leader.
+        // Also connect to peers that contacted this node but are not in its configuration. If this node's log lags, its
+        // configuration may be outdated, and one of those peers may be the new leader.
         let nonMembers = callers.filter { !members.contains($0) && !memberTable.removed.contains($0) }
         let reachable = members.isEmpty ? known.sorted : (members + nonMembers).compactMap { known[$0] }
         let others = reachable.filter { $0.id != id }

@@ -2,11 +2,12 @@ import ApusPrimitives
 import ApusRaft
 import NIOCore
 
-// A proposal is resent when the leader changes, or when it was forwarded and not applied in time, so the log may hold
-// several copies. Each carries a session ID and a sequence number, by which `Sessions` skips all but the first copy.
+// A proposal is resent when the leader changes, or when it was forwarded to the leader and not applied in time. The log
+// may therefore hold several copies of it. Each copy carries the same session ID and sequence number, which `Sessions`
+// uses to skip all but the first copy.
 extension Driver {
     private static let commandsPerBatch = 4_096
-    /// The maximum span of sequence numbers in flight. It bounds how many the deduplication table must remember.
+    /// The maximum range of sequence numbers in flight. It limits how many numbers `Sessions` must store per session.
     private static let window = 65_536
 
     func arrived(_ proposals: [ProposalWaiter]) {
@@ -80,8 +81,8 @@ extension Driver {
         case .open(let id): return id
         case .opening: return nil
         case .none:
-            // The ID must not come from the seeded generator: after a restart it would repeat, and new proposals
-            // would be skipped as duplicates of the earlier ones.
+            // Do not take the ID from the seeded generator, which could yield the same ID after a restart. New
+            // proposals would then be skipped as duplicates of those from before the restart.
             proposeSession(UInt64.random(in: .min ... .max))
             return nil
         }
@@ -119,7 +120,7 @@ extension Driver {
         isRepeatDue = !repeatProposals(sentBefore: 1)
     }
 
-    /// Resends forwarded proposals that were not applied within two election timeouts.
+    /// Resends the proposals that were forwarded to the leader and not applied within two election timeouts.
     func repeatProposals() {
         let timeout = UInt64(2 * settings.raft.electionTicks)
         guard now > timeout, raft.standing.leader != nil else { return }
@@ -177,7 +178,7 @@ extension Driver {
         if isOutstanding || queue.remove(waiter) { finish(waiter) { $0.fail(.cancelled) } }
     }
 
-    /// Completes the proposal by calling `answer`, and counts it as finished so that the inbox can admit another.
+    /// Completes the proposal by calling `answer`, and counts it in `finished`, which frees its slot in the inbox.
     func finish(_ waiter: ProposalWaiter, _ answer: (ProposalWaiter) -> Void) {
         finished += 1
         finishedBytes += waiter.size

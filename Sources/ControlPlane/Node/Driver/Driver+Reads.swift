@@ -1,7 +1,7 @@
 import ApusPrimitives
 import ApusRaft
 
-/// Reads that share one call of `Raft.read`.
+/// A batch of reads that are confirmed together, by a single call of `Raft.read`.
 struct ReadGroup {
     let id: ReadID
     let mode: ReadMode

@@ -3,17 +3,18 @@ import ApusRaft
 import Logging
 
 // A snapshot holds the table that deduplicates proposals, the members' addresses and the state machine. Snapshots are
-// written, from a copy of these values, and read on a background thread, while the node keeps running.
+// read and written on a background thread. The writer uses a copy of these values, so the node can keep running.
 extension Driver {
     func takeSnapshotIfDue() {
-        // Large snapshots are taken less often: new entries must total a quarter of the last snapshot's size, which
-        // limits snapshot writes to about four bytes for each byte of log.
+        // The larger the last snapshot, the later the next one is due: the new entries must add up to a quarter of the
+        // last snapshot's size. This limits snapshot writes to about four bytes for each byte of log.
         let due = max(settings.snapshotAfterBytes, min(snapshotBytes / 4, Self.maximumBytesBetweenSnapshots))
         guard bytesSinceSnapshot >= due, !isTakingSnapshot, restoring == nil else { return }
         takeSnapshot { _ in }
     }
 
-    /// Caps the size-based snapshot interval, because a restart must load and replay all entries since the snapshot.
+    /// The upper limit on how far a large snapshot can postpone the next one, in bytes of log. The limit exists because
+    /// a restart must load and replay all entries since the last snapshot.
     private static let maximumBytesBetweenSnapshots = 256 << 20
     private static let ticksAfterFailedSnapshot: UInt64 = 100
 
@@ -61,7 +62,8 @@ extension Driver {
                 driver.storage.keep(driver.raft.snapshotsInUse)
                 driver.metrics.snapshotTaken()
                 done(nil)
-                // Another snapshot may be due already, and no further entry may arrive to trigger this check.
+                // Enough entries for another snapshot may have been applied while this one was written. Check now,
+                // because the next check happens only when a new entry is applied.
                 driver.takeSnapshotIfDue()
             case .failure(let error):
                 driver.nextNeededSnapshot = driver.now + Self.ticksAfterFailedSnapshot
@@ -92,7 +94,7 @@ extension Driver {
         }
     }
 
-    /// Replaces all applied state with the snapshot.
+    /// Reads the snapshot in the background, and then replaces all applied state with its contents.
     func restore(_ snapshot: SnapshotMetadata) {
         restoring = snapshot
         committed.removeAll()
@@ -141,7 +143,7 @@ extension Driver {
     }
 }
 
-/// The node's own state, which is stored in a snapshot before the application's state machine.
+/// The node's own state (members and sessions). In a snapshot, it precedes the application's state machine.
 struct NodeImage: Sendable {
     let memberTable: MemberTable
     let sessions: Sessions

@@ -6,7 +6,7 @@ import NIOCore
 /// Connects the pure `Raft` state machine to a clock, storage and transport. The driver is confined to one event loop,
 /// and other threads reach it through the `DriverInbox`.
 ///
-/// It works in rounds: each passes everything in the inbox to `raft`, and then processes the output in one batch.
+/// The driver works in rounds. A round passes all queued input to `raft`, and then processes the output in one batch.
 final class Driver {
     let id: NodeID
     let settings: NodeSettings
@@ -25,7 +25,7 @@ final class Driver {
     /// The number of ticks so far.
     var now: UInt64 = 0
     var isEnded = false
-    /// The number of client requests completed since the last `inbox.take`, which then frees their room in the inbox.
+    /// The number of client requests completed since the last `inbox.take`. The next `take` frees their inbox slots.
     var finished = 0
     var finishedBytes = 0
 
@@ -52,7 +52,7 @@ final class Driver {
     /// The counter for IDs of requests to the leader. It starts at a random value, so that a late response to a request
     /// from before a restart is not mistaken for the response to a new one.
     var nextRequestNumber: UInt64
-    /// The number of requests to the leader that this node is handling, including those that it sent itself.
+    /// The number of `PeerCall` requests that this node is handling, including those that it sent to itself.
     var servedCalls = 0
 
     // Applied state.
@@ -79,10 +79,10 @@ final class Driver {
 
     // Snapshots.
     var bytesSinceSnapshot = 0
-    /// The size of the last snapshot that this node took, or 0.
+    /// The size of the last snapshot that this node took, or 0 if it has taken none since it started.
     var snapshotBytes = 0
     var isTakingSnapshot = false
-    /// The earliest tick at which a lagging follower may trigger a snapshot. It is a backoff after a failed snapshot.
+    /// The end of the backoff after a failed snapshot: before this tick, none is taken for a lagging follower.
     var nextNeededSnapshot: UInt64 = 0
     var restoring: SnapshotMetadata?
 
@@ -138,7 +138,6 @@ final class Driver {
     /// How many batches of input `drain()` takes from the inbox before it yields the event loop.
     private static let roundsPerDrain = 16
 
-    /// Processes the inbox until it is empty, or for `roundsPerDrain` rounds.
     func drain() {
         for _ in 0..<Self.roundsPerDrain {
             if isEnded { return }
@@ -208,7 +207,6 @@ final class Driver {
         if standing.leader != nil { leaderChanged() }
     }
 
-    /// Runs `body` in a later iteration of the event loop.
     func later(_ body: @escaping (Driver) -> Void) {
         let driver = NIOLoopBound((self, body), eventLoop: eventLoop)
         eventLoop.execute { driver.value.1(driver.value.0) }

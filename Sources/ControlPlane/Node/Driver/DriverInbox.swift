@@ -1,8 +1,8 @@
 import ApusPrimitives
 import ApusRaft
 
-/// The queue of input for a node's event loop. It is drained as a whole, so that everything in it shares one pass
-/// through `Raft`, one disk write and one message to each peer.
+/// The queue of input for a node's event loop. The driver takes all queued input as one batch, which then shares one
+/// pass through `Raft`, one disk write and one message to each peer.
 final class DriverInbox: Sendable {
     struct Task: Sendable {
         let run: @Sendable (Driver) -> Void
@@ -40,7 +40,7 @@ final class DriverInbox: Sendable {
 
     private let state = Locked(State())
     private let settings: NodeSettings
-    /// The maximum number of queued Raft messages, and separately of peer calls. Further ones are dropped.
+    /// The limit on queued Raft messages, and the separate limit on queued peer calls. Any excess is dropped.
     static let maximumMessages = 8_192
 
     init(settings: NodeSettings) {
@@ -96,7 +96,7 @@ final class DriverInbox: Sendable {
         }
     }
 
-    /// Runs `task` on the event loop, or fails it when the node has ended.
+    /// Runs `task` on the event loop. If the node has stopped, calls `task.fail` instead.
     func add(_ task: Task) {
         do throws(NodeError) {
             try update { state throws(NodeError) in
@@ -108,7 +108,6 @@ final class DriverInbox: Sendable {
         }
     }
 
-    /// Runs `body` on the event loop, unless the node has ended.
     func add(_ body: @escaping @Sendable (Driver) -> Void) {
         add(Task(run: body, fail: { _ in }))
     }

@@ -8,7 +8,7 @@ class ProposalWaiter: @unchecked Sendable {
     let size: Int
     /// The tick (`Driver.now`) at which the proposal times out.
     var deadline: UInt64 = 0
-    /// The tick at which the proposal was sent to the current leader, or 0 if it has not been.
+    /// The tick at which the proposal was last sent to the current leader, or 0 if it was not sent to that leader.
     var sentAt: UInt64 = 0
     /// When the proposal reached the event loop, in nanoseconds of uptime.
     var arrivedAt: UInt64 = 0

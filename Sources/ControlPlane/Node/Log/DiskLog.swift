@@ -18,7 +18,7 @@ public final class DiskLog: Sendable {
         /// The size of an incomplete write that was removed after a crash; it was never acknowledged.
         public let tornBytes: Int
 
-        /// Whether the directory was empty.
+        /// Whether the directory held no Raft state, as on a node's first start.
         public var isFirstStart: Bool { state == PersistentState() }
     }
 
@@ -95,10 +95,10 @@ public final class DiskLog: Sendable {
         return (DiskLog(shared: shared, snapshots: snapshots), Recovered(state: state, tornBytes: found.tornBytes))
     }
 
-    /// Writes to the log. Never blocks.
+    /// Queues a write for the log's thread. Never blocks.
     ///
-    /// - Parameter onDurable: called once, on the log's thread, in the order of the writes; it must be short. After a
-    ///   failure, the write may or may not be on disk.
+    /// - Parameter onDurable: Called once, when the write is durable or has failed. Calls are made on the log's thread,
+    ///   in the order of the writes, and must return quickly. A failed write may or may not be on disk.
     /// - Throws: `RaftLogError`: `.overloaded` if too many writes are queued, in which case this write has no effect;
     ///   `.failed` after a disk failure; `.closed`.
     public func append(
@@ -112,14 +112,15 @@ public final class DiskLog: Sendable {
         shared.compact(through: index)
     }
 
-    /// Why the log can no longer be written; nil while it can.
+    /// The error that has made the log unwritable, or nil if the log has not failed.
     public var failure: RaftLogError? { shared.failure }
 
-    /// Whether the disk has space beyond the current segment file. If not, writes succeed until that file is full, and
-    /// then wait. The node should then stop adding entries, so that the rest of the file is left for votes and terms.
+    /// Whether the disk has space for another segment file and for the snapshot reserve. If not, writes succeed until
+    /// the current segment is full, and then wait. While this is false, the node should stop adding entries, so that
+    /// the rest of the current segment is left for votes and terms.
     public var hasRoom: Bool { shared.hasRoom }
 
-    /// Sets the only observer of `hasRoom`. It is called on the log's thread at each change, and must return quickly.
+    /// Sets or replaces the observer of `hasRoom`. It runs on the log's thread at each change, and must return quickly.
     public func onRoomChange(_ observer: @escaping @Sendable (_ hasRoom: Bool) -> Void) {
         shared.observeRoom(observer)
     }
@@ -157,7 +158,7 @@ public final class DiskLog: Sendable {
         }
     }
 
-    /// Removes all snapshots except the newest and those in use.
+    /// Removes all snapshots except the newest and those listed in `used`.
     public func removeSnapshots(keeping used: [SnapshotMetadata]) throws(RaftLogError) {
         do throws(DiskError) {
             try snapshots.remove(keeping: used)

@@ -44,7 +44,7 @@ struct LogState: Equatable {
             guard let first = new.first?.index else { return }
             guard first <= lastIndex.next else { throw Gap(lastIndex: lastIndex, next: first) }
             if first <= baseIndex {
-                // The new entries start in a part of the log that was deleted after a snapshot, so move the base back.
+                // The new entries overwrite a part of the log that was compacted, so the log now begins with them.
                 baseIndex = first.previous
                 baseTerm = .zero
                 entries = []
@@ -63,8 +63,8 @@ struct LogState: Equatable {
 
     /// Drops the entries that `snapshot` covers, so that the log begins right after the snapshot.
     ///
-    /// - Returns: Whether the log did not match the snapshot, so that all entries were discarded. If so, the caller
-    ///   must write a reset record before it appends anything.
+    /// - Returns: True if all entries were discarded because the log did not match the snapshot. The caller must then
+    ///   write a `RecordItem.reset` before it appends anything.
     /// - Throws: `Gap` if entries are missing between the snapshot and the log.
     mutating func begin(after snapshot: SnapshotMetadata?) throws(Gap) -> Bool {
         let index = snapshot?.index ?? .zero

@@ -20,7 +20,8 @@ final class LogWorker {
     private var completions: [LogCompletion] = []
     private var buffer = RecordBuffer()
     private var nextRoomCheck = DispatchTime.now()
-    /// The byte limit of one record's writes. An oversized record needs a larger segment, which a full disk cannot fit.
+    /// The maximum total size of the writes that share one record. It is kept well below the segment size, because a
+    /// record that exceeds a segment needs a larger file, which cannot be allocated on a full disk.
     private let maximumBatchBytes: Int
 
     init(
@@ -83,7 +84,6 @@ final class LogWorker {
         }
     }
 
-    /// Writes the batch, and calls its completion handlers.
     private func flush(resettingTo snapshot: SnapshotMetadata? = nil) {
         if completions.isEmpty { return }
         for write in batch { hardState = write.hardState ?? hardState }
@@ -111,7 +111,7 @@ final class LogWorker {
         for write in batch where !write.entries.isEmpty { RecordItem.write(write.entries, to: &buffer.writer) }
     }
 
-    /// Writes the encoded record, and waits while the disk is full.
+    /// Writes the record in `buffer`. If the disk is full, blocks until there is space.
     private func writeRecord(resettingTo snapshot: SnapshotMetadata?) {
         let highest = batch.lazy.compactMap { $0.entries.last?.index }.max() ?? .zero
         let last = batch.last { !$0.entries.isEmpty }?.entries.last
@@ -126,7 +126,7 @@ final class LogWorker {
         }
     }
 
-    /// Retries `body` while the disk is full. Any other error fails the log.
+    /// Retries `body` while the disk is full. Any other error marks the log as permanently failed.
     private func retryWhileFull(_ body: () throws(DiskError) -> Void) {
         while shared.failure == nil {
             do throws(DiskError) {
@@ -164,7 +164,7 @@ final class LogWorker {
             try partial?.append(chunk.bytes.array.suffix(Int(end - min(end, bytes))))
         }
         guard chunk.isLast else { return }
-        // Store the term before installing the snapshot, so that a crash cannot leave a snapshot of a later term.
+        // Store the hard state first, so that a crash cannot leave a snapshot whose term is later than the stored term.
         batch.append(Write(sequence: write.sequence, hardState: write.hardState, mustSync: true))
         completions.append { _ in }
         flush()

@@ -1,12 +1,12 @@
 import ApusStorage
 
-/// Why an operation of the log failed.
+/// An error from an operation of `DiskLog`.
 public struct RaftLogError: Error, CustomStringConvertible {
     /// The kind of failure. More may be added.
     public struct Code: Hashable, Sendable, CustomStringConvertible {
         public let description: String
 
-        /// Another process, or another log in this one, has the directory open.
+        /// The directory is already in use, by another process or by another `DiskLog` in this process.
         public static let locked = Code(description: "locked")
         /// The data on disk is damaged; the message has the file and the offset. Restore the node from its peers.
         public static let corrupt = Code(description: "corrupt")
@@ -14,11 +14,11 @@ public struct RaftLogError: Error, CustomStringConvertible {
         public static let failed = Code(description: "failed")
         /// The disk is full; retry when `DiskLog.hasRoom` is true.
         public static let full = Code(description: "full")
-        /// Too many bytes are waiting for the disk; retry once a write was acknowledged.
+        /// Too many writes or bytes are waiting for the disk; retry after an earlier write has completed.
         public static let overloaded = Code(description: "overloaded")
         /// The log was closed.
         public static let closed = Code(description: "closed")
-        /// There already is a snapshot of this index or a later one, or the requested one does not exist.
+        /// The snapshot to write is not newer than the newest one on disk, or the snapshot to read does not exist.
         public static let outdated = Code(description: "outdated")
     }
 

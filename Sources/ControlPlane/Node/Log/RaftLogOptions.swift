@@ -1,6 +1,6 @@
-/// Sizes and bounds of a log.
+/// The file sizes and queue limits of a `DiskLog`.
 public struct RaftLogOptions: Hashable, Sendable {
-    /// The size of a segment file in bytes, at least 8 KiB. A larger record gets a larger file.
+    /// The size of a segment file in bytes, at least 8 KiB. A record that exceeds this size gets a larger file.
     public var segmentBytes = 16 << 20
     /// The maximum bytes of queued writes, excluding those being written. An empty queue accepts a write of any size.
     public var maximumWaitingBytes = 128 << 20
@@ -10,7 +10,8 @@ public struct RaftLogOptions: Hashable, Sendable {
     public var maximumBatchBytes = 4 << 20
     /// How many obsolete segment files are kept for reuse. At least 1, so that the log can continue on a full disk.
     public var maximumSpareSegments = 2
-    /// The bytes of disk space reserved for writing a snapshot on a full disk. Only a snapshot lets the log shrink.
+    /// The bytes of disk space reserved so that a snapshot can be written on a full disk. Without a snapshot, the log
+    /// cannot be compacted to free space.
     public var snapshotReserveBytes = 64 << 20
     /// The interval between retries on a full disk, in milliseconds.
     public var fullDiskRetryMilliseconds = 100

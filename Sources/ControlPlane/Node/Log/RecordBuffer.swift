@@ -17,7 +17,7 @@ struct RecordBuffer {
         for _ in 0..<SegmentRecord.headerBytes / 8 { writer.write(UInt64(0)) }
     }
 
-    /// Pads to a multiple of `alignment` with at least one byte, and returns the payload's length. Idempotent.
+    /// Pads the record to a multiple of `alignment`, with at least one byte. Returns the payload's length. Idempotent.
     mutating func finish(alignment: Int) -> Int {
         let end = payloadEnd ?? count
         payloadEnd = end

@@ -16,8 +16,8 @@ struct SegmentDirectory: Sendable {
     let disk: Disk
 
     init(path: String, disk: Disk) {
-        // `Installation` records the directory's files, and fails the start if one is missing. Without that check, the
-        // node could silently forget votes or entries that it has acknowledged.
+        // `Installation` keeps a list of the directory's files, and prevents startup if one is missing. Without that
+        // check, a node that lost a file could silently forget votes or entries that it has acknowledged.
         installation = Installation(
             directory: path, advice: "replace the node, or restore the cluster from a snapshot",
             wayOut: .newDirectory, disk: disk)

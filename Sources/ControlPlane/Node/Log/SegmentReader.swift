@@ -2,11 +2,12 @@ import ApusStorage
 
 /// Reads one segment, and distinguishes a torn last write from corruption.
 ///
-/// An invalid record ends the log only in the last segment, only if no valid header follows it, and only if:
-/// - its header ends in zeros up to the end of the sector, so the start of the write never reached the disk; or
-/// - its header is valid, but its end or a sector is unexpectedly zero, so only part of the write reached the disk.
+/// An invalid record counts as a torn write, and marks the end of the log, only if it is in the last segment, no valid
+/// record header follows it, and one of these is true:
+/// - Its header is zero from some byte to the end of the sector, so the header was not completely written.
+/// - Its header is valid, but its last byte or a whole sector is unexpectedly zero, so the rest was partly written.
 ///
-/// Anything else is corruption.
+/// Any other invalid record is corruption.
 struct SegmentReader {
     let path: String
     let header: SegmentHeader
@@ -82,13 +83,13 @@ struct SegmentReader {
         return .torn(header.recordBytes)
     }
 
-    /// Examines an invalid record header. Returns 0 if its space is blank, or the header's size if a crash left it
-    /// partly written. Throws if it is corrupt.
+    /// Examines an invalid record header. Returns 0 if nothing was written there, or the header's size if a crash left
+    /// the header partly written. Throws if the header is corrupt.
     private func tornHeaderBytes(_ rest: UnsafeRawBufferPointer) throws -> Int {
         let inSector = UnsafeRawBufferPointer(
             rebasing: rest[..<min(DiskSectors.end(after: offset) - offset, rest.count)])
         if DiskSectors.isZero(inSector) { return 0 }
-        // A complete header ends in a nonzero byte. If the write stopped earlier, all is zero from that byte on.
+        // A complete header ends in a nonzero byte. In a torn one, that byte and the rest of the sector are zero.
         guard DiskSectors.isZero(UnsafeRawBufferPointer(rebasing: inSector[(SegmentRecord.headerBytes - 1)...])) else {
             throw damage("invalid record")
         }

@@ -4,10 +4,10 @@ import ApusStorage
 /// The format of a log record, which holds the data of one sync: a 32-byte header, the payload, and padding (0xFF, at
 /// least one byte) to a multiple of 32.
 ///
-/// With one record for each sync, only the last record can be torn. The alignment keeps a header within one sector. Its
-/// little-endian fields are: record length (4 bytes), payload length (4), number of all-zero sectors (4), checksum of
-/// payload and padding (4), sequence number (8), checksum of those 24 bytes with the segment's salt and the offset (4),
-/// and a mark whose last byte is not zero (4).
+/// With one record for each sync, only the last record can be torn. The alignment keeps a header within one sector. The
+/// header's little-endian fields are: record length (4 bytes), payload length (4), number of all-zero sectors (4),
+/// checksum of payload and padding (4), sequence number (8), checksum of the preceding 24 bytes, the segment's salt and
+/// the record's file offset (4), and a magic number whose last byte is not zero (4).
 enum SegmentRecord {
     static let headerBytes = 32
     static let alignment = 32
@@ -61,7 +61,7 @@ enum SegmentRecord {
     }
 
     /// Returns whether a record with a wrong checksum was cut short by a crash, rather than corrupted. Records are
-    /// written over zeros, so a partly written one ends in zero, or has more all-zero sectors than its header says.
+    /// written over zeros, so a torn record has a zero last byte, or more all-zero sectors than its header says.
     static func isTorn(_ record: UnsafeRawBufferPointer, _ header: Header, at offset: Int) -> Bool {
         record[record.count - 1] == 0 || DiskSectors.zeros(in: record, at: offset) > header.zeroSectors
     }

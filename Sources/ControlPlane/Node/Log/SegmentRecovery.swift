@@ -19,11 +19,11 @@ struct SegmentRecovery {
         var nextSequence: UInt64 = 1
         /// The numbers of the preallocated files that can become segments.
         var spares: [UInt64] = []
-        /// Obsolete files to delete.
+        /// The names of the obsolete files that the caller must delete.
         var leftovers: [String] = []
         /// The size in bytes of a write that a crash interrupted at the end of the log. It was never acknowledged.
         var tornBytes = 0
-        /// Whether the entries did not match the snapshot and were discarded. The caller must write a reset record.
+        /// Whether all entries were discarded for not matching the snapshot. If so, the caller writes a reset record.
         var isReset = false
         /// The hard state and last entry as found on disk, before any entries were discarded (see `isReset`).
         var diskPosition = LogPosition()

@@ -4,8 +4,8 @@ import ApusStorage
 
 /// Appends records to the log's segment files, starts new segments and drops old ones. Only the log's thread uses it.
 struct SegmentWriter {
-    /// The zeros that are written to the file ahead of the records. A record then overwrites allocated blocks, so its
-    /// sync need not update file metadata, and the parts of a record that a crash left unwritten read as zero.
+    /// A block of zeros, used to fill the file ahead of the write position. Records thus overwrite allocated blocks, so
+    /// a sync need not update file metadata. Also, any part of a record that a crash left unwritten reads as zero.
     private static let zeros = [UInt8](repeating: 0, count: 1 << 20)
 
     private struct Old {
@@ -63,8 +63,8 @@ struct SegmentWriter {
     /// - Parameters:
     ///   - position: The log's hard state and last entry before this record, for the header of a new segment.
     ///   - highestIndex: The highest entry index in the record.
-    /// - Throws: On a full disk, the log is unchanged and the call may be retried. After other errors its state is
-    ///   unknown.
+    /// - Throws: `DiskError`. If the disk is full, the log is unchanged and the call may be retried. After any other
+    ///   error, the log's state on disk is unknown.
     mutating func append(
         _ record: inout RecordBuffer, after position: LogPosition, highestIndex: LogIndex
     ) throws(DiskError) {
@@ -78,7 +78,7 @@ struct SegmentWriter {
         let (file, offset) = (current.file, current.offset)
         try file.write(record.writer.bytes, at: offset)
         let end = offset + record.count
-        // If the zero-filled space ahead is running low, extend it now, so that one sync covers it and the record.
+        // If little zero-filled space is left, extend it now, so that the record's sync also covers the new zeros.
         let isNear = current.zeroEnd - end < Self.zeros.count / 2
         let zeroEnd = isNear ? try writeZeros(upTo: current.zeroEnd + Self.zeros.count) : current.zeroEnd
         try file.sync()
@@ -119,7 +119,7 @@ struct SegmentWriter {
         try folder.installation.add([SegmentDirectory.part(ofSegment: next.number)])
     }
 
-    /// Turns a spare or new file into segment `number`. It gets its segment name only once its header is on disk.
+    /// Turns a spare or new file into segment `number`. The file is renamed only after its header is on disk.
     private static func begin(
         _ number: UInt64, bytes: Int, sequence: UInt64, after position: LogPosition,
         in spare: UInt64?, of folder: SegmentDirectory
@@ -176,8 +176,8 @@ struct SegmentWriter {
         spares += recycled
     }
 
-    /// Lets `drop` remove all earlier segments, after the record just written has reset the log to a snapshot.
-    /// `highestIndex` is the highest entry index in that record.
+    /// Marks all earlier segments as obsolete, so that `drop` can remove them. Call it after writing a record that
+    /// resets the log to a snapshot. `highestIndex` is the highest entry index in that record.
     mutating func forgetOlder(keeping highestIndex: LogIndex) {
         for index in old.indices { old[index].highestIndex = .zero }
         current.highestIndex = highestIndex

@@ -52,7 +52,7 @@ enum SnapshotFormat {
     static func frame(of file: DiskFile, at offset: Int, index: UInt64) throws(DiskError) -> [UInt8]? {
         let head = try file.read(at: offset, count: DiskFrame.headerBytes)
         guard let header = DiskFrame.header(of: head[...]), header.index == UInt32(truncatingIfNeeded: index),
-            // A longer frame must be damaged: even the metadata of thousands of members fits in one data block.
+            // Reject an impossible length. No frame is longer, not even the metadata of thousands of members.
             header.length <= fullFrameBytes
         else { return nil }
         let payload = try file.read(at: offset + DiskFrame.headerBytes, count: header.length)
@@ -99,7 +99,8 @@ struct SnapshotFileWriter {
         try file.truncate(to: restOffset)
     }
 
-    /// Appends snapshot data. After a full-disk error, retry with only the data that `bytes` does not count yet.
+    /// Appends snapshot data. A full-disk error can leave a part of `content` accepted, which advances `self.bytes`. A
+    /// retry must pass only the remaining part.
     mutating func append(_ content: ArraySlice<UInt8>) throws(DiskError) {
         var content = content
         while true {

@@ -7,7 +7,8 @@ final class SnapshotStore: Sendable {
     private struct State {
         var newest: SnapshotMetadata?
         var hasReserve = false
-        /// The file name of the unfinished snapshot that took the reserved space. None is reserved until it is done.
+        /// The file name of the unfinished snapshot that is using the reserved disk space. No new space is reserved
+        /// until that snapshot is installed or discarded.
         var borrower: String?
     }
 
@@ -82,7 +83,6 @@ final class SnapshotStore: Sendable {
         return writer.map { ($0, name) }
     }
 
-    /// Reopens the partially received snapshot, if any.
     func resumePartial() throws(DiskError) -> SnapshotFileWriter? {
         guard folder.folder.has(SegmentDirectory.partialSnapshot) else { return nil }
         return try SnapshotFileWriter(resuming: try folder.open(SegmentDirectory.partialSnapshot, .readWrite))
@@ -93,7 +93,7 @@ final class SnapshotStore: Sendable {
             snapshot, source: source, to: try folder.open(SegmentDirectory.partialSnapshot, .replace))
     }
 
-    /// Renames the finished file `name` to its final name. Returns false if an equal or newer snapshot already exists.
+    /// Gives the finished file `name` its final name. Returns false if a snapshot at this index or a later one exists.
     func install(_ snapshot: SnapshotMetadata, from name: String) throws(DiskError) -> Bool {
         defer { giveBackReserve(of: name) }
         guard isNew(snapshot) else {

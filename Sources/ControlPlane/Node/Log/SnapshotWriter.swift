@@ -2,10 +2,10 @@ public import ApusPrimitives
 public import ApusRaft
 import ApusStorage
 
-/// Writes a new snapshot of this node's state machine. It takes effect when `finish` returns, and is discarded if the
-/// writer is released earlier.
+/// Writes a new snapshot of this node's state machine. The snapshot takes effect when `finish` returns, and is
+/// discarded if the writer is released before then.
 ///
-/// Its methods block on disk I/O, so do not call them on an event loop or the cooperative thread pool.
+/// The writer's methods block on disk I/O, so do not call them on an event loop or the cooperative thread pool.
 public final class SnapshotWriter {
     public let metadata: SnapshotMetadata
     private var file: SnapshotFileWriter
@@ -42,7 +42,7 @@ public final class SnapshotWriter {
 
     /// Makes the snapshot durable, after which `DiskLog.compact` can shorten the log.
     ///
-    /// - Throws: `RaftLogError` `.full` or `.failed`; `.outdated` if a later snapshot finished first.
+    /// - Throws: `RaftLogError` `.full` or `.failed`; `.outdated` if a snapshot at this index or later finished first.
     public func finish() throws(RaftLogError) {
         if let failure = shared.failure { throw failure }
         let isInstalled: Bool

@@ -2,7 +2,7 @@ import ApusPrimitives
 
 /// The header before each command in the log, which lets a resent proposal take effect only once.
 enum Envelope {
-    /// The header's size: the kind (1 byte), session (8), sequence (8), and sequence minus `firstWaiting` (4).
+    /// The header's size in bytes: kind (1), session ID (8), sequence number (8), and `sequence - firstWaiting` (4).
     static let headerBytes = 1 + 8 + 8 + 4
 
     enum Kind: UInt8 {
@@ -13,13 +13,12 @@ enum Envelope {
     struct Header: Equatable {
         let session: UInt64
         let sequence: UInt64
-        /// The lowest sequence number that the proposer still waits for.
+        /// The lowest sequence number that the proposer still waits for. `Sessions` can forget all lower numbers.
         let firstWaiting: UInt64
     }
 
     /// Returns a copy of `command`, preceded by `headerBytes` zero bytes that `seal` later fills with the header.
     static func make(_ command: some Collection<UInt8>) -> [UInt8] {
-        // Copy straight from the command's storage if it is contiguous, and through a temporary array otherwise.
         command.withContiguousStorageIfAvailable(make) ?? Array(command).withUnsafeBufferPointer(make)
     }
 
