@@ -32,12 +32,11 @@ struct MemberTable: Hashable, Sendable {
         members[id].map { Member(id, at: $0) }
     }
 
-    /// The members in ascending order of ID.
     var sorted: [Member] {
         members.sorted { $0.key < $1.key }.map { Member($0.key, at: $0.value) }
     }
 
-    /// Merges the addresses of `other`, which take precedence. Returns whether anything changed.
+    /// Adds the addresses in `other`, overwriting any known address of the same member. Returns whether any changed.
     @discardableResult
     mutating func learn(_ other: MemberTable) -> Bool {
         let before = members
@@ -51,7 +50,6 @@ struct MemberTable: Hashable, Sendable {
         removed.removeFirst(max(0, removed.count - Self.maximumRemoved))
     }
 
-    /// Drops the addresses of all members that are not in `ids`.
     mutating func keep(_ ids: [NodeID]) {
         members = members.filter { ids.contains($0.key) }
     }
@@ -68,7 +66,7 @@ struct MemberTable: Hashable, Sendable {
         return Bytes(writer.bytes)
     }
 
-    /// Decodes a table from a membership entry's `context`. Returns nil if that holds other data of the application.
+    /// Decodes the output of `encoded()`. Returns nil for any other bytes, such as a membership entry's empty context.
     init?(decoding context: Bytes) {
         var reader = ByteReader(context.array)
         var members: [NodeID: String] = [:]

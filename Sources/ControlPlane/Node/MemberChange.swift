@@ -5,9 +5,9 @@ public import ApusRaft
 public enum MemberChange: Hashable, Sendable {
     /// Adds a voter, or promotes a learner whether it has caught up or not.
     case addVoter(Member)
-    /// Adds a member that receives the log but does not vote. Also demotes a voter.
+    /// Adds a learner, which receives the log but does not vote. If the member is already a voter, it is demoted.
     case addLearner(Member)
-    /// Makes a voter of a learner that has caught up.
+    /// Promotes a learner to a voter. Fails with `.learnerBehind` if the learner has not caught up with the leader.
     case promote(NodeID)
     /// Changes a member's address.
     case update(Member)

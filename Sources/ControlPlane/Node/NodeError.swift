@@ -15,7 +15,7 @@ public struct NodeError: Error, Sendable {
         public static let noLeader = Code(rawValue: "no leader")
         /// Only the leader can serve this request; `leader` names it.
         public static let notLeader = Code(rawValue: "not leader")
-        /// No result within the configured time.
+        /// The request did not complete within the configured time.
         public static let timeout = Code(rawValue: "timeout")
         /// Too many requests are waiting.
         public static let overloaded = Code(rawValue: "overloaded")
@@ -23,7 +23,7 @@ public struct NodeError: Error, Sendable {
         public static let invalidRequest = Code(rawValue: "invalid request")
         /// Another membership change, or a leadership transfer, is in progress.
         public static let changeUnderWay = Code(rawValue: "change under way")
-        /// The command took effect, but its result is unknown: this node caught up by snapshot and never applied it.
+        /// The command took effect, but its result is unknown: this node restored a snapshot that already included it.
         public static let answerLost = Code(rawValue: "answer lost")
         /// The disk is full; reads still work.
         public static let noSpace = Code(rawValue: "no space")
@@ -31,7 +31,7 @@ public struct NodeError: Error, Sendable {
         public static let failed = Code(rawValue: "failed")
         /// The stored data is damaged.
         public static let corrupt = Code(rawValue: "corrupt")
-        /// The peer at an address is not the expected one, or rejected this node.
+        /// The peer at an address is not the expected node, or the peer rejected this node's connection.
         public static let wrongPeer = Code(rawValue: "wrong peer")
         /// This node, or the one named in the request, was removed from its cluster: its ID cannot be reused.
         public static let removed = Code(rawValue: "removed")
@@ -47,8 +47,8 @@ public struct NodeError: Error, Sendable {
     /// A human-readable description.
     public var message: String
     public var retry: RetryAdvice
-    /// The request was a write with an unknown outcome: it may have taken effect, or still may. Check before you retry,
-    /// or make retries idempotent.
+    /// Whether the outcome is unknown: the request may have taken effect, or may still do so. If true, check the
+    /// outcome before you retry, or make the request idempotent.
     public var mayHaveHappened: Bool
     /// The leader, if known and relevant.
     public var leader: Member?

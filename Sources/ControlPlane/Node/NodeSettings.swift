@@ -14,18 +14,18 @@ public struct NodeSettings: Sendable {
     /// The timeout of a proposal, read or membership change, in ticks. A proposal that fails with `.timeout` is no
     /// longer resent, but may still take effect.
     public var timeoutTicks = 100
-    /// The maximum number of incomplete proposals and reads. More are rejected with `.overloaded`.
+    /// The maximum number of pending proposals and reads. Further requests are rejected with `.overloaded`.
     public var maximumWaiting = 65_536
-    /// The maximum bytes of incomplete proposals.
+    /// The maximum total size of pending proposals, in bytes.
     public var maximumWaitingBytes = 64 << 20
     /// The maximum size of a command, in bytes. A larger command is rejected with `.invalidRequest`.
     public var maximumCommandBytes = 1 << 20
-    /// The bytes of applied entries that trigger a snapshot. After a large snapshot, the threshold rises to a quarter
-    /// of that snapshot's size, but not beyond 256 MiB.
+    /// A snapshot is taken once this many bytes of entries were applied since the previous one. If a quarter of the
+    /// previous snapshot's size (capped at 256 MiB) is larger, that size is the threshold instead.
     public var snapshotAfterBytes = 64 << 20
     /// How long the node applies commands without a break, before it lets the event loop process messages and ticks.
     public var applySlice = Duration.milliseconds(5)
-    /// The seed of everything random in the node; nil takes it from the system.
+    /// The seed of the node's random number generator. If nil, a random seed is chosen at startup.
     public var seed: UInt64?
 
     public init() {}

@@ -8,17 +8,17 @@ public struct NodeStatus: Sendable {
     public let isLearner: Bool
     /// The most recently removed members, in order of removal.
     public let removed: [NodeID]
-    /// The members of the current configuration with their known addresses, in ascending order.
+    /// The members of the current configuration with their known addresses, in ascending order of ID.
     public let members: [Member]
     /// The leader and its address, if known.
     public let leader: Member?
     /// The last index applied to the state machine.
     public let appliedIndex: LogIndex
-    /// The number of incomplete proposals, reads and requests to the leader.
+    /// The number of pending proposals, reads and requests to the leader.
     public let waiting: Int
     /// The number of sessions in the table that deduplicates proposals. A node opens a new session after each start.
     public let sessions: Int
-    /// How often this node saw the leadership change since it started.
+    /// The number of leader changes that this node has observed since it started, including the first election.
     public let leaderChanges: Int
     public let isTakingSnapshot: Bool
     /// Whether the node is restoring a snapshot, which delays linearizable reads.

@@ -2,10 +2,10 @@ import ApusPrimitives
 public import ApusRaft
 
 extension ReplicatedNode {
-    /// Proposes a command. Waits for a leader if necessary, and until the command is applied on this node.
+    /// Proposes a command, and returns once it is applied on this node. If there is no leader, waits for one.
     ///
     /// - Returns: the result of `StateMachine.apply` on this node.
-    /// - Throws: `NodeError`; `CancellationError` when the task is cancelled: the command may still take effect.
+    /// - Throws: `NodeError`, or `CancellationError`. After a cancellation, the command may still take effect.
     public func propose(_ command: some Collection<UInt8> & Sendable) async throws -> Machine.Answer {
         try check(command.count)
         let waiter = ResultWaiter<Machine.Answer>(command)
@@ -50,11 +50,11 @@ extension ReplicatedNode {
         }
     }
 
-    /// Reads the state linearizably: it includes every command acknowledged on any node before this call.
+    /// Reads the state linearizably: the state reflects every command acknowledged on any node before this call.
     ///
     /// - Parameters:
-    ///   - mode: `.quorum` confirms the leader with a majority; `.lease` relies on the clocks instead, and saves the
-    ///     leader a round trip.
+    ///   - mode: how the leader checks that it still leads. `.quorum` asks a majority of the nodes. `.lease` saves that
+    ///     round trip by relying on a recent heartbeat, which assumes bounded clock drift.
     ///   - body: runs on the node's event loop and must not block.
     /// - Throws: `NodeError`, `CancellationError`.
     public func read<Value: Sendable>(
@@ -75,8 +75,8 @@ extension ReplicatedNode {
     /// Confirms with a majority that this node is still the leader. Unlike `read`, it does not wait for entries to be
     /// written or applied, so it works even while the disk hangs.
     ///
-    /// - Parameter body: called once with the state of this node, which may be stale, on the node's event loop; or with
-    ///   `.notLeader`.
+    /// - Parameter body: called once, on the node's event loop. On success it receives this node's state, which may be
+    ///   stale. If this node is not the leader, it receives a `.notLeader` error.
     public func confirmLeadership(then body: @escaping @Sendable (Result<Machine, NodeError>) -> Void) {
         submit(MachineReader(mode: .quorum, isConfirmation: true, then: body))
     }
@@ -110,16 +110,16 @@ extension ReplicatedNode {
         try await submitRead(nil, body)
     }
 
-    /// Like `read(_:then:)`, but with the state of this node, which may be stale by any amount.
+    /// Passes this node's state, which may be stale by any amount, to `body` on the event loop. `body` must not block.
     public func readLocally(then body: @escaping @Sendable (Result<Machine, NodeError>) -> Void) {
         submit(MachineReader(mode: nil, then: body))
     }
 
     /// Sends a request to `NodeObserver.answer` on the leader, which may be this node. The request is not replicated.
-    /// It waits until there is a leader and a connection to that leader, and is sent once.
+    /// It is held until this node is connected to a leader, and is never resent if it may have had an effect.
     ///
     /// - Parameters:
-    ///   - request: at most `NodeSettings.maximumCommandBytes`, like the response.
+    ///   - request: the payload. Both it and the response are limited to `NodeSettings.maximumCommandBytes`.
     ///   - then: called once with the response, on the node's event loop, where it must not block. Immediate rejections
     ///     are reported on the caller's thread. An error has `mayHaveHappened` when the request may have reached a
     ///     leader that did not respond.
@@ -132,7 +132,7 @@ extension ReplicatedNode {
         }
     }
 
-    /// The async form of `askLeader(_:then:)`.
+    /// Sends a request to `NodeObserver.answer` on the leader, and returns the response. See `askLeader(_:then:)`.
     ///
     /// - Throws: `NodeError`, `CancellationError`.
     public func askLeader(_ request: [UInt8]) async throws -> [UInt8] {
@@ -159,8 +159,8 @@ extension ReplicatedNode {
     /// Transfers leadership to `target`. Returns once this node knows that `target` leads.
     ///
     /// - Parameter forwarding: if true, a follower forwards the request to the leader; if not, it throws `.notLeader`.
-    /// - Throws: `NodeError`: `.timeout` when `target` did not take over within an election timeout, `.invalidRequest`
-    ///   when it cannot lead; `CancellationError`.
+    /// - Throws: `NodeError` `.timeout` if `target` did not take over within twice `RaftOptions.electionTicks`, or
+    ///   `.invalidRequest` if `target` is not a voter or already leads; `CancellationError`.
     public func transferLeadership(to target: NodeID, forwarding: Bool = true) async throws {
         let tick: Duration = if case .every(let interval) = settings.ticks { interval } else { .milliseconds(100) }
         try await transferLeadership(
@@ -211,7 +211,6 @@ extension ReplicatedNode {
         get async throws { try await withDriver { NodeStatus($0) } }
     }
 
-    /// Runs `body` with the driver on the event loop.
     private func withDriver<Value: Sendable>(_ body: @escaping @Sendable (Driver) -> Value) async throws -> Value {
         try await withDriver { driver, answer in answer(.success(body(driver))) }
     }

@@ -10,7 +10,7 @@ public import ServiceLifecycle
 /// One node of a replicated state machine: all nodes apply the same commands in the same order, as long as a majority
 /// of them can communicate.
 ///
-/// `run` starts the node, and proposals and reads made before that wait for it. For a tutorial, see
+/// `run()` starts the node. Proposals and reads that are made earlier wait until it has started. For a tutorial, see
 /// docs/guides/control-plane/replicated-state-machine.md.
 ///
 /// A proposal returns once a majority has it on disk and this node has applied it. It takes effect at most once, even
@@ -36,11 +36,11 @@ public final class ReplicatedNode<Machine: StateMachine>: Service {
     }
 
     /// - Parameters:
-    ///   - id: unique, and never reused after the node's data is lost.
-    ///   - machine: the state before the first command; the same on every node.
-    ///   - beginning: whether this node founded or joined its cluster; the same at every start.
+    ///   - id: the node's ID, unique in its cluster. A node that has lost its data must use a new ID.
+    ///   - machine: the state before the first command. Pass the same state on every node.
+    ///   - beginning: whether this node founded or joined its cluster. Pass the same value at every start.
     ///   - storage: the node's persistent data.
-    ///   - observer: notified of what the node does; the node retains it.
+    ///   - observer: notified of applied entries, restored snapshots and leadership changes. The node retains it.
     ///   - eventLoop: runs the node and the state machine; by default, one of the process's shared event loops.
     public init(
         _ id: NodeID, machine: Machine, beginning: Beginning, storage: any NodeStorage, transport: any NodeTransport,
@@ -61,10 +61,9 @@ public final class ReplicatedNode<Machine: StateMachine>: Service {
         shared = Locked(Shared())
     }
 
-    /// Takes part in the cluster until graceful shutdown, then transfers leadership if necessary and stops. Call it at
-    /// most once.
+    /// Runs the node until graceful shutdown. A leader tries to transfer leadership before it stops. Call it only once.
     ///
-    /// - Throws: `NodeError` `.failed` or `.corrupt` when the node cannot continue, `CancellationError`.
+    /// - Throws: `NodeError` if the node cannot continue (`.failed`, `.corrupt` or `.removed`); `CancellationError`.
     public func run() async throws {
         let isFirst = shared.withLock { shared in
             defer { shared.isRunning = true }
@@ -217,7 +216,7 @@ extension ReplicatedNode {
 
 /// Whether a node founded its cluster or joined it later.
 public enum Beginning: Sendable {
-    /// A founding member; all of them pass the same list.
+    /// The node is one of the cluster's initial members. Every initial member must pass the same list.
     case founding([Member])
     /// A new member of an existing cluster, added by `ReplicatedNode.change`. Pass some of the current members, so that
     /// the node has addresses to respond to before it has received the full membership from the leader.

@@ -16,7 +16,7 @@ public struct Message: Hashable, Sendable {
     }
 
     public enum Body: Hashable, Sendable {
-        /// RequestVote (Raft, section 5.2). With `isTransfer`, receivers vote even if they have a live leader.
+        /// RequestVote (Raft, section 5.2). In a leadership transfer, receivers may vote even if their leader is alive.
         case voteRequest(lastIndex: LogIndex, lastTerm: Term, isTransfer: Bool)
         case vote(granted: Bool)
         /// Asks whether the receiver would vote in `term`, without changing any term (dissertation, section 9.6).
@@ -26,11 +26,11 @@ public struct Message: Hashable, Sendable {
         case append(previousIndex: LogIndex, previousTerm: Term, entries: [Entry], commitIndex: LogIndex)
         /// The sender's log matches the leader's, and is on disk, through `lastIndex`.
         case appendAccepted(lastIndex: LogIndex)
-        /// The sender has no matching entry at `rejectedIndex`, the append's `previousIndex`. Its log cannot match
-        /// beyond `hintIndex`, where it has `hintTerm` (fast backtracking; Raft, end of section 5.3).
+        /// Rejects an append whose `previousIndex` (`rejectedIndex`) has no matching entry in the follower's log. The
+        /// logs cannot match beyond `hintIndex`, where the follower's entry has `hintTerm` (Raft, end of section 5.3).
         case appendRejected(rejectedIndex: LogIndex, hintIndex: LogIndex, hintTerm: Term)
-        /// Asserts leadership. `commitIndex` never exceeds what the receiver is known to have. The response echoes
-        /// `round`, which proves that the sender was still the leader when it sent that round (for ReadIndex).
+        /// Asserts leadership. `commitIndex` never exceeds the last index that the follower is known to have. The
+        /// response echoes `round`, which shows that the follower still accepted this leader then (for ReadIndex).
         case heartbeat(commitIndex: LogIndex, round: UInt64)
         case heartbeatAnswer(round: UInt64)
         /// A chunk of the leader's snapshot. The case is boxed so that it does not enlarge every message.

@@ -32,8 +32,8 @@ public struct Raft: Sendable {
     var ticks: UInt64 = 0
     var electionElapsed = 0
     var electionTimeout = 0
-    /// The ticks since the leader's last message. Below `electionTicks`, the leader counts as alive, so this node
-    /// denies pre-votes, and also votes if `checkQuorum` is set.
+    /// The number of ticks since the leader's last message. While it is below `electionTicks`, this node considers the
+    /// leader alive and denies pre-votes. With `checkQuorum`, it denies real votes too.
     var ticksSinceLeader: Int
     var votes: [(voter: NodeID, isGranted: Bool)] = []
 
@@ -44,7 +44,7 @@ public struct Raft: Sendable {
     var pendingRestore: SnapshotMetadata?
 
     // The state of a follower. See Raft+Following.swift and Raft+Installing.swift.
-    /// The log matches the current leader's through this index.
+    /// The last index through which this node's log is known to match the current leader's log.
     var matchedIndex = LogIndex.zero
     var acknowledgedIndex = LogIndex.zero
     var isResponseOwed = false
@@ -99,8 +99,8 @@ public struct Raft: Sendable {
         handedIndex = appliedIndex
         if applied < log.compactedIndex { pendingRestore = state.snapshot }
         incoming = state.partialSnapshot.map(IncomingSnapshot.init)
-        // The leader's read lease relies on followers not voting for `electionTicks` after a heartbeat. One may have
-        // arrived just before the restart, so assume that it did, unless this node is the only voter.
+        // The leader's read lease relies on followers not voting for `electionTicks` after a heartbeat. Unless this
+        // node is the only voter, assume that a heartbeat arrived just before the restart.
         let isAlone =
             log.configuration.voters == [id] && !log.configuration.isJoint && log.configurationIndex <= commitIndex
         ticksSinceLeader = term > .zero && !isAlone ? 0 : self.options.electionTicks
@@ -115,7 +115,7 @@ extension Raft {
     public var lastIndex: LogIndex { log.lastIndex }
     /// The index of the first entry that is in memory.
     public var firstIndex: LogIndex { log.firstIndex }
-    /// The log is on this node's disk through this index.
+    /// The index of the last log entry that is on this node's disk.
     public var durableIndex: LogIndex { writes.durableIndex }
     /// The configuration in effect: the last in the log, committed or not (dissertation, section 4.1).
     public var configuration: Configuration { log.configuration }

@@ -11,9 +11,9 @@ public struct RaftError: Error, Hashable, Sendable, CustomStringConvertible {
         public static let noLeader = Code(rawValue: "noLeader")
         /// The request must go to the leader, which `leader` names if it is known.
         public static let notLeader = Code(rawValue: "notLeader")
-        /// A leadership transfer is in progress. Retry at the next leader.
+        /// A leadership transfer is in progress. Retry once there is a new leader.
         public static let transferring = Code(rawValue: "transferring")
-        /// A bound is reached: uncommitted bytes, log bytes or pending reads. Try again later.
+        /// The limit on uncommitted bytes, log bytes or pending reads was reached. Retry later.
         public static let busy = Code(rawValue: "busy")
         /// The leader's disk is full.
         public static let storage = Code(rawValue: "storage")

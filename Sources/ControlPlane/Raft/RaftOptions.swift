@@ -1,6 +1,6 @@
 /// The timeouts and limits of a node. They should be the same across a cluster.
 public struct RaftOptions: Hashable, Sendable {
-    /// The election timeout, in ticks. Each timeout is drawn at random between this and twice this.
+    /// The minimum election timeout, in ticks. Each actual timeout is random, between this value and twice this value.
     public var electionTicks = 10
     /// The heartbeat interval, in ticks; less than `electionTicks`.
     public var heartbeatTicks = 1
@@ -24,18 +24,19 @@ public struct RaftOptions: Hashable, Sendable {
     public var maximumUncommittedBytes = 64 << 20
     /// The maximum bytes of entries that were returned in `Ready.committed` and are not yet applied.
     public var maximumUnappliedBytes = 16 << 20
-    /// The maximum bytes of entries in memory. Beyond it, a leader rejects proposals until the log is compacted.
+    /// The maximum bytes of entries in memory. At this limit, a leader rejects proposals until the log is compacted.
     public var maximumLogBytes = 512 << 20
     /// The number of entries kept before a snapshot's index, so that slow followers can catch up from the log.
     public var trailingEntries = 5_000
-    /// The approximate bytes of applied entries to keep in memory; up to twice as many are kept. A leader also keeps
-    /// every entry that a member lacks. If a new leader has dropped entries that a follower needs, it sends a snapshot.
+    /// The bytes of applied entries to keep in memory for slow followers; the log is trimmed at twice this size. A
+    /// leader does not trim entries that a member lacks. A follower that needs trimmed entries is sent a snapshot.
     public var trailingBytes = 4 << 20
     /// The maximum number of linearizable reads that wait for confirmation.
     public var maximumPendingReads = 65_536
     /// The size of a snapshot chunk, in bytes.
     public var snapshotChunkBytes = 256 << 10
-    /// If a disk write takes this many ticks, the node gives up leadership, and does not campaign until it completes.
+    /// The number of ticks after which a pending disk write counts as stalled. A leader with a stalled write steps
+    /// down, and no node campaigns while it has one.
     public var stalledDiskTicks = 10
 
     public init() {}

@@ -5,12 +5,12 @@
 /// `Raft.persisted(through:)` reports them on disk. So `messages` are always safe to send immediately, and a leader
 /// replicates entries in parallel with its own disk write (dissertation, section 10.2.1).
 public struct Ready: Hashable, Sendable {
-    /// Messages to send. They may be lost, and those to one node are best sent in order.
+    /// The messages to send. Losing or reordering them is safe, but those to the same node should be sent in order.
     public var messages: [Message] = []
     /// A write to persist and then acknowledge with `Raft.persisted(through:)`. Several may be in flight.
     public var write: Write?
-    /// A snapshot to load from disk into the state machine before `committed`, replacing all applied state. Acknowledge
-    /// it with `Raft.applied(through:)`.
+    /// A snapshot to load from disk into the state machine, replacing all its state. Load it before applying the
+    /// entries in `committed`, and then call `Raft.applied(through:)`.
     public var restore: SnapshotMetadata?
     /// Committed entries to apply in order and then acknowledge with `Raft.applied(through:)`.
     public var committed: [Entry] = []
@@ -20,10 +20,10 @@ public struct Ready: Hashable, Sendable {
     public var refusedReads: [ReadID] = []
     /// Snapshot chunks to read from disk. Respond to each with `Raft.chunkRead` or `Raft.chunkUnavailable(_:)`.
     public var chunkRequests: [ChunkRequest] = []
-    /// Whether a follower needs compacted entries that no snapshot covers yet. If so, take a snapshot and call
-    /// `Raft.snapshotTaken(_:)`. Later `Ready` values repeat the request until that call.
+    /// Whether a follower needs entries that are neither in memory nor in a snapshot. If so, take a snapshot and call
+    /// `Raft.snapshotTaken(_:)`. Until then, the flag is set again whenever the leader retries that follower.
     public var needsSnapshot = false
-    /// Set when the role, the term or the known leader changed.
+    /// The node's new role, term and known leader, or nil if none of them changed since the previous `Ready`.
     public var standing: Standing?
 
     public init() {}

@@ -14,7 +14,7 @@ protocol MachineHost: AnyObject {
     /// Copies the state, and returns a closure that writes the copy on another thread.
     func frozen() -> @Sendable (inout SnapshotOutput) throws -> Void
 
-    /// Returns a closure that reads a state machine from a snapshot on another thread. Pass its result to `install`.
+    /// Returns a closure that decodes a snapshot on another thread. Pass the decoded state machine to `install`.
     func restorer() -> @Sendable (inout SnapshotInput) throws -> any StateMachine
 
     func install(_ machine: any StateMachine)

@@ -2,8 +2,8 @@ public import ApusRaft
 
 /// Hooks for work outside the state machine, such as waking watchers, timing leases and serving requests to the leader.
 ///
-/// All methods are called serially on the node's event loop, and must not block. Keeping a copy of `machine` after a
-/// call causes a copy-on-write at the next command.
+/// All methods are called serially on the node's event loop, and must not block. Do not keep `machine` after a call
+/// returns, because applying the next command would then trigger a copy-on-write of the state.
 public protocol NodeObserver<Machine>: AnyObject, Sendable {
     associatedtype Machine: StateMachine
 
@@ -18,6 +18,6 @@ public protocol NodeObserver<Machine>: AnyObject, Sendable {
 
     /// Handles a `ReplicatedNode.askLeader` request from any node. It is only called on the leader.
     ///
-    /// - Parameter reply: Call it once, on any thread, now or later. The sender waits for `NodeSettings.timeoutTicks`.
+    /// - Parameter reply: Call it once, on any thread, now or later, before `NodeSettings.timeoutTicks` have passed.
     func answer(_ request: [UInt8], _ reply: @escaping @Sendable (Result<[UInt8], NodeError>) -> Void)
 }

@@ -3,11 +3,11 @@ import ApusRaft
 /// The replicated table that deduplicates proposals.
 ///
 /// After each start, a node opens a session and gives its proposals consecutive sequence numbers. The table records the
-/// numbers applied in each session, and when full evicts the least recently used one (Ongaro's dissertation, 6.3). As
-/// in RIFL (Lee et al., SOSP 2015), each proposal also carries the lowest number that its proposer still waits for,
-/// so that the table can forget all lower numbers.
+/// numbers applied in each session. A full table evicts the least recently used session (Ongaro's dissertation, 6.3).
+/// As in RIFL (Lee et al., SOSP 2015), each proposal also carries the lowest sequence number that its proposer still
+/// waits for, so that the table can forget all lower numbers.
 struct Sessions: Hashable, Sendable {
-    /// The maximum number of sessions. It must be the same on all nodes and versions, so that all evict the same ones.
+    /// The maximum number of sessions. All nodes and versions must use the same limit, so that they evict identically.
     static let limit = 1_024
 
     struct Session: Hashable, Sendable {
@@ -26,8 +26,8 @@ struct Sessions: Hashable, Sendable {
     }
 
     private(set) var table: [UInt64: Session] = [:]
-    /// The last log index at which any evicted session was used. `open` ignores a request made before this index,
-    /// because it could be a delayed duplicate of the request that first opened an evicted session.
+    /// The last log index at which any evicted session was used. `open` ignores a request whose proposer had not yet
+    /// applied this index, because that request could be a delayed duplicate that would reopen an evicted session.
     private(set) var forgottenThrough = LogIndex.zero
 
     /// Opens the session `id`. `applied` is the last index that the proposer had applied when it made the request.

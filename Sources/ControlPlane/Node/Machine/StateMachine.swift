@@ -11,14 +11,16 @@ public protocol StateMachine: Sendable {
     /// The result of a command, which is returned to its proposer on the proposing node.
     associatedtype Answer: Sendable
 
-    /// Applies one command, possibly from an older version of the application. A command that cannot be decoded must
-    /// give the same result on every node, and must not trap.
+    /// Applies one command, which an older version of the application may have proposed. If the command cannot be
+    /// decoded, this method must not trap, and must give the same result on every node.
     ///
     /// - Parameter index: The command's log index. It increases from call to call, but may skip values.
     mutating func apply(_ command: ArraySlice<UInt8>, at index: LogIndex) -> Answer
 
-    /// Applies one command; by default, calls `apply(_:at:)`. Implement it if a command is valid only while the leader
-    /// that proposed it still leads: proposals are resent after a leader change, so `term` can be later than expected.
+    /// Applies one command, given the term of its log entry. The default implementation calls `apply(_:at:)`.
+    ///
+    /// Implement this method if a command is valid only in the term in which it was proposed. Proposals are resent
+    /// after a leader change, so a command can be appended in a later term.
     ///
     /// - Parameter term: The term of the leader that appended the command.
     mutating func apply(_ command: ArraySlice<UInt8>, at index: LogIndex, term: Term) -> Answer

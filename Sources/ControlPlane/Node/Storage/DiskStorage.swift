@@ -27,7 +27,7 @@ public final class DiskStorage: NodeStorage {
         self.recovered = recovered
     }
 
-    /// Opens the directory, which is created if necessary. Blocks until everything is read.
+    /// Opens the directory, creating it if necessary. Blocks until the stored state has been read.
     ///
     /// - Throws: `NodeError`: `.failed` if another process has the directory open or the disk fails; `.corrupt`, with
     ///   the file and offset; `.noSpace`.
@@ -57,7 +57,7 @@ public final class DiskStorage: NodeStorage {
                 }
             }
         } catch {
-            // The log's queue should never be full, because `Raft` limits its writes in flight, so this is fatal.
+            // A full write queue is fatal too: `Raft` limits its writes in flight, so the queue should never fill up.
             if error.code != .closed { events?(.failed(NodeError(error))) }
         }
     }
@@ -94,7 +94,7 @@ public final class DiskStorage: NodeStorage {
         reader.withLock { reader in
             if let known = reader?.metadata, !snapshots.contains(known) { reader = nil }
         }
-        // An error is ignored, because removing the old snapshot files is tried again after the next snapshot.
+        // Errors are ignored, because the removal of old snapshot files is retried after the next snapshot.
         BackgroundWork.run { try? log.removeSnapshots(keeping: snapshots) }
     }
 

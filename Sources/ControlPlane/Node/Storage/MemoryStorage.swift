@@ -3,7 +3,7 @@ public import ApusRaft
 
 /// In-memory storage, for tests and for clusters that can afford to lose their state.
 ///
-/// A new node that is given the storage of an earlier one resumes from its state.
+/// To simulate a restart, pass the storage of a stopped node to a new node, which resumes from the stored state.
 public final class MemoryStorage: NodeStorage {
     fileprivate struct State {
         var disk: PersistentState

@@ -6,21 +6,21 @@ public protocol NodeStorage: Sendable {
     /// The state that was found at startup.
     var recovered: PersistentState { get }
 
-    /// Installs the event handler, which may be called on any thread. Called once, before any other method.
+    /// Installs the event handler, which may be called on any thread. The node calls this once, before any `append`.
     func start(_ events: @escaping @Sendable (NodeStorageEvent) -> Void)
 
     /// Queues a write without blocking. Writes are stored in call order, and reported by a `.persisted` event.
     func append(_ write: Write)
 
-    /// Begins a snapshot of the state machine. This and the methods below may block on the disk.
+    /// Begins writing a snapshot of the state machine. It is called off the event loop, and may block on the disk.
     func beginSnapshot(_ metadata: SnapshotMetadata) throws -> any NodeSnapshotWriter
 
-    /// Reads a chunk of at most `maximumBytes`, and reports whether it is the last.
+    /// Reads up to `maximumBytes` of a snapshot, and reports whether they are its last bytes. May block on the disk.
     func readSnapshot(
         _ metadata: SnapshotMetadata, at offset: UInt64, maximumBytes: Int
     ) throws -> (bytes: Bytes, isLast: Bool)
 
-    /// Allows every snapshot that is not in `snapshots` to be deleted.
+    /// Allows the storage to delete old snapshots, except those in `snapshots`. It is called on the event loop.
     func keep(_ snapshots: [SnapshotMetadata])
 
     /// Completes the pending writes, and releases the storage.

@@ -13,7 +13,7 @@ public final class InProcessNetwork: Sendable {
         var receivers: [NodeID: @Sendable (NodeTransportEvent) -> Void] = [:]
         var partitioned: Set<Link> = []
         var filter: (@Sendable (Message) -> Bool)?
-        /// The members that each node knows to be removed.
+        /// For each node, the IDs of the members that it knows were removed from the cluster.
         var removed: [NodeID: Set<NodeID>] = [:]
     }
 
@@ -21,7 +21,7 @@ public final class InProcessNetwork: Sendable {
 
     public init() {}
 
-    /// A transport for one node.
+    /// Returns a new transport that connects one node to this network.
     public func transport() -> any NodeTransport { InProcessTransport(network: self) }
 
     /// Drops every message from `from` to `to` until `heal` is called.
@@ -37,7 +37,7 @@ public final class InProcessNetwork: Sendable {
         }
     }
 
-    /// Repairs all links.
+    /// Ends all partitions that `cut` and `isolate` created.
     public func heal() {
         state.withLock { $0.partitioned = [] }
     }
@@ -80,7 +80,7 @@ private final class InProcessTransport: NodeTransport {
     }
 
     func send(_ messages: [Message]) {
-        // Deliver consecutive messages for one node together, so that it wakes only once.
+        // Deliver consecutive messages to the same node as one batch, so that the receiver is woken only once.
         var index = 0
         while index < messages.count {
             let to = messages[index].to

@@ -31,7 +31,7 @@ public enum NodeTransportEvent: Sendable {
     /// A connection was lost or a queue is full, so recent messages may not have arrived.
     case unreachable(NodeID)
     case called([PeerCall])
-    /// The connection that carries `PeerCall`s to this peer was lost, so recent calls may not have arrived.
+    /// The connection for `PeerCall`s to this peer was lost or its queue is full, so recent calls may not have arrived.
     case callsLost(NodeID)
     /// A peer says that this node was removed from the cluster.
     case removed(by: NodeID, reason: String)

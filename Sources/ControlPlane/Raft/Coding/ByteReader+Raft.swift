@@ -3,7 +3,7 @@ import ApusPrimitives
 extension ByteReader {
     typealias Failure = ByteReader.Malformed
 
-    /// Reads a number below 2^62.
+    /// Reads a varint, which must be below 2^62. `what` names the value in the error.
     mutating func readNumber(_ what: String) throws(Failure) -> UInt64 {
         let start = offset
         let value = try readVariable(UInt64.self)
@@ -67,7 +67,7 @@ extension ByteReader {
         return nodes
     }
 
-    /// Reads consecutive entries, which must start at `first` if it is given.
+    /// Reads log entries with consecutive indexes. If `first` is not nil, the first entry must have that index.
     mutating func readEntries(from first: LogIndex?) throws(Failure) -> [Entry] {
         var entries: [Entry] = []
         let count = try readCount(width: 3)

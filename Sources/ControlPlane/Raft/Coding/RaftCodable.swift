@@ -13,7 +13,7 @@ public protocol RaftCodable: Sendable {
 }
 
 extension RaftCodable {
-    /// Appends the version and the value.
+    /// Writes the format version byte, followed by the value.
     public func encode(to writer: inout ByteWriter) {
         writer.write(RaftFormat.version)
         write(to: &writer)
@@ -36,7 +36,7 @@ extension RaftCodable {
     }
 
     /// Decodes the output of `encoded()`.
-    /// - Throws: `ByteReader.Malformed`, also for trailing bytes.
+    /// - Throws: `ByteReader.Malformed` if the encoding is invalid, or if any bytes remain after the value.
     public init(decoding bytes: ArraySlice<UInt8>) throws(ByteReader.Malformed) {
         var reader = ByteReader(bytes)
         self = try Self(from: &reader)

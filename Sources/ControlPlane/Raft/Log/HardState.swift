@@ -3,7 +3,7 @@ public struct HardState: Hashable, Sendable {
     public var term: Term
     /// The node that this node voted for in `term`.
     public var votedFor: NodeID?
-    /// The last known commit index. Safety does not need it, but it lets a restarted node apply entries immediately.
+    /// The last known commit index. Storing it is optional, but lets a restarted node apply entries immediately.
     public var commitIndex: LogIndex
 
     public init(term: Term = .zero, votedFor: NodeID? = nil, commitIndex: LogIndex = .zero) {

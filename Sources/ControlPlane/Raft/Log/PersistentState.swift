@@ -3,9 +3,9 @@ public struct PersistentState: Hashable, Sendable {
     public var hardState: HardState
     /// The metadata of the newest snapshot. The caller stores its contents.
     public var snapshot: SnapshotMetadata?
-    /// The consecutive entries after the snapshot, or from index 1.
+    /// The consecutive log entries that follow the snapshot. Without a snapshot, they start at index 1.
     public var entries: [Entry]
-    /// The received part of an incomplete snapshot.
+    /// The progress of a snapshot that the node had only partly received from the leader, if any.
     public var partialSnapshot: PartialSnapshot?
 
     public init(

@@ -22,10 +22,11 @@ struct RaftLog: Sendable {
     private var endBefore = 0
     /// The configuration in effect at `compactedIndex`, and all later ones.
     private var configurations: [PlacedConfiguration]
-    /// The entries last appended or sliced, cached so that the disk write and all up-to-date followers share one array.
+    /// The entries last passed to `append` or returned by `slice`. They are cached so that the disk write and the
+    /// messages to all up-to-date followers can share one array.
     private var recent: [Entry] = []
 
-    /// Creates an empty log after `snapshot`, or at index 0 with no members if it is nil.
+    /// Creates an empty log that follows `snapshot`. Without a snapshot, the log starts at index 0 and has no members.
     init(after snapshot: SnapshotMetadata?) {
         compactedIndex = snapshot?.index ?? .zero
         compactedTerm = snapshot?.term ?? .zero
@@ -42,7 +43,7 @@ struct RaftLog: Sendable {
 
     /// The latest configuration, which takes effect even before it commits.
     var configuration: Configuration { configurations[configurations.count - 1].configuration }
-    /// The index of `configuration`; at most `compactedIndex` if its entry was compacted.
+    /// The index of the entry that holds `configuration`. It is at most `compactedIndex` if that entry was compacted.
     var configurationIndex: LogIndex { configurations[configurations.count - 1].index }
 
     /// Returns the configuration in effect at `index`, which must not precede `compactedIndex`.
@@ -57,8 +58,8 @@ struct RaftLog: Sendable {
         return slots[offset(of: index)].entry.term
     }
 
-    /// Returns the last index up to `index` whose term is at most `term`, by binary search. Another node's log that has
-    /// `term` at `index` cannot match this log beyond the returned index.
+    /// Finds the last entry at or before `index` whose term is at most `term`, by binary search, and returns its index.
+    /// If another node's entry at `index` has `term`, that node's log cannot match this log beyond the returned index.
     func lastPossibleMatch(upTo index: LogIndex, notAfter term: Term) -> LogIndex {
         let index = min(index, lastIndex)
         guard index > compactedIndex else { return index }
@@ -78,8 +79,8 @@ struct RaftLog: Sendable {
         return end > start ? bytesThrough(end) - bytesThrough(start) : 0
     }
 
-    /// Returns the last index, at most `limit`, such that the entries from `first` through it fit in `bytes`. The
-    /// entry `first` must exist, and is included even if it alone is larger.
+    /// Returns the last index of the longest run of entries that starts at `first`, ends by `limit` and fits in
+    /// `bytes`. The entry at `first` must exist, and is always included, even if it alone exceeds `bytes`.
     func last(from first: LogIndex, through limit: LogIndex, upTo bytes: Int) -> LogIndex {
         let limit = min(limit, lastIndex)
         let ceiling = bytesThrough(first.previous).addingReportingOverflow(bytes)

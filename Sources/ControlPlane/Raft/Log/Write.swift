@@ -1,4 +1,4 @@
-/// A disk write. Writes must be persisted in order; a crash may lose a write or tear its end.
+/// A disk write. Writes must be persisted in order. A crash may lose an unfinished write, or store only its start.
 public struct Write: Hashable, Sendable {
     /// The number of this write, counting from 1. Pass it to `Raft.persisted(through:)` once the write is on disk.
     public let sequence: UInt64
@@ -6,8 +6,9 @@ public struct Write: Hashable, Sendable {
     public let hardState: HardState?
     /// Consecutive entries, which replace the stored log from the first one's index onwards.
     public let entries: [Entry]
-    /// A chunk of a snapshot from the leader, to add to the partly received file. A chunk of another snapshot restarts
-    /// the file. After the last chunk, the snapshot replaces the old one and the whole log, so `entries` is then empty.
+    /// A chunk of the leader's snapshot, to add to the partly received snapshot file. If the file holds part of a
+    /// different snapshot, start a new file. After the last chunk, the new snapshot replaces both the stored snapshot
+    /// and the whole log, so a write with the last chunk has no `entries`.
     public let chunk: SnapshotChunk?
     /// Whether the write needs an fsync. It is false if only the commit index advances, which is safe to lose.
     public let mustSync: Bool

@@ -1,6 +1,7 @@
 // Membership changes (Raft, section 6; dissertation, sections 4.1 to 4.3).
 extension Configuration {
-    /// Applies `change` to this non-joint configuration. The result is joint if the change needs that transition.
+    /// Returns the result of applying `change` to this non-joint configuration. The result is a joint configuration
+    /// (old and new voters together) if more than one voter changes, or if `change.leaving` is `.explicit`.
     ///
     /// Adding or removing a single voter needs no joint configuration, because old and new majorities always overlap.
     func applying(_ change: ConfigurationChange) throws(RaftError) -> Configuration {
@@ -23,7 +24,7 @@ extension Configuration {
         guard !voters.union(learners).contains(NodeID(0)) else { throw RaftError(.invalid, "0 is not a valid node") }
         let isJoint = change.leaving == .explicit || voters.symmetricDifference(self.voters).count > 1
         guard isJoint else { return Configuration(voters: voters, learners: learners) }
-        // A demoted voter becomes a learner only when the joint configuration is left.
+        // A demoted voter keeps voting in the joint configuration, and becomes a learner only when that ends.
         let demoted = learners.intersection(self.voters)
         return Configuration(
             voters: voters, outgoingVoters: self.voters, learners: learners.subtracting(demoted),

@@ -7,7 +7,7 @@ public struct Configuration: Hashable, Sendable {
     public private(set) var outgoingVoters: [NodeID]
     /// The nodes that receive the log but do not vote or count towards a quorum.
     public private(set) var learners: [NodeID]
-    /// Outgoing voters who become learners when the joint configuration is left.
+    /// The members of `outgoingVoters` that become learners when the joint configuration ends.
     public private(set) var nextLearners: [NodeID]
     /// How the joint configuration ends; `.automatic` if this one is not joint.
     public private(set) var leaving: ConfigurationChange.Leaving

@@ -12,7 +12,7 @@ public struct ConfigurationChange: Hashable, Sendable {
     }
 
     public enum Leaving: Hashable, Sendable {
-        /// The leader leaves the joint configuration as soon as it is committed.
+        /// The leader proposes the final configuration as soon as the joint configuration is committed.
         case automatic
         /// The joint configuration stays until `leaveJoint` is proposed.
         case explicit

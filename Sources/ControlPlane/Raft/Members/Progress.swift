@@ -77,7 +77,7 @@ struct Progress: Sendable {
         forgetInflight()
     }
 
-    /// Switches to pipelined appends. They start after the entries sent while probing, even unacknowledged ones.
+    /// Switches to pipelined appends, without resending the entries sent in `probe`, even if they are unacknowledged.
     mutating func replicate() {
         state = .replicate
         nextIndex = max(matchIndex, probedIndex).next

@@ -9,7 +9,7 @@ enum Quorum {
 
     static func majority(of count: Int) -> Int { count / 2 + 1 }
 
-    /// Returns the largest value that a majority of `values` reaches. Sorts in place, without allocating.
+    /// Returns the largest number that a majority of `values` equal or exceed. Sorts `values` in place.
     static func agreed(_ values: UnsafeMutableBufferPointer<UInt64>) -> UInt64 {
         guard !values.isEmpty else { return .max }
         // Insertion sort, because there are seldom more than seven values.
@@ -25,7 +25,8 @@ enum Quorum {
         return values[values.count - majority(of: values.count)]
     }
 
-    /// Returns the largest value that a majority of both the new and the outgoing voters reaches (Raft, section 6).
+    /// Returns the largest `value` that a majority of the voters has reached, such as a match index. In a joint
+    /// configuration, a majority of the outgoing voters must have reached it too (Raft, section 6).
     static func agreed(_ peers: [Progress], _ value: (Progress) -> UInt64) -> UInt64 {
         withUnsafeTemporaryAllocation(of: UInt64.self, capacity: max(1, peers.count)) { buffer in
             func half(_ belongs: (Progress) -> Bool) -> UInt64 {

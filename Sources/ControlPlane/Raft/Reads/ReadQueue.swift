@@ -60,7 +60,8 @@ struct ReadQueue: Sendable {
         count += 1
     }
 
-    /// Starts a heartbeat round and returns its number. The waiting reads join it, unless their read `index` is nil.
+    /// Starts a heartbeat round and returns its number. `index` is the commit index at which the waiting reads are
+    /// served once the round is confirmed. If it is nil, they wait for a later round.
     mutating func startRound(tick: UInt64, index: LogIndex?) -> UInt64 {
         round += 1
         if starts.last?.tick != tick { starts.append((round, tick)) }
@@ -71,8 +72,8 @@ struct ReadQueue: Sendable {
         return round
     }
 
-    /// Records that a majority acknowledged the heartbeats up to `round`, and returns the batches of reads that this
-    /// confirms. Send times before the tick `oldest` are dropped, because a lease from then would have expired.
+    /// Records that a majority acknowledged the heartbeats up to `round`, and returns the reads that this confirms.
+    /// Also forgets the send times of rounds before the tick `oldest`, which are too old to give a valid read lease.
     mutating func confirmed(through round: UInt64, oldest: UInt64) -> [Round] {
         while let start = starts.first, start.round <= round || start.tick < oldest {
             if start.round <= round { confirmedTick = start.tick }

@@ -11,26 +11,25 @@ extension Raft {
         if options.preVote { startPreVote() } else { startElection(isTransfer: false) }
     }
 
-    /// Starts an election at the leader's request, without a pre-vote, to take over from it (dissertation, 3.10).
+    /// Starts an election without a pre-vote, because the leader is handing over to this node (dissertation, 3.10).
     mutating func campaignForTransfer() {
         guard role == .follower, isPromotable else { return }
-        // Treat the old leader as gone, so that this node may vote. That leader no longer serves lease reads.
+        // Treat the old leader as gone, so that this node may vote. This is safe, as it gave up its read lease.
         ticksSinceLeader = options.electionTicks
         startElection(isTransfer: true)
     }
 
-    /// Only a voter with a working disk may campaign.
     var isPromotable: Bool { isNeededAsVoter && !isDiskStalled && isWritable }
 
-    /// Whether this node is a voter, or was one until a removal that is not committed yet. Such a node may have the
-    /// longest log, and so be the only one that can win, although its own vote does not count (dissertation, 4.2.2).
+    /// Whether this node is a voter, or its removal as a voter is not committed yet. A node being removed must still
+    /// campaign, without counting its own vote: it may be the only one whose log can win (dissertation, 4.2.2).
     private var isNeededAsVoter: Bool {
         let configurationIndex = log.configurationIndex
         return configuration.isVoter(id)
             || configurationIndex > commitIndex && log.configuration(at: configurationIndex.previous).isVoter(id)
     }
 
-    /// Whether this node denies all votes, because it leads or recently heard from a leader (dissertation, 4.2.3).
+    /// Whether this node denies votes because it leads or recently heard from a leader (dissertation, 4.2.3).
     var withholdsVote: Bool { options.checkQuorum && hasLiveLeader }
 
     var hasLiveLeader: Bool { role == .leader || ticksSinceLeader < options.electionTicks }
@@ -52,7 +51,7 @@ extension Raft {
             transferTarget = nil
             chunkRequests = []
             needsSnapshot = false
-            // A node denies votes for `electionTicks` after hearing from a leader. A former leader need not wait.
+            // Let the former leader vote immediately, instead of denying votes for `electionTicks` as a follower does.
             ticksSinceLeader = options.electionTicks
         }
         role = .follower
@@ -114,15 +113,16 @@ extension Raft {
         peers = []
         firstIndexOfTerm = log.lastIndex.next
         rebuildPeers()
-        // A new leader learns the commit index by committing an entry of its own term (Raft, section 8). In an empty
-        // log, that entry holds the configuration, so that nodes that join later learn the members from the log.
+        // A new leader learns the commit index by committing an entry of its own term (Raft, section 8). If the log is
+        // empty, that entry holds the configuration, so that nodes that join later learn the members from the log.
         let isFirst = log.lastIndex == .zero
         appendAsLeader([isFirst ? .configuration(configuration, context: .empty) : .empty])
     }
 
     // MARK: Votes
 
-    /// RequestVote (figure 2): one vote for each term, and only for a log that is at least as up to date as this one.
+    /// Handles RequestVote (Raft, figure 2). A node votes for at most one candidate in each term, and only if the
+    /// candidate's log is at least as up to date as its own.
     mutating func handleVoteRequest(from candidate: NodeID, lastIndex: LogIndex, lastTerm: Term, isTransfer: Bool) {
         let isFree = votedFor == nil && leader == nil || votedFor == candidate
         let granted = isFree && isUpToDate(lastIndex: lastIndex, lastTerm: lastTerm) && (isTransfer || !withholdsVote)
@@ -161,8 +161,8 @@ extension Raft {
     mutating func countVote(from voter: NodeID, isGranted: Bool) {
         guard role == .candidate else { return }
         switch count(isGranted, from: voter) {
-        // The candidate's vote for itself must be durable first. Otherwise it could restart, win the same term again,
-        // and write different entries at the same indexes.
+        // Wait until the candidate's term and own vote are on disk. If it crashed before that, it could forget the
+        // term, win the same term again, and write different entries at the same indexes.
         case .won: if isVoteDurable { becomeLeader() }
         case .lost: becomeFollower(in: term, leader: nil)
         case .pending: break

@@ -1,4 +1,4 @@
-// The follower's side of the log (Raft, section 5.3).
+// Log replication on a follower (Raft, section 5.3).
 extension Raft {
     /// Accepts `sender` as the leader of this term, and resets the election timer. Returns false if another node leads.
     mutating func acceptLeader(from sender: NodeID) -> Bool {
@@ -19,7 +19,7 @@ extension Raft {
                 return reject(previousIndex, previousTerm, to: sender)
             }
         }
-        // An append that starts below `commitIndex` skips the check above, as committed entries match on every node.
+        // The `previousTerm` check is skipped below `commitIndex`, because committed entries match on every node.
         let conflict = firstUnknown(of: entries)
         if let conflict {
             guard hasRoom else { return }
@@ -43,8 +43,8 @@ extension Raft {
         return nil
     }
 
-    /// Whether a follower can accept more entries; if not, it ignores appends, which the leader retries. The limit
-    /// `maximumLogBytes` applies only while the log has committed entries, because only those can be compacted.
+    /// Whether this follower can accept more entries. If not, it ignores appends, and the leader retries them. A log
+    /// with no committed entries may exceed `maximumLogBytes`, because compaction could not free any space in it.
     private var hasRoom: Bool {
         isWritable && (log.bytes < options.maximumLogBytes || commitIndex == log.compactedIndex)
     }
@@ -65,8 +65,8 @@ extension Raft {
         commitIndex = max(commitIndex, min(index, log.lastIndex))
     }
 
-    /// Tells the leader how much of this log both matches the leader's and is on disk. One message covers all appends
-    /// since the last acknowledgement. Entries that are still being written are acknowledged later.
+    /// Sends the leader the last index that both matches the leader's log and is on this node's disk. One message
+    /// covers all appends since the last acknowledgement. Entries still being written are acknowledged later.
     mutating func acknowledge() {
         guard let leader else { return }
         let durable = min(matchedIndex, writes.durableIndex)

@@ -1,6 +1,6 @@
 import ApusPrimitives
 
-// A follower that is sent a snapshot (Raft, section 7, figure 13).
+// Receiving and installing a snapshot on a follower (Raft, section 7, figure 13).
 extension Raft {
     mutating func handleChunk(_ chunk: SnapshotChunk, from sender: NodeID) {
         let index = chunk.snapshot.index
@@ -13,7 +13,7 @@ extension Raft {
         }
         guard isWritable, unwrittenChunk == nil else { return }
         if incoming?.isOf(chunk) != true {
-            // This chunk belongs to a snapshot that is not being received yet, so the transfer must start at offset 0.
+            // This is the first chunk received of this snapshot. If it is not at offset 0, ask the leader to restart.
             guard chunk.offset == 0 else { return send(.snapshotProgress(index: index, nextOffset: 0), to: sender) }
             incoming = IncomingSnapshot(of: chunk)
         }
@@ -25,7 +25,7 @@ extension Raft {
     }
 
     /// Replaces the whole log with an empty one that follows the snapshot. No old entry is sent, written or applied
-    /// after this call, and the new log is used once the snapshot's last chunk is durable.
+    /// after this call. The state machine is restored later, once the snapshot's last chunk is on disk.
     private mutating func install(_ metadata: SnapshotMetadata) {
         writes.truncated(from: commitIndex.next)
         writes.replaced(through: metadata.index)

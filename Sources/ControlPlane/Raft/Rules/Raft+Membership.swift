@@ -2,8 +2,9 @@ import ApusPrimitives
 
 // Membership (Raft, section 6; dissertation, chapter 4).
 extension Raft {
-    /// Proposes a membership change, which takes effect as soon as it is in the log, and is complete once it is
-    /// applied. A change through an automatic joint configuration is complete once the final configuration is applied.
+    /// Proposes a membership change. The change takes effect as soon as its entry is in the log, and is complete once
+    /// that entry is applied. If the entry starts a joint configuration that ends automatically, the change is complete
+    /// only once the final configuration is applied.
     ///
     /// - Throws: `notLeader`; `transferring`; `storage`; `busy`; `changeUnderWay`; `invalid` if no voter would remain,
     ///   or there is no joint configuration to leave.

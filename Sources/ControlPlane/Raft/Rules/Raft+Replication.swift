@@ -1,6 +1,6 @@
 public import ApusPrimitives
 
-// The leader's side of the log (Raft, section 5.3 and 5.4.2).
+// Log replication on the leader (Raft, sections 5.3 and 5.4.2).
 extension Raft {
     /// Proposes commands. A leader appends them together, and a follower forwards them.
     ///
@@ -18,7 +18,7 @@ extension Raft {
 
     private mutating func forward(_ commands: [Bytes]) throws(RaftError) -> Proposed {
         guard let leader else { throw RaftError(.noLeader, "no known leader in term \(term)") }
-        // Until the term is on disk, `send` buffers messages with no limit on their size, so reject the commands.
+        // Until the term is on disk, `send` holds messages in memory with no byte limit, so reject proposals meanwhile.
         guard isVoteDurable else { throw RaftError(.busy, "term \(term) is not on disk yet", leader: leader) }
         send(.proposal(commands), to: leader)
         return .forwarded(to: leader)
@@ -85,7 +85,7 @@ extension Raft {
         }
     }
 
-    /// Sends the follower its next entries. If the log is compacted past them, starts a snapshot and returns false.
+    /// Sends a follower its next entries. If they were compacted, starts sending a snapshot instead and returns false.
     @discardableResult
     private mutating func sendAppend(to position: Int, isEmpty: Bool = false) -> Bool {
         let next = peers[position].nextIndex
@@ -112,7 +112,7 @@ extension Raft {
         return true
     }
 
-    /// Sends a heartbeat to every follower. Its commit index is capped at what that follower is known to have.
+    /// Sends each follower a heartbeat, with the commit index capped at the last index that the follower acknowledged.
     mutating func heartbeat() {
         let round = reads.startRound(tick: ticks, index: hasCommittedInTerm ? commitIndex : nil)
         for peer in peers where peer.id != id {
@@ -145,7 +145,7 @@ extension Raft {
         peers[position].isRecentlyActive = true
         switch peers[position].state {
         case .snapshot: return
-        // Only a rejection of the latest append counts. One for any other index is a late response to an earlier one.
+        // Ignore stale rejections, which are about an earlier probe or about entries already known to match.
         case .probe: guard peers[position].nextIndex.previous == rejectedIndex else { return }
         case .replicate: guard rejectedIndex > peers[position].matchIndex else { return }
         }

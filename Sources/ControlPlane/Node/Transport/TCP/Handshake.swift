@@ -8,7 +8,7 @@ enum Lane: UInt8 {
     case snapshots = 2
     /// Requests to the leader and their responses. A separate connection keeps them from queuing behind log entries.
     case calls = 3
-    /// A joining node asks for the cluster's description, which follows the handshake. The connection then closes.
+    /// A joining node's request for the cluster's description. The peer sends it after the handshake, and disconnects.
     case inquiry = 4
 }
 
@@ -16,7 +16,7 @@ enum Lane: UInt8 {
 struct Hello: Equatable {
     static let magic = Bytes("ApusRaft")
     static let version: UInt8 = 1
-    /// A longer handshake frame is rejected before it is buffered.
+    /// The maximum size of a handshake frame. A longer frame is rejected before it is buffered.
     static let maximumBytes = 4 << 10
 
     let cluster: String

@@ -2,7 +2,7 @@ import ApusNet
 import ApusRaft
 import NIOCore
 
-/// Reads an inbound connection: a `Hello` handshake, then one message in each frame. Invalid input closes it.
+/// Reads an inbound connection: a `Hello` handshake, then one message per frame. Disconnects on invalid input.
 final class IncomingHandler: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer
@@ -94,7 +94,8 @@ final class IncomingHandler: ChannelInboundHandler {
         write(Welcome())
     }
 
-    /// Sends the cluster's description to a joining node. The handshake timeout keeps running meanwhile.
+    /// Sends the cluster's description to a joining node, and closes the connection. The handshake timer is left
+    /// running, so the connection is also closed if the description takes too long.
     private func respondToInquiry() {
         guard let context, let about = hub.about else { return }
         write(Welcome())

@@ -1,6 +1,7 @@
 import NIOCore
 
-/// The handler of a `PeerLink`'s channel. It performs the handshake, expects no further input, and reports the close.
+/// Performs the handshake on a `PeerLink`'s outbound connection, and notifies the link when the connection closes. The
+/// peer sends nothing after its handshake response, so any further frame is an error.
 final class OutgoingHandler: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer

@@ -12,12 +12,12 @@ struct PeerFrameReader {
         self.maximumBytes = maximumBytes
     }
 
-    /// An invalid frame, after which the stream is unusable.
+    /// The error for an invalid frame. The rest of the stream cannot be read after it.
     struct Malformed: Error, CustomStringConvertible {
         let description: String
     }
 
-    /// Returns a reader that continues this stream with another frame size limit.
+    /// Returns a copy of this reader, including its buffered bytes, with a new frame size limit.
     func allowing(_ maximumBytes: Int) -> PeerFrameReader {
         var reader = self
         reader.maximumBytes = maximumBytes

@@ -7,8 +7,8 @@ import NIOPosix
 
 /// An outbound connection to one peer, which reconnects when it is lost.
 final class PeerLink {
-    /// The connection's state. It is `idle` until it is needed. After a failure in `connecting` or `open`, it is
-    /// `waiting` until the backoff ends, and then connects again. `closed` is final.
+    /// The state of the link, which is `idle` until a connection is needed. A failure in `connecting` or `open` leads
+    /// to `waiting`, and the link connects again once the backoff has elapsed. `closed` is final.
     private enum State {
         case idle
         /// The TCP connection or the handshake is in progress.
@@ -48,14 +48,15 @@ final class PeerLink {
 
     // MARK: Sending
 
-    /// Buffers a message. Returns true if the buffer of an open connection was empty, so the caller must call `flush`.
+    /// Buffers a message. Returns true if the caller must call `flush`, which is the case for the first message that is
+    /// buffered on an open connection.
     func add(_ message: Message) -> Bool {
         if case .open = state {
             let isFirst = unsent.readableBytes == 0
             return addToOpen(message.encoded()) && isFirst
         }
         if lane == .snapshots { connect() }
-        // Without an open connection, messages are dropped, except for one snapshot chunk while connecting.
+        // Without an open connection, drop the message. The exception is one snapshot chunk, kept while connecting.
         guard case .connecting = state, lane == .snapshots, unsent.readableBytes == 0 else {
             lose()
             return false
@@ -64,14 +65,14 @@ final class PeerLink {
         return false
     }
 
-    /// Sends immediately. Returns false if there is no connection, or its queue is full.
+    /// Sends `call` immediately. Returns false if the connection is not open, or its send queue is full.
     func send(_ call: PeerCall) -> Bool {
         guard case .open = state, addToOpen(call.encoded()) else { return false }
         flush()
         return true
     }
 
-    /// Buffers `content` as a frame on the open connection. Returns false, and drops it, if the queue is full.
+    /// Buffers `content` as a frame on the open connection. If the send queue is full, drops it and returns false.
     private func addToOpen(_ content: [UInt8]) -> Bool {
         let waiting = queuedBytes + unsent.readableBytes
         guard waiting == 0 || waiting + content.count <= hub.settings.maximumQueueBytes else {
@@ -97,7 +98,7 @@ final class PeerLink {
         }
     }
 
-    /// Closes a connection that made no progress for `sendTimeout`, since the peer's host may be gone.
+    /// Closes the connection and returns true if no write completed for `sendTimeout`, as the peer's host may be down.
     @discardableResult
     private func closeIfStalled() -> Bool {
         guard queuedBytes > 0, NIODeadline.now() - queuedSince >= TimeAmount(hub.settings.sendTimeout) else {
@@ -185,11 +186,11 @@ final class PeerLink {
 
     func tlsFailed(_ reason: String) { needsCorrection("no TLS connection with a peer", reason) }
 
-    /// Handles a configuration error, which needs an operator: logs it once, and retries with the maximum backoff.
+    /// Handles a misconfiguration that an operator must fix: logs it once, and raises the backoff to its maximum.
     private func needsCorrection(_ what: Logger.Message, _ reason: String) {
         failures = 30
-        // Each peer has three connections, so only the one for Raft messages logs. A repeat is detected by `what`
-        // alone, because the same misconfiguration can produce a different `reason` at each attempt.
+        // Log only on the connection for Raft messages, so that the three connections to a peer do not all report the
+        // error. To detect a repeat, compare only `what`: the same fault can give a different `reason` at each attempt.
         if lastWarning != "\(what)", lane == .messages {
             lastWarning = "\(what)"
             hub.logger.error(what, metadata: ["node": "\(hub.id)", "peer": "\(peer)", "reason": "\(reason)"])
@@ -224,7 +225,7 @@ final class PeerLink {
         if lane != .snapshots { connect() }
     }
 
-    /// Exponential backoff with up to 25 % of jitter, so that nodes do not reconnect simultaneously.
+    /// Returns an exponential backoff plus up to 25 % of jitter, so that nodes do not reconnect simultaneously.
     private func backoff() -> TimeAmount {
         let backoff = Backoff(from: hub.settings.minimumBackoff, to: hub.settings.maximumBackoff)
         return .nanoseconds(backoff.delay(afterFailures: failures + 1, jitter: 1...1.25).nanoseconds)

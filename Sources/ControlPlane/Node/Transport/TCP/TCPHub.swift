@@ -2,7 +2,7 @@ import ApusRaft
 import Logging
 import NIOCore
 
-/// All connections of one node. It is confined to the node's event loop.
+/// Manages all inbound and outbound connections of one node. It must be used only on the node's event loop.
 final class TCPHub {
     let id: NodeID
     let cluster: String
@@ -44,7 +44,7 @@ final class TCPHub {
     func update(peers: [Member], removed: Set<NodeID>) {
         if isStopped { return }
         self.removed = removed
-        // Close the connections of removed peers. They reconnect, and learn of their removal in the handshake.
+        // Close the connections from removed peers. When such a peer reconnects, the handshake tells it of its removal.
         for handler in incoming.values where handler.hello.map({ removed.contains($0.from) }) == true {
             handler.close()
         }
@@ -90,11 +90,11 @@ final class TCPHub {
 
     // MARK: Inbound connections
 
-    /// Registers a connection. Returns false if there are too many.
+    /// Registers an inbound connection. Returns false if the hub has stopped, or has no room for another connection.
     func opened(_ handler: IncomingHandler) -> Bool {
         guard !isStopped else { return false }
         if incoming.count >= settings.maximumConnections {
-            // Evict the oldest connection without a handshake, so that silent clients cannot lock out peers.
+            // Evict the oldest connection still in its handshake, so that idle clients cannot lock out real peers.
             guard
                 let idle = incoming.values.filter({ $0.hello == nil }).min(by: { $0.arrival < $1.arrival })
             else { return false }

@@ -46,7 +46,7 @@ public final class TCPTransport: NodeTransport {
         self.logger = logger.lateBound
     }
 
-    /// The advertised address, or else the first one that is bound. Waits until the transport is listening.
+    /// The advertised address if one was given, or else the first listening address. Waits until the transport listens.
     ///
     /// - Throws: The error of `start`, if it failed.
     public var boundAddress: String {
@@ -120,7 +120,7 @@ public final class TCPTransport: NodeTransport {
         try? await stopped.eventLoop.flatSubmit { stopped.value.stop() }.get()
     }
 
-    /// The connections to peers, in ascending order of peer.
+    /// The status of the outbound connection for Raft messages to each peer, in ascending order of peer ID.
     public var links: [TCPLinkStatus] {
         get async {
             guard let hub = hub.withLock({ $0 }) else { return [] }
@@ -142,7 +142,7 @@ public struct TCPLinkStatus: Hashable, Sendable {
     public let isConnected: Bool
     /// Bytes that wait to be sent.
     public let queuedBytes: Int
-    /// Messages that were lost because there was no connection, or no room in its queue.
+    /// The number of messages that were dropped because the connection was not open or its send queue was full.
     public let lost: UInt64
     /// Why the last attempt to connect failed, or the last connection ended.
     public let lastError: String?

@@ -6,7 +6,8 @@ public struct TCPTransportSettings: Sendable {
     /// The maximum frame size in bytes; a peer that sends a larger frame is disconnected. It must be at least 25 %
     /// above `RaftOptions.maximumMessageBytes`, `snapshotChunkBytes` and `NodeSettings.maximumCommandBytes`.
     public var maximumFrameBytes = 8 << 20
-    /// The maximum number of inbound connections. A new one then replaces one still in its handshake, or is rejected.
+    /// The maximum number of inbound connections. At the limit, a new connection replaces the oldest connection that is
+    /// still in its handshake, or is rejected if there is none.
     public var maximumConnections = 64
     /// The time allowed from connecting until the handshake is complete.
     public var handshakeTimeout = Duration.seconds(5)
