@@ -16,7 +16,7 @@ public struct ResilienceError: Error, Sendable {
         public static let attemptTimedOut = Code(rawValue: "attempt-timed-out")
         /// A circuit breaker rejected the call; nothing was sent.
         public static let circuitOpen = Code(rawValue: "circuit-open")
-        /// The last attempt failed too; `cause` is its error.
+        /// The call failed and no further retry is allowed; `cause` is the error of the last attempt.
         public static let retriesExhausted = Code(rawValue: "retries-exhausted")
         /// The retry budget is used up; `cause` is the error of the last attempt.
         public static let retryBudgetExhausted = Code(rawValue: "retry-budget-exhausted")
@@ -49,7 +49,7 @@ extension ResilienceError: CustomStringConvertible {
     public var description: String {
         var text = "\(policy): \(message) (\(code.rawValue))"
         if let retryAfter { text += ", retry in \(DurationText.rounded(retryAfter))" }
-        // Omit a `CancellationError`, which only shows that the timeout cancelled the work and explains nothing.
+        // A `CancellationError` as the cause only shows that a timeout cancelled the work, so it is not printed.
         if let cause, !(cause is CancellationError) { text += ", cause: \(ErrorText.describe(cause))" }
         return text
     }

@@ -8,11 +8,11 @@ extension ResiliencePolicy {
         _ call: inout PolicyCall, _ safety: RetrySafety, _ outcome: @Sendable (any Error) -> CircuitBreaker.Outcome,
         _ body: @Sendable (Attempt) async throws -> Value
     ) async throws -> Value {
-        // This never mutates `call`. It is `inout` only so that the caller, `run`, keeps no copy in its async frame.
+        // `call` is never mutated here. It is `inout` only so that `run` need not keep a copy in its async frame.
         let call = call
         do {
             guard let hedge = call.hedge, safety != .never else { return try await single(call, 1, outcome, body) }
-            // The policy's own timeouts are always failures, however `outcome` classifies them.
+            // The policy's own timeouts (`names.areOf`) always count as failures, whatever `outcome` returns for them.
             return try await hedge.run(
                 on: time, isFailure: { names.areOf($0) || outcome($0) != .success },
                 onExtraCall: { number in
@@ -62,7 +62,7 @@ extension ResiliencePolicy {
         throw error
     }
 
-    /// Runs `body`, in a new task if the policy must cancel it at `cutOff` without cancelling the caller.
+    /// Runs `body`. If the policy must cancel it at `cutOff`, it runs in a new task, so the caller is not cancelled.
     private func perform<Value: Sendable>(
         _ attempt: Attempt, _ cutOff: PolicyCall.CutOff, _ body: @Sendable (Attempt) async throws -> Value
     ) async throws -> Value {
@@ -82,7 +82,8 @@ extension ResiliencePolicy {
         if let transition { report(.breakerChanged(transition)) }
     }
 
-    /// Classifies an error for the breakers. A cancellation, by the caller or by a winning hedged call, is ignored.
+    /// Classifies an error for the breakers. A timeout is a failure. A cancellation is ignored, whether the caller
+    /// cancelled or a concurrent hedged call finished first.
     static func verdict(
         on error: any Error, _ lateness: PolicyCall.Lateness, _ outcome: (any Error) -> CircuitBreaker.Outcome
     ) -> CircuitBreaker.Outcome {

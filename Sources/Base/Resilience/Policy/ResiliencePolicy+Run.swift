@@ -10,12 +10,12 @@ extension ResiliencePolicy {
     /// A rejection by the policy's own breaker is not retried, so calls fail immediately while it is open.
     ///
     /// - Parameters:
-    ///   - safety: whether the call is idempotent. By default it is not, so it is never hedged, and is retried only if
-    ///     it definitely did not start.
+    ///   - safety: whether the call is idempotent. With the default, `.never`, the call is not hedged, and is retried
+    ///     only if it definitely did not start.
     ///   - classify: decides whether to retry an error. If it is given, `safety` has no effect on retries.
     ///   - outcome: classifies an error for the breakers and the hedge: `.failure` if the callee is at fault (a refused
-    ///     connection, a 500), `.success` if it rejected an invalid request (a 4xx), `.ignored` if it never started the
-    ///     call.
+    ///     connection, a 500), `.success` if the callee rejected an invalid request (a 4xx), `.ignored` if the callee
+    ///     never started the call.
     /// - Throws: a `ResilienceError` that names the part that rejected or gave up on the call, with its counts and the
     ///   time to retry; the error of `body` if it is not retried; `CancellationError`.
     @inlinable
@@ -52,7 +52,7 @@ extension ResiliencePolicy {
     /// - Parameters:
     ///   - answers: whether the fallback handles this error; by default, all but a cancellation.
     ///   - fallback: makes a substitute result from the call's error. The policy's deadline does not apply to it.
-    /// - Throws: as `run` for errors that the fallback does not handle; a `ResilienceError` with the code
+    /// - Throws: the call's error if the fallback does not handle it; a `ResilienceError` with the code
     ///   `.fallbackFailed` and the call's error as `cause` if the fallback throws; `CancellationError`.
     public func run<Value: Sendable>(
         _ safety: RetrySafety = .never, classify: ((any Error) -> RetryDecision)? = nil,

@@ -5,7 +5,8 @@ extension ResiliencePolicy {
     @usableFromInline
     func newCall() -> PolicyCall { PolicyCall(at: time.now()) }
 
-    /// Admits a call and starts its first attempt. Returns nil if it has to wait first; the caller then calls `enter`.
+    /// Admits a call and starts its first attempt. Returns nil if the call must first wait for the rate limit or the
+    /// bulkhead, which `run` then does by calling `enter`.
     @usableFromInline
     func arrive(_ call: inout PolicyCall) throws -> PolicyCall.Start? {
         let now = call.started
@@ -79,7 +80,7 @@ extension ResiliencePolicy {
         return call.begin(at: now)
     }
 
-    /// Records a success after an attempt has returned a value. Returns false instead if it exceeded its time limit.
+    /// Ends the call as a success once an attempt has returned. Does nothing and returns false if the attempt was late.
     @usableFromInline
     func endIfInTime(_ call: inout PolicyCall) -> Bool {
         let now = time.now()
@@ -118,8 +119,8 @@ extension ResiliencePolicy {
         return PolicyState.Failure(
             error: error, lateness: lateness,
             outcome: isExcused ? .ignored : Self.verdict(on: error, lateness, outcome), decision: decision,
-            // `Deadline.runInCurrentTask` has this task cancelled when its deadline passes. That is a timeout, so it
-            // counts as a failure and not as a cancellation by the caller.
+            // Under `Deadline.runInCurrentTask`, this task is cancelled when the deadline passes. Such a cancellation
+            // is really a timeout, so it counts as a failure and not as a cancellation by the caller.
             isCancelled: isCancelled && known?.code != .deadlineExceeded,
             isDropped: !isExcused && (lateness != .inTime || ConcurrencyLimit.Outcome.of(error) == .dropped))
     }

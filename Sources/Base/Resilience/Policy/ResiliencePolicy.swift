@@ -3,8 +3,8 @@ import ApusPrimitives
 /// Combines the resilience patterns for the calls to one callee, in a fixed order.
 ///
 /// From the outside in: fallback, deadline, rate limit, load shedding, bulkhead, retry with its budget, hedge, breaker,
-/// attempt timeout. Each part is optional. A call that succeeds immediately passes only a few short critical sections,
-/// whichever parts are enabled.
+/// attempt timeout. Each part is optional. Whichever parts are enabled, a call that succeeds immediately takes a lock
+/// only a few times, and briefly.
 ///
 /// ```swift
 /// let payment = ResiliencePolicy("payment")
@@ -22,7 +22,7 @@ public final class ResiliencePolicy: Sendable {
     /// - Parameters:
     ///   - name: the callee's name in errors and metrics.
     ///   - seed: the seed for jitter, which makes a simulation repeatable; nil for a random one.
-    ///   - onEvent: receives each decision on the call's task, outside the policy's lock. It must return quickly.
+    ///   - onEvent: receives each `PolicyEvent` on the call's task, outside the policy's lock. It must return quickly.
     public init(
         _ name: String, _ configuration: Configuration = .standard, on time: TimeSource = .continuous,
         seed: UInt64? = nil, onEvent: (@Sendable (PolicyEvent) -> Void)? = nil
@@ -44,7 +44,7 @@ public final class ResiliencePolicy: Sendable {
         let (changed, settings) = state.withLock { state in
             (state.reconfigure(configuration, on: time, at: now), state.settings)
         }
-        // The bulkhead and the hedge have their own locks, so existing ones are updated here, outside the lock above.
+        // The bulkhead and the hedge have their own locks, so they are reconfigured here, outside the lock of `state`.
         if let bulkhead = configuration.bulkhead { settings.bulkhead?.reconfigure(bulkhead) }
         if let hedge = configuration.hedge { settings.hedge?.withLock { $0.reconfigure(hedge, at: now) } }
         report(.reconfigured)
@@ -58,7 +58,7 @@ public final class ResiliencePolicy: Sendable {
         case open
         /// Admits every call until the next override.
         case closed
-        /// Closes the breaker with an empty window, and resumes automatic operation.
+        /// Closes the breaker, clears its recorded outcomes, and resumes automatic operation.
         case reset
     }
 

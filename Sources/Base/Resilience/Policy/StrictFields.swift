@@ -1,11 +1,10 @@
 import ApusPrimitives
 
-/// Decodes a configuration strictly. An unknown or invalid member is rejected with its name, its value and the valid
-/// values. In contrast, a configuration that is created in code clamps invalid values.
-///
-/// A missing member gets its default. Every error is a `DecodingError.dataCorrupted`.
+/// Decodes the fields of a configuration strictly. An unknown or invalid field throws a `DecodingError.dataCorrupted`
+/// that names the field and says what is valid. A missing field gets its default. In contrast, a configuration that is
+/// created in code clamps invalid values.
 struct StrictFields<Key: CodingKey & CaseIterable> {
-    /// The longest duration of any setting: a year.
+    /// The maximum value of a duration setting: one year.
     static var longest: Duration { .seconds(31_536_000) }
 
     private let container: KeyedDecodingContainer<Key>
@@ -79,7 +78,7 @@ struct StrictFields<Key: CodingKey & CaseIterable> {
         return try container.decode(Value.self, forKey: key)
     }
 
-    /// Decodes an optional feature's settings from an object. `false` gives nil, and `true` gives `standard`.
+    /// Decodes an optional feature's settings. `false` gives nil, `true` gives `standard`, and a missing key `absent`.
     func part<Value: Decodable>(_ key: Key, standard: Value, absent: Value?) throws -> Value? {
         guard has(key) else { return absent }
         if let isOn = try? container.decode(Bool.self, forKey: key) { return isOn ? standard : nil }
@@ -98,7 +97,7 @@ struct StrictFields<Key: CodingKey & CaseIterable> {
         return try container.decode(Value.self, forKey: key)
     }
 
-    /// Returns an error that says that the value of `key` is not what `expected` describes.
+    /// Returns the error "<key>: <value> is not <expected>".
     func error(_ key: Key, _ expected: String) -> DecodingError {
         Self.error("\(found(key)) is not \(expected)", at: container.codingPath + [key])
     }

@@ -22,13 +22,13 @@ public struct Backoff: Sendable {
         return delay < Double(limit) ? .nanoseconds(Int64(delay)) : .nanoseconds(limit)
     }
 
-    /// Multiplies the delay by a random factor from `jitter`, so that clients that failed together do not retry at the
-    /// same time.
+    /// Returns the backoff multiplied by a random factor in the range `jitter`, so that clients that failed together do
+    /// not retry at the same time.
     package func delay(afterFailures failures: Int, jitter: ClosedRange<Double>) -> Duration {
         delay(afterFailures: failures) * Double.random(in: jitter)
     }
 
-    /// Counts one more failure and returns its delay.
+    /// Counts one more failure and returns the time to wait before the next attempt.
     public mutating func next() -> Duration {
         failures += 1
         return delay(afterFailures: failures)

@@ -3,9 +3,9 @@ import ApusPrimitives
 extension RetryBudget {
     /// The size of a budget. The initializer clamps a value that is out of range, and decoding rejects it.
     public struct Configuration: Hashable, Sendable {
-        /// The retries allowed for each call: 0 to 10.
+        /// The retries allowed per first attempt: 0 to 10. For example, 0.2 allows one retry for every five calls.
         public let share: Double
-        /// Retries allowed per second on top of `share`: 0 to 10,000. All those of one `window` may be used in a burst.
+        /// The retries allowed per second on top of `share`: 0 to 10,000. A burst may use a whole `window`'s allowance.
         public let floorPerSecond: Double
         /// The period over which calls and retries are counted: 1 s to an hour.
         public let window: Duration

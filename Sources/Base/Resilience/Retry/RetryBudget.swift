@@ -1,10 +1,10 @@
 public import ApusPrimitives
 
-/// Limits retries to a share of the current calls, plus a floor for clients with few calls.
+/// Limits retries to a fraction of the recent calls, plus a fixed allowance so that clients with few calls can retry.
 ///
 /// Without a budget, an outage multiplies the load by the number of attempts. As in Finagle and Linkerd, any sliding
 /// `window` has at most `share × calls + floorPerSecond × window` retries. All calls to the same service share one
-/// budget. This is a pure value, which `RetryPolicy.run` uses.
+/// budget. `RetryPolicy.run` uses this type, which is a plain value and reads no clock.
 public struct RetryBudget: Sendable {
     struct Counts: Hashable, Sendable, AdditiveArithmetic {
         var calls = 0
@@ -70,7 +70,7 @@ public struct RetryBudget: Sendable {
         window.add(Counts(calls: 1), at: now)
     }
 
-    /// Returns whether one more retry is allowed, and if so charges it to the budget. It is never refunded.
+    /// Returns whether one more retry is allowed, and if so charges it to the budget. The charge is never refunded.
     public mutating func withdraw(at now: MonotonicTime) -> Bool {
         let counts = window.total(at: now)
         guard counts.retries < configuration.allowed(for: counts.calls) else { return false }

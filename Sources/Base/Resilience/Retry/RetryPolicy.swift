@@ -1,8 +1,9 @@
 import ApusPrimitives
 
-/// The number of attempts for a call, and the backoff between them. `next` only decides, and `run` also waits.
+/// The number of attempts for a call, and the backoff between them.
 ///
-/// The waits are those of M. Brooker, "Exponential Backoff And Jitter" (AWS Architecture Blog, 2015).
+/// `run` runs a call with retries, and `next` only decides whether and when to retry. The backoff follows M. Brooker,
+/// "Exponential Backoff And Jitter" (AWS Architecture Blog, 2015).
 public struct RetryPolicy: Hashable, Sendable {
     /// How the backoff is randomized, so that clients that failed together do not retry together.
     public enum Jitter: String, Hashable, Sendable, CaseIterable {
@@ -10,7 +11,7 @@ public struct RetryPolicy: Hashable, Sendable {
         case none
         /// A random delay between 0 and the exponential backoff.
         case full
-        /// A random delay between `baseDelay` and three times the previous one; `multiplier` is ignored.
+        /// A random delay from `baseDelay` to three times the previous delay, up to `maxDelay`; `multiplier` is unused.
         case decorrelated
     }
 
@@ -18,7 +19,7 @@ public struct RetryPolicy: Hashable, Sendable {
     public let maxAttempts: Int
     /// The wait after the first attempt; not negative.
     public let baseDelay: Duration
-    /// How much longer each wait is than the one before; at least 1.
+    /// The factor by which the wait grows after each attempt; at least 1.
     public let multiplier: Double
     /// The longest wait; at least `baseDelay`.
     public let maxDelay: Duration
@@ -36,10 +37,10 @@ public struct RetryPolicy: Hashable, Sendable {
         self.jitter = jitter
     }
 
-    /// Three attempts, the second after 1 s, the third after 2 s more.
+    /// A policy of three attempts, which waits 1 s before the second and 2 s before the third.
     public static let classic = RetryPolicy()
 
-    /// One attempt.
+    /// A policy of one attempt, which never retries.
     public static let never = RetryPolicy(maxAttempts: 1)
 
     /// Returns the backoff after attempt number `n` (from 1) has failed, ignoring `maxAttempts` and any deadline.

@@ -1,4 +1,4 @@
-/// An error that knows whether its call was sent. Sagas and workflows use it to wait for an unavailable peer.
+/// An error that tells whether the failed call was sent. Sagas and workflows use it to detect an unavailable peer.
 package protocol SendingError: Error {
     /// Whether the last attempt found no instance, could not connect, or was rejected by the caller's own policy.
     /// An earlier attempt of the same call may still have taken effect.

@@ -1,17 +1,18 @@
 import ApusPrimitives
 
 extension ConcurrencyLimit {
-    /// The smallest factor by which high latency can scale the limit in one adjustment: it is at most halved.
+    /// The smallest factor by which high latency can scale the limit, so one adjustment at most halves the limit.
     private static let steepest = 0.5
-    /// A probe briefly halves the limit to measure `baseline`. Periodic probes are at least this many baselines apart.
+    /// The minimum time between periodic probes, as a multiple of `baseline` (the latency without queueing). A probe
+    /// briefly halves the limit to measure `baseline`.
     private static let latenciesBetweenProbes = 100.0
-    /// If halving the limit cuts the latency below this fraction, requests were queueing, so the limit is halved again.
+    /// If halving the limit cuts the latency below this fraction of its previous value, requests were queueing.
     private static let improvement = 0.8
     /// The weight of the newest median latency in the moving average that updates `baseline` under light load.
     private static let freshness = 0.3
 
-    /// Evaluates the latencies collected in `window` and starts a new window. If the limit was lowered to measure the
-    /// latency without queueing (`probe`), they complete that measurement. Otherwise they adjust the limit.
+    /// Evaluates the latencies collected in `window` and starts a new window. During a `probe`, which lowers the limit
+    /// to measure the latency without queueing, the latencies go to that measurement. Otherwise they adjust the limit.
     mutating func close(at now: MonotonicTime) {
         let median = window.latencies.quantile(0.5)
         if let median { latency = median }
@@ -34,7 +35,7 @@ extension ConcurrencyLimit {
         window.restart(at: now, inFlight: inFlight)
     }
 
-    /// Whether requests may have queued during `window`: a request was rejected, or half of the limit was in use.
+    /// Whether requests may have queued during `window`: one was rejected, or at least half of the limit was in use.
     private var isBusy: Bool { window.rejected > 0 || window.peak * 2 >= limit }
 
     private mutating func move(towards median: Duration?) {
@@ -59,8 +60,8 @@ extension ConcurrencyLimit {
     }
 
     private func isProbeDue(at now: MonotonicTime) -> Bool {
-        // The limit has halved since `baseline` was measured. The callee may simply have become slower, which an
-        // outdated `baseline` would mistake for queueing, so measure it again.
+        // The limit has fallen to half of its peak since `baseline` was measured. If the callee has simply become
+        // slower, the outdated `baseline` makes that look like queueing, so measure `baseline` again.
         if estimate * 2 <= highest { return true }
         // The limit is near its minimum but the latency is still high, so `baseline` may be too low by chance.
         // Measuring it again costs little throughput at such a low limit.
@@ -77,16 +78,17 @@ extension ConcurrencyLimit {
 
     private mutating func endProbe(_ probe: Probe, _ median: Duration?, at now: MonotonicTime) {
         guard window.dropShare < 0.5, let median, let loaded = probe.loaded, let last = probe.last else {
-            // Most requests timed out or were shed, or a latency is missing, so keep the old `baseline` for now.
+            // At least half of the requests were dropped, or a latency is missing, so keep the old `baseline`.
             self.probe = nil
             return settle(baseline, at: now)
         }
-        // Halving the limit lowered the latency, so requests were queueing. Stop the initial doubling of the limit.
+        // If halving the limit lowered the latency, requests were queueing, so end the limit's initial doubling phase.
         if targetLatency > .zero, median.seconds < last.seconds * Self.improvement { isRising = false }
-        // Requests may still be queueing if halving the limit lowered the latency (only half of the queue is gone), or
-        // if the latency rose anyway (the queue was still growing).
+        // Requests may still be queueing in two cases. If the latency fell, halving the limit may have removed only
+        // part of the queue. If the latency rose despite the lower limit, the queue was still growing.
         let mayQueue = median.seconds < last.seconds * Self.improvement || exceeds(median, last)
-        // Halve the limit again, unless the latency is already so low that `maxLatency` would be `targetLatency`.
+        // If requests may be queueing, halve the limit again and remeasure. Skip that if `median × tolerance` is below
+        // `targetLatency`, because an even lower baseline would not change the result of `maxLatency(over:)`.
         if mayQueue, probe.limit > configuration.minimumLimit, median * configuration.tolerance >= targetLatency {
             probes += 1
             let next = max(probe.limit / 2, configuration.minimumLimit)

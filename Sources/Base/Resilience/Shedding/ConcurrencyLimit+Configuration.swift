@@ -7,16 +7,16 @@ extension ConcurrencyLimit {
         public let minimumLimit: Int
         /// The upper bound of the limit: `minimumLimit` to 100,000.
         public let maximumLimit: Int
-        /// The acceptable latency as a multiple of the latency without queueing: 1.1 to 10. Above it, the limit falls.
+        /// The latency above which the limit is lowered, as a multiple of the latency without queueing: 1.1 to 10.
         public let tolerance: Double
         /// The fraction of the way that each adjustment moves the limit towards its newly computed value: 0.05 to 1.
         public let smoothing: Double
         /// The minimum time to collect latencies before the limit changes: 1 ms to 1 min.
         public let sampleWindow: Duration
-        /// The minimum number of outcomes before the limit changes: 5 to 10,000.
+        /// The minimum number of completed or dropped requests to collect before the limit changes: 5 to 10,000.
         public let minimumSamples: Int
-        /// How often a heavily used limit is halved briefly to measure the latency without queueing: 100 ms to 1 h. The
-        /// effective interval is at least a hundred times that latency.
+        /// The interval between probes under heavy load: 100 ms to 1 h. A probe briefly halves the limit to measure the
+        /// latency without queueing. The effective interval is at least a hundred times that latency.
         public let probeInterval: Duration
         /// The share of the limit that each priority may fill: 0.01 to 1. A higher priority never has a smaller share.
         public let shares: Shares

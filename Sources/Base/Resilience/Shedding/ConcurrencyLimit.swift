@@ -3,13 +3,13 @@ public import ApusPrimitives
 /// An adaptive limit on concurrent requests, which admits only as many as can run without long queueing.
 ///
 /// It combines the gradient of Netflix's concurrency-limits (`Gradient2Limit`, 2018) with the measured baseline of
-/// Envoy's adaptive concurrency. The limit doubles until queueing first appears. After that it is multiplied by
-/// `tolerance × baseline ÷ current latency`, at most 1, and its square root is added as headroom. The baseline is the
-/// latency without queueing. It is measured whenever less than half of the limit is in use. Otherwise an occasional
-/// probe halves the limit until the latency is steady, so that the baseline cannot creep up with the queue. This is a
-/// pure value whose owner passes in the time.
+/// Envoy's adaptive concurrency. The limit doubles until queueing first appears. After that, each adjustment multiplies
+/// the limit by `min(1, tolerance × baseline ÷ current latency)` and adds the limit's square root as headroom. The
+/// baseline is the latency without queueing, and is measured whenever less than half of the limit is in use. Under more
+/// load, queueing would inflate it, so an occasional probe halves the limit until the latency is steady, and measures
+/// the baseline then. This type is a plain value whose owner passes in the time.
 ///
-/// Call `acquire` before a request, and `release` its permit once, however it ended; `Locked<ConcurrencyLimit>.run`
+/// Call `acquire` before each request and `release` once after it, even if it failed. `Locked<ConcurrencyLimit>.run`
 /// does both.
 public struct ConcurrencyLimit: Sendable {
     /// How a request ended.
@@ -25,7 +25,7 @@ public struct ConcurrencyLimit: Sendable {
     /// Permission for one request.
     public struct Permit: Hashable, Sendable {
         let started: MonotonicTime
-        /// The `number` of the `Probe` (a measurement under a halved limit) that ran at admission; zero if none did.
+        /// The number of the baseline measurement (`Probe`) that was running when the request was admitted; 0 if none.
         let probe: UInt64
     }
 
@@ -50,11 +50,11 @@ public struct ConcurrencyLimit: Sendable {
         }
     }
 
-    /// A running measurement of the latency without queueing, during which the lower `limit` below applies.
+    /// A measurement of the latency without queueing. While it runs, its reduced `limit` replaces the normal limit.
     struct Probe: Sendable {
         let number: UInt64
         var limit: Int
-        /// `loaded` is the latency before the first halving of the limit, and `last` the latency before the latest one.
+        /// `loaded` is the latency before the probe first halved the limit. `last` is that before the latest halving.
         let loaded: Duration?
         let last: Duration?
     }
@@ -68,12 +68,13 @@ public struct ConcurrencyLimit: Sendable {
     public internal(set) var baseline: Duration?
     /// The median latency of the last window; nil before there was one.
     public internal(set) var latency: Duration?
-    /// The limit is never lowered for a latency below this. It suits batched work, where waiting enlarges batches.
+    /// The latency that is always acceptable: the limit is not lowered because of a latency below it. This suits a
+    /// callee that batches its work, where queued requests make the batches larger.
     package var targetLatency: Duration = .zero
 
     var estimate: Double
     var window: Window
-    /// The running measurement of `baseline`, if any. Only requests that were admitted during it count towards it.
+    /// The running measurement of `baseline`, if any. It uses only the requests that were admitted after it began.
     var probe: Probe?
     var probes: UInt64 = 0
     /// Whether the limit is still doubling, which it does until queueing first appears.
@@ -162,7 +163,7 @@ public struct ConcurrencyLimit: Sendable {
         return ResilienceError(code: .overloaded, message: message, policy: name, retryAfter: roomAfter)
     }
 
-    /// The estimated time until a rejected request would be admitted, if `limit` requests end in each `latency`.
+    /// The estimated wait until a rejected request would be admitted, assuming that `limit` requests end per `latency`.
     private var roomAfter: Duration {
         let duration = latency ?? baseline ?? .milliseconds(100)
         let rounds = 1 + Double(max(window.rejected - 1, 0)) / Double(max(limit, 1))

@@ -1,7 +1,8 @@
 /// The importance of a request, which decides what is shed first under overload.
 ///
-/// It is set once at the edge of the system. `current` propagates it to child tasks, and a header to the next service.
-/// A public entry point that does not trust its callers should set the priority itself and ignore that header.
+/// It is set once, where a request enters the system. Child tasks inherit it through `current`, and other services get
+/// it in a header. An entry point that does not trust its callers should ignore that header and set the priority
+/// itself.
 public enum RequestPriority: UInt8, Hashable, Comparable, Sendable, CaseIterable {
     /// Rejected first, such as a prefetch or a crawler's request.
     case sheddable
@@ -32,7 +33,7 @@ extension RequestPriority: CustomStringConvertible {
     }
 }
 
-/// A priority is sent by name, so that adding one between the others changes no existing value.
+/// The header holds a priority's name, not its raw value, because adding a priority could change the raw values.
 extension RequestPriority {
     public static let headerName = "apus-priority"
 

@@ -46,7 +46,7 @@ struct AccessControlService: Sendable {
                 }
             }
         }
-        // Logging in needs no token.
+        // `Authenticate` is the login call, so it needs no token.
         service.unary("Authenticate") { (request: EtcdAuthenticateRequest, call) in
             try await EtcdError.asStatus {
                 try await authenticate(request.name, request.password, from: call.head.peer.address?.ipAddress)
@@ -138,8 +138,8 @@ struct AccessControlService: Sendable {
         service.unary("RoleGrantPermission", by: member) {
             (request: EtcdAuthRoleGrantPermissionRequest, caller) async throws(EtcdError) in
             let permission = request.hasPerm ? AuthPermission(request.perm) : nil
-            // Reject a permission with an empty key or range here, before it enters the log. The state machine cannot
-            // reject it: earlier releases accepted it, and every release must apply a log entry in the same way.
+            // Reject a permission with an empty key or range before it enters the log. The state machine must keep
+            // accepting it, because earlier releases did, and all releases must apply a log entry in the same way.
             if let permission, permission.key.isEmpty || permission.range.isEmpty {
                 try await member.read(linearizable: true) { machine throws(EtcdError) in
                     try machine.auth.checkRoot(caller)
@@ -192,7 +192,7 @@ struct AccessControlService: Sendable {
             try await verify(password, of: name, against: user?.passwordHash, from: address)
             let caller = Caller(user: name, authRevision: authRevision)
             if let signer = tokens.signer {
-                // A signed token is valid only at the current auth revision, so start over if that has changed.
+                // If the auth revision changed during the password check, the token would be stale, so start over.
                 guard tokens.revision == authRevision else { continue }
                 let token = try signer.token(for: caller)
                 return .with {
@@ -223,7 +223,7 @@ struct AccessControlService: Sendable {
     ) async throws(EtcdError) {
         let isRight: Bool?
         do {
-            // The throttle's key has the name's hash instead of the name, which could be very long.
+            // The throttle's key contains a hash of the name, because the name itself could be very long.
             isRight = try await logins.attempt("\(address ?? "") \(name.hashValue)") {
                 try await passwords.verify(password, against: hash) ? true : nil
             }
@@ -233,8 +233,8 @@ struct AccessControlService: Sendable {
         guard isRight == true else { throw .authenticationFailed }
     }
 
-    /// Returns the hash to store for a password change. If the request has no plaintext password, this is its
-    /// base64-decoded `hashedPassword`. If that is empty too, the result is an empty hash, which no password matches.
+    /// Returns the hash to store for a password change. A request without a plaintext password supplies the hash in
+    /// `hashedPassword`, as base64. If both fields are empty, the result is an empty hash, which no password matches.
     private func passwordHash(_ request: EtcdAuthUserChangePasswordRequest) async throws(EtcdError) -> Bytes {
         if !request.password.isEmpty { return try await passwords.hash(request.password) }
         guard let hash = Data(base64Encoded: request.hashedPassword) else { throw .passwordForUserWithoutPassword }

@@ -56,8 +56,8 @@ struct AuthPermission: Hashable, Sendable {
     }
 
     var kind: Kind
-    /// The first key of the range. It is stored exactly as it was granted, because listing and revoking the permission
-    /// use the original bytes. An empty key grants nothing.
+    /// The first key of the range. It is stored exactly as it was granted, because a listing must return the same
+    /// bytes, and a revocation finds the permission by them. An empty key grants nothing.
     var key: Bytes
     var rangeEnd: Bytes
 

@@ -14,7 +14,7 @@ extension AuthState {
         case .delete(let request): try check(caller, delete: request)
         case .txn(let request): try check(caller, txn: request, on: store)
         case .revoke(let id): try check(caller, lease: id, on: store)
-        // As in etcd, these need no permission.
+        // As in etcd, granting a lease and compacting the history need no permission.
         case .grant, .compact: break
         }
     }
@@ -49,7 +49,7 @@ extension AuthState {
         for key in store.keys(attachedTo: id) { try check(caller, .key(key), \.writable) }
     }
 
-    /// Listing the keys of a lease needs read permission for them.
+    /// Checks that the caller may list the keys attached to a lease, which needs read permission for each of them.
     func check(_ caller: Caller?, keysOf id: LeaseID, on store: KVStore) throws(EtcdError) {
         guard isEnabled else { return }
         guard let caller else { throw .userEmpty }
@@ -57,7 +57,7 @@ extension AuthState {
         for key in store.keys(attachedTo: id) { try check(caller, range: .key(key)) }
     }
 
-    /// Requires the root role, which the Cluster, Maintenance and Auth services need.
+    /// Checks that the caller has the root role, which most Cluster, Maintenance and Auth calls require.
     func checkRoot(_ caller: Caller?) throws(EtcdError) {
         guard isEnabled else { return }
         guard let caller, !caller.user.isEmpty else { throw .userEmpty }

@@ -52,7 +52,7 @@ extension AuthState {
 }
 
 extension ByteReader {
-    /// Reads the number of items in a list. Throws if it exceeds the remaining bytes, since each item needs a byte.
+    /// Reads a list's item count. Each item takes at least one byte, so a count above the remaining bytes throws.
     mutating func readCount() throws -> Int {
         let count = try readVariable(UInt64.self)
         guard count <= UInt64(remaining) else { throw AuthState.Malformed("\(count) items in \(remaining) bytes") }

@@ -3,11 +3,11 @@ import ApusPrimitives
 import Crypto
 import Foundation
 
-/// One member's table of tokens, read on any thread for every request.
+/// One member's table of login tokens. Every request reads it, from any thread.
 ///
-/// As with etcd's "simple" tokens, logins go through the log, so a token works on every member. Each member expires it
-/// separately when it is unused, and drops all tokens on restart. A token is "secret.number", and only the secret's
-/// digest is stored. With a `signer`, tokens are self-contained and nothing is stored.
+/// As with etcd's "simple" tokens, logins go through the Raft log, so a token works on every member. Each member
+/// expires unused tokens on its own, and drops all tokens on restart. A token has the form "secret.number", and only
+/// the secret's digest is stored. With a `signer`, tokens are self-contained JWTs and nothing is stored.
 final class AuthTokens: Sendable {
     /// A token expires on a member after it has been unused there for this long.
     static let defaultTTL = Duration.seconds(300)
@@ -74,10 +74,11 @@ final class AuthTokens: Sendable {
     }
 
     /// Returns whether the token may come from a login that this member has not applied from the log yet. If so, the
-    /// caller should catch up with a linearizable read before it checks the token.
+    /// member should catch up with a linearizable read before it checks the token.
     func isAhead(_ token: String) -> Bool {
         if let signer {
-            // This member has auth disabled. A token with a newer auth revision shows that it may be enabled by now.
+            // If auth is disabled on this member, a token with a newer auth revision may mean that the cluster has
+            // enabled auth and this member has not applied that yet.
             guard !isEnabled, let caller = try? signer.caller(of: token) else { return false }
             return caller.authRevision > revision
         }
@@ -141,7 +142,7 @@ final class AuthTokens: Sendable {
 }
 
 extension AuthTokens.State {
-    /// Drops expired tokens and, if too many remain, those closest to expiry.
+    /// Drops expired tokens. If more than `maximum` remain, drops those closest to expiry, down to 7/8 of `maximum`.
     fileprivate mutating func sweep(_ now: MonotonicTime, keeping maximum: Int) {
         lastSweep = now
         tokens = tokens.filter { now < $0.value.end }

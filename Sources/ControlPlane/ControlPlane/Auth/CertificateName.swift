@@ -9,7 +9,7 @@ enum CertificateName {
         (try? certificate.toDERBytes()).flatMap { commonName(inDER: $0) }
     }
 
-    /// Returns the subject's common name, or nil if it is missing or empty. As in Go, the last of several names wins.
+    /// Returns the subject's common name; nil if it is missing or empty. Of several, the last is used, as Go does.
     static func commonName(inDER bytes: [UInt8]) -> String? {
         var outer = DER(content: bytes[...])
         guard var certificate = outer.next(0x30), var body = certificate.next(0x30) else { return nil }
@@ -33,7 +33,7 @@ enum CertificateName {
     private struct DER {
         private(set) var content: ArraySlice<UInt8>
 
-        /// Returns the content of the next element if it has this tag.
+        /// Consumes the next element and returns its content, or returns nil if the element does not have `tag`.
         mutating func next(_ tag: UInt8) -> DER? {
             guard content.first == tag else { return nil }
             return take()
@@ -50,7 +50,7 @@ enum CertificateName {
             guard let first = rest.popFirst() else { return nil }
             var length = Int(first)
             if first >= 0x80 {
-                // In DER's long form, the low seven bits count the length bytes that follow. Four are enough here.
+                // In DER's long form, the low seven bits give the number of length bytes. At most four are accepted.
                 let count = Int(first & 0x7F)
                 guard (1...4).contains(count), rest.count >= count else { return nil }
                 length = rest.prefix(count).reduce(0) { $0 << 8 | Int($1) }

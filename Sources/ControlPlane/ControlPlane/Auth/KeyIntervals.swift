@@ -23,7 +23,7 @@ struct KeyIntervals: Hashable, Sendable {
         let sorted = ranges.filter { !$0.isEmpty && !$0.start.isEmpty }.sorted { $0.start < $1.start }
         for range in sorted {
             guard let last = intervals.last, let end = last.end else {
-                // Either this is the first range, or the previous one is unbounded and covers it.
+                // Either this is the first range, or the last interval is unbounded and already covers this range.
                 if intervals.isEmpty { intervals.append(Interval(start: range.start, end: range.firstKeyAfter)) }
                 continue
             }

@@ -30,7 +30,7 @@ final class PasswordWorker: Sendable {
         }
     }
 
-    /// Returns whether the password matches `hash`. Pass nil for an unknown user, which matches no password.
+    /// Returns whether the password matches `hash`. For an unknown user, pass nil: the result is then always false.
     /// - Throws: `.tooManyRequests`, `.stopped`.
     func verify(_ password: String, against hash: Bytes?) async throws(EtcdError) -> Bool {
         let dummyHash = unknownUserHash

@@ -1,5 +1,5 @@
-/// Settings for signed auth tokens (JWT, RFC 7519), like etcd's `--auth-token jwt,…`. They replace the random tokens
-/// that members store. All members need the same key, and also accept tokens that an etcd server signed with that key.
+/// Settings for signed auth tokens (JWT, RFC 7519), like etcd's `--auth-token jwt,…`, used instead of stored random
+/// tokens. All members need the same key. Members also accept tokens that an etcd server signed with that key.
 public struct SignedTokens: Hashable, Sendable {
     /// Signature algorithms (RFC 7518, RFC 8037).
     public enum Method: String, CaseIterable, Sendable {

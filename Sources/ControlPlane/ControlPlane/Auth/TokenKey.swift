@@ -14,7 +14,7 @@ struct TokenKey: Sendable {
 
     typealias Sign = @Sendable (Data) throws -> Data
 
-    /// Returns the signature of the given bytes. It is nil if only a public key was configured.
+    /// The function that signs the given bytes; nil if only a public key was configured.
     let sign: Sign?
     let isSigned: @Sendable (_ content: Data, _ signature: Data) -> Bool
 
@@ -63,7 +63,7 @@ extension TokenKey {
         return (own, derived)
     }
 
-    /// Returns the lines of one PEM block. A file may also contain other text, such as curve parameters.
+    /// Returns the lines of the first PEM block whose label ends in `kind`. Other text in the file is skipped.
     private static func block(_ kind: String, in text: String) -> ArraySlice<String>? {
         let lines = text.split(whereSeparator: \.isNewline).map { $0.trimmingCharacters(in: .whitespaces) }
         guard let begin = lines.firstIndex(where: { $0.hasPrefix("-----BEGIN ") && $0.hasSuffix("\(kind)-----") }),

@@ -42,7 +42,7 @@ struct TokenSigner: Sendable {
         }
     }
 
-    /// - Throws: `.verifyOnly` without a private key.
+    /// Returns a signed token for `caller`. Throws `.verifyOnly` if there is no private key.
     func token(for caller: Caller) throws(EtcdError) -> String {
         guard let sign = key.sign else { throw .verifyOnly }
         let claims = Claims(
@@ -60,7 +60,7 @@ struct TokenSigner: Sendable {
         }
     }
 
-    /// - Throws: `.invalidAuthToken`.
+    /// Verifies a token and returns its user. Throws `.invalidAuthToken` if the token is invalid or has expired.
     func caller(of token: String) throws(EtcdError) -> Caller {
         let parts = token.split(separator: ".", omittingEmptySubsequences: false)
         guard parts.count == 3, let signature = Data(base64URL: parts[2]),

@@ -7,7 +7,7 @@ enum ClusterCommand: Hashable, Sendable {
     case remove(UInt64)
     case update(UInt64, peerURLs: [String])
     case promote(UInt64)
-    /// Sets the target version of a downgrade, or cancels it with nil.
+    /// Sets the target version of a downgrade; nil cancels the downgrade.
     case downgrade(to: String?)
 }
 

@@ -2,7 +2,7 @@ import ApusEtcdAPI
 
 /// The replicated list of members, with etcd's rules for changes (server/etcdserver/api/membership).
 ///
-/// `MembershipReconciler` makes Raft's configuration match it.
+/// `MembershipReconciler` makes Raft's configuration match this list.
 struct ClusterMembership: Hashable, Sendable {
     struct Member: Hashable, Sendable {
         var id: UInt64
@@ -16,7 +16,7 @@ struct ClusterMembership: Hashable, Sendable {
     }
 
     static let maximumLearners = 1
-    /// The number of most recently removed IDs to remember, to prevent their reuse.
+    /// The maximum number of removed members' IDs that are remembered, to prevent their reuse. The oldest go first.
     static let maximumRemoved = 10_000
 
     /// The current members, in ascending order of ID.
@@ -85,7 +85,7 @@ struct ClusterMembership: Hashable, Sendable {
 extension ClusterMembership {
     func checkVoterMayJoin() throws(EtcdError) {
         let started = voters.count(where: \.hasStarted)
-        // A single member may always add a second, or the cluster could never grow.
+        // A cluster of one voter would always fail the check below and could never grow, so it is exempt.
         if started == 1, voters.count == 1 { return }
         try Self.check(started: started, of: voters.count + 1)
     }

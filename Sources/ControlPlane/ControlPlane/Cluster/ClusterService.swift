@@ -7,7 +7,7 @@ import Foundation
 import Logging
 import SwiftProtobuf
 
-/// etcd's Cluster service. As in etcd, its responses have no revision.
+/// etcd's Cluster service, which lists and changes the members. As in etcd, its response headers carry no revision.
 struct ClusterService: Sendable {
     let member: LocalMember
     let reconciler: MembershipReconciler
@@ -74,7 +74,7 @@ struct ClusterService: Sendable {
 
     private func remove(_ id: UInt64, _ caller: Caller?) async throws(EtcdError) -> [ClusterMembership.Member] {
         let membership = try await readMembership(for: caller)
-        // The last voter cannot be removed, because no member could commit its removal.
+        // Even with the strict check off, the last voter cannot be removed: no member could commit its removal.
         if member.settings.strictReconfigurationCheck || membership.voters.count == 1 {
             try membership.checkMayLeave(id)
             if membership[id]?.isLearner == false { try await checkHealth(of: membership.voters, without: id) }
@@ -90,8 +90,8 @@ struct ClusterService: Sendable {
         return try await change(.update(id, peerURLs: urls))
     }
 
-    /// Promotes a learner to a voter. Raft's configuration changes before the member list does, because only the leader
-    /// knows whether the learner has caught up.
+    /// Promotes a learner to a voter. Unlike other membership changes, this updates Raft's configuration first and the
+    /// member list second, because only the Raft leader knows whether the learner has caught up.
     private func promote(_ id: UInt64, _ caller: Caller?) async throws(EtcdError) -> [ClusterMembership.Member] {
         let membership = try await readMembership(for: caller)
         guard let candidate = membership[id] else { throw .memberNotFound }
@@ -122,8 +122,8 @@ struct ClusterService: Sendable {
 
     private func change(_ command: ClusterCommand) async throws(EtcdError) -> [ClusterMembership.Member] {
         guard case .member(.members(let members)) = try await member.propose(.member(command)).0 else { return [] }
-        // Do not wait for Raft's configuration to include an added member: that may need the new member to be running,
-        // and it is started only after this response. `MembershipReconciler` makes the change in the background.
+        // Do not wait for Raft's configuration to include an added member. That change may need the new member to be
+        // running, but the member is started only after this response. `MembershipReconciler` makes the change later.
         if case .add = command { return members }
         do {
             try await reconciler.reconcile()
@@ -135,10 +135,8 @@ struct ClusterService: Sendable {
         return members
     }
 
-    /// Rejects a membership change that is unsafe because some voters are unreachable. Only the leader knows which
-    /// voters are reachable, so on other members this check always passes.
-    ///
-    /// - Throws: `.unhealthy`.
+    /// Throws `.unhealthy` if unreachable voters make a membership change unsafe. Only the leader knows which voters
+    /// are reachable, so on other members this check always passes.
     private func checkHealth(of voters: [ClusterMembership.Member], without leaving: UInt64? = nil)
         async throws(EtcdError)
     {

@@ -5,7 +5,7 @@ import Logging
 import ServiceLifecycle
 
 /// Runs on the leader, and makes Raft's configuration match the replicated member list (`ClusterMembership`). A request
-/// to add, update or remove a member changes that list first, so that the request is validated in one place, and a new
+/// to add, update or remove a member changes that list first. This way, requests are validated in one place, and a new
 /// leader can finish a change that was interrupted.
 struct MembershipReconciler: Service {
     private static let interval = Duration.milliseconds(500)
@@ -31,12 +31,12 @@ struct MembershipReconciler: Service {
 
     /// Changes Raft's configuration until it matches the member list.
     ///
-    /// - Parameter attempts: How often to try, one heartbeat interval apart, if another Raft change is in progress.
+    /// - Parameter attempts: How many times to try, one heartbeat apart, while another Raft change is in progress.
     /// - Throws: `.timeout` or another transient error; `run` retries later.
     func reconcile(attempts: Int = 1) async throws(EtcdError) {
         for _ in 0..<attempts {
             if try await change() { return }
-            // Another change is in progress, usually towards the same configuration.
+            // Another configuration change is in progress, usually the same one that this call would make.
             try? await Task.sleep(for: member.settings.heartbeatInterval)
         }
         throw .timeout
@@ -46,7 +46,7 @@ struct MembershipReconciler: Service {
     private func change() async throws(EtcdError) -> Bool {
         let membership = try await member.read(linearizable: true) { machine in machine.cluster }
         let status: NodeStatus = try await member.status()
-        // Apply the changes one by one, because a combined change would need a joint configuration.
+        // Apply the changes one by one, because changing several members together would need Raft's joint consensus.
         for change in ClusterChanges.between(membership, status.raft.configuration, status.members) {
             if case .remove(let leaving) = change { await transferLeadership(leaving, status.raft) }
             do {

@@ -10,8 +10,8 @@ struct ConcurrencyRecipes: Sendable {
     let member: LocalMember
     let hub: WatchHub
 
-    /// Runs `body` with the authenticated caller. An `EtcdError` is rethrown with the gRPC code `unknown`, because that
-    /// is the code with which etcd's Lock and Election services report their errors.
+    /// Runs `body` with the authenticated caller. An `EtcdError` other than a cancellation is rethrown with the gRPC
+    /// code `unknown`, because etcd's Lock and Election services report their errors with that code.
     func asCaller<Value>(_ head: GRPCRequestHead, _ body: (Caller?) async throws -> Value) async throws -> Value {
         do {
             return try await body(try await member.knownCaller(head))
@@ -33,7 +33,7 @@ struct ConcurrencyRecipes: Sendable {
         RangeRequest(keys(name), limit: 1, sortOrder: .ascend, sortTarget: .create)
     }
 
-    /// Returns `lease`. If it is 0, grants and returns a new lease of 60 seconds, as etcd does.
+    /// Returns `lease`, or if `lease` is 0, grants a new lease of 60 seconds and returns that, as etcd does.
     func sessionLease(_ lease: Int64, _ caller: Caller?) async throws(EtcdError) -> LeaseID {
         if lease != 0 { return LeaseID(lease) }
         let id = LeaseID(Int64.random(in: 1...(.max)))

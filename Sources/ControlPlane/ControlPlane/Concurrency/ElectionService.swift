@@ -70,7 +70,7 @@ struct ElectionService: Sendable {
         }
     }
 
-    /// Withdraws a candidate by deleting its key, unless the key was recreated after `created`. It does not wait.
+    /// Proposes to delete a candidate's key unless it was recreated after revision `created`, and returns immediately.
     private func withdraw(_ key: Bytes, _ created: Revision, _ caller: Caller?) {
         member.propose(.kv(.txn(Self.resignation(key, created)), caller)) { _ in }
     }

@@ -26,7 +26,7 @@ struct LockService: Sendable {
         let acquire = TxnRequest(
             compares: [.absent(key)],
             success: [.put(PutRequest(key: key, value: .empty, lease: lease)), .range(recipes.first(of: name))],
-            // The key exists, so this lease already holds the lock or waits for it.
+            // If the key already exists, this lease holds the lock or is waiting for it.
             failure: [.range(RangeRequest(.key(key))), .range(recipes.first(of: name))])
         let (response, revision) = try await recipes.txn(acquire, caller)
         var mine = revision

@@ -3,7 +3,7 @@ import ApusPrimitives
 import ApusRaft
 import NIOCore
 
-/// The description of a cluster that a running member sends to a starting one: its ID, initial and current members.
+/// The cluster's ID, initial members and current members, which a running member sends to a member that is starting.
 struct ClusterIntroduction: Hashable {
     let clusterID: UInt64
     /// The cluster's initial members. Every member starts its state machine with this list, then applies the log.
@@ -63,8 +63,8 @@ final class ClusterHost: Sendable {
         guard let member = member.withLock({ $0 }) else { return }
         member.node.readLocally { [self] result in
             guard case .success(let machine) = result else { return }
-            // Wait until the log is replayed. Before that, `machine` may not show that the asking member has run
-            // before, and a member that lost its data would be allowed to start again with an empty store.
+            // Wait until the log is replayed. Until then, `machine` may not show that the asking member has run before.
+            // If that member has lost its data, it would then wrongly be allowed to start with an empty store.
             guard member.observer.view.appliedIndex >= member.recovered else {
                 member.observer.watches.eventLoop.scheduleTask(in: Self.pollInterval) { self.introduce(reply) }
                 return

@@ -5,8 +5,8 @@ import Logging
 
 /// A member's identity, and the members and addresses that it starts with.
 ///
-/// As in etcd, these come from the data directory if a member has run there, and the cluster settings are ignored.
-/// Otherwise the member either creates a cluster with the members in the settings, or contacts them to join theirs.
+/// As in etcd, the plan comes from the data directory if a member has run there, and the cluster settings are ignored.
+/// Otherwise the member either creates a cluster with the members in the settings, or joins their existing cluster.
 struct ClusterPlan: Hashable, Sendable {
     let identity: ClusterIdentity
     /// The cluster's initial members. Every member starts its state machine with this list, then applies the log.
@@ -57,8 +57,8 @@ struct ClusterPlan: Hashable, Sendable {
             do {
                 plan = try await joining(settings, addresses, timeout, logger)
             } catch let error as ControlPlaneError {
-                // If old etcd data still await migration, report that instead. After a successful join they would not
-                // matter, because the member gets its data from the cluster.
+                // If old etcd data still await migration, report that instead of the join error. The check is not made
+                // before the join, because a member that joins gets its data from the cluster.
                 try folder.checkIsCarriedOver(for: settings)
                 throw error
             }
@@ -134,8 +134,8 @@ extension ClusterPlan {
                 "member \(id) was removed from its cluster: to join it again, use `member add` and "
                     + "--initial-cluster-state existing")
         }
-        // A member publishes its client URLs when it starts, so if there are none, it has never run. `hasStarted`
-        // cannot be used here: it tests the name, which initial members have from the beginning.
+        // A member publishes its client URLs when it starts, so a member without any has never run. `hasStarted` cannot
+        // be used here: it only tests for a name, and initial members have a name even before they first start.
         guard !own.clientURLs.isEmpty else { return }
         throw ControlPlaneError(
             .cannotJoin,
