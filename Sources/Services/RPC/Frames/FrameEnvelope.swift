@@ -1,11 +1,11 @@
 import NIOCore
 
-/// The payload of a frame that begins several calls of one method; docs/internals/frames.md has the format.
+/// The payload of a frame that starts several calls of the same method. See docs/internals/frames.md for the format.
 ///
-/// A server announces its maximum envelope size in its `hello` frame. Clients send no envelopes to servers that do not.
+/// A client sends envelopes only if the server has announced a maximum envelope size in its `hello` frame.
 struct FrameEnvelope {
     static let maxCalls = 256
-    /// The maximum payload size. A larger input gains nothing from an envelope, and would delay the other calls in it.
+    /// The maximum payload size. A larger call input gains nothing from sharing a frame, and would delay other calls.
     static let maxBytes = 64 * 1024
 
     private(set) var payload = ByteBuffer()

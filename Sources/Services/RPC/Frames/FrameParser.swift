@@ -1,6 +1,7 @@
 import NIOCore
 
-/// Splits a byte stream into frames. It buffers at most one frame and one read, whatever length a header claims.
+/// Splits a byte stream into frames. It buffers at most one frame of `maxBytes` plus the bytes of one socket read, even
+/// if a frame header claims a greater length.
 struct FrameParser {
     enum Item: Equatable {
         case frame(Frame)
@@ -43,7 +44,7 @@ struct FrameParser {
         }
         let start = input.readerIndex
         guard let (length, number, call) = input.readMultipleIntegers(as: (UInt32, UInt8, UInt64).self) else {
-            // Drop our reference, because NIO reuses its read buffer only if nothing else holds it.
+            // Release the consumed buffer, because NIO reuses its read buffer only if nothing else references it.
             if input.readableBytes == 0 { input = ByteBuffer() }
             return nil
         }

@@ -4,7 +4,7 @@ public import Logging
 public import NIOCore
 public import NIOPosix
 
-/// Serves the frames protocol, which Apus services use among themselves. A `ServiceHost` runs one on its RPC port.
+/// Serves the frames protocol, which Apus services use to call each other. A `ServiceHost` runs it on its RPC port.
 ///
 ///     try await FrameServer([arith]).run(port: 9090)
 public struct FrameServer: Sendable {
@@ -28,7 +28,7 @@ public struct FrameServer: Sendable {
         try channel.pipeline.syncOperations.addHandler(FrameServerHandler(self))
     }
 
-    /// Listens and serves until the task is cancelled, as `NetRPCServer.run` does.
+    /// Listens and serves until the task is cancelled, and then closes all connections. Port 0 selects a free port.
     public func run(
         host: String = "127.0.0.1", port: Int, group: any EventLoopGroup = MultiThreadedEventLoopGroup.singleton,
         listening: @Sendable (SocketAddress) -> Void = { _ in }

@@ -2,8 +2,8 @@ import Logging
 import NIOCore
 
 /// Serves frames on a channel. Each call runs in its own task, and responses that are ready together share a write.
-/// Reading pauses while the client is not reading.
-// Safe: it is created and used on its event loop, and tasks reach it through its inbox.
+/// The server stops reading from the socket while the client is not reading its responses.
+// Safe: the handler is created and used on its event loop. Other tasks only post to the thread-safe `inbox`.
 final class FrameServerHandler: ChannelDuplexHandler, @unchecked Sendable {
     typealias InboundIn = ByteBuffer
     typealias OutboundIn = ByteBuffer
@@ -24,11 +24,12 @@ final class FrameServerHandler: ChannelDuplexHandler, @unchecked Sendable {
         case over
     }
 
-    /// How long the socket stays open after the server has closed its sending side. Closing at once with unread input
-    /// would reset the TCP connection, and the client could lose the last responses.
+    /// How long the socket stays open after the server has closed its sending side. Closing immediately with unread
+    /// input would reset the TCP connection, and the client could lose the last responses.
     private static let linger = TimeAmount.milliseconds(500)
 
-    /// The size of each write. Small writes let a slow client show progress before `stalledOutputTimeout` expires.
+    /// The maximum size of one socket write. The `stalledOutputTimeout` timer is reset only when the channel becomes
+    /// writable again, so one large write to a slow client could time out even though the client is still reading.
     private static let chunkBytes = 256 * 1024
 
     private let server: FrameServer
@@ -90,7 +91,7 @@ final class FrameServerHandler: ChannelDuplexHandler, @unchecked Sendable {
         flush()
     }
 
-    /// Cancels the running calls, and closes the connection after the pending output.
+    /// Cancels the running calls, writes the pending output, and then closes the connection.
     private func end() {
         guard phase != .over, let context else { return }
         phase = .over
@@ -161,8 +162,8 @@ final class FrameServerHandler: ChannelDuplexHandler, @unchecked Sendable {
     private func beginEnvelope(_ frame: Frame) throws(Problem) {
         let calls = try FrameEnvelope.calls(in: frame.payload)
         let found = Result { () throws(Problem) in try server.methods.find(calls[0].head.method, withStreams: false) }
-        // If the method has a batch handler, hold its queue and start the calls inline on the event loop. All calls of
-        // the envelope then reach the queue before it is released, and form one batch.
+        // If the method has a batch handler, pause its queue with `hold` and start the calls inline on the event loop.
+        // All calls of the envelope are then enqueued before `release` resumes the queue, so they form one batch.
         let queue = try? found.get().batchQueue
         queue?.hold()
         defer { queue?.release() }

@@ -3,26 +3,27 @@ package import NIOCore
 
 /// The per-connection settings of the frames protocol.
 public struct FrameSettings: Sendable {
-    /// The maximum payload of a received frame, in bytes. A longer one fails only its own call.
+    /// The maximum payload of a received frame, in bytes. A longer frame fails its call, but not the connection.
     public var maxMessageBytes = 4 * 1024 * 1024
-    /// A server's limit of calls in flight, at least 1. On a client, the limit of queued calls; more are rejected.
+    /// On a server, the maximum number of calls in flight. On a client, the maximum number of calls that wait to be
+    /// sent; further calls are rejected. A value below 1 counts as 1.
     public var maxCalls = 1024
     /// The maximum output that a server buffers for a slow client, in bytes. Beyond it, calls fail with 503.
     public var maxHeldBytes = 64 * 1024 * 1024
     /// A server closes the connection if the client reads nothing of its pending output for this long.
     public var stalledOutputTimeout = Duration.seconds(60)
-    /// A server closes a connection that has had no calls for this long. It may take up to twice as long to notice.
+    /// A server closes a connection that has had no calls for this long. Closing may take up to twice this duration.
     public var idleTimeout = Duration.seconds(60)
     /// The maximum number of open connections on a server. Further ones are closed immediately.
     public var maxConnections = 10_000
     /// Whether a server's handlers start on the connection's event loop. This makes calls faster, but a handler that
-    /// computes for a long time delays the others.
+    /// computes for a long time delays the other calls on that event loop.
     public var handlersOnEventLoop = false
     /// How long a client waits for a connection and for the server's first frame.
     public var connectTimeout = Duration.seconds(10)
-    /// A client's mutual TLS settings, if its server is in the mesh.
+    /// A client's mutual TLS settings, if its server is in the service mesh.
     var mesh: MutualTLS.Dialing?
-    /// The certificate that both ends must have; nil for plaintext.
+    /// The certificate that client and server must both hold for mutual TLS; nil for plaintext.
     public var certificate: SharedCertificate?
     /// Adds channel handlers, such as TLS, in front of a client's frame handler. It is called on the event loop.
     package var prepareChannel: (@Sendable (any Channel) throws -> Void)?
@@ -34,7 +35,8 @@ public struct FrameSettings: Sendable {
 }
 
 extension Channel {
-    /// Makes the kernel drop the connection about 20 s after the peer goes silent, since streams have no deadline.
+    /// Enables TCP keepalive, because a streaming call has no deadline and would otherwise wait forever for a dead
+    /// peer. On Linux, the kernel drops the connection about 20 s after the peer stops responding.
     func detectDeadPeer() {
         try? syncOptions?.setOption(.socketOption(.so_keepalive), value: 1)
         #if os(Linux)

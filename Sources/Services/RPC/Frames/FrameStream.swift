@@ -7,16 +7,16 @@ final class FrameStream: RPCStreamPayload {
     /// The initial flow-control credit of each direction, in bytes. While any credit is left, a sender may send a value
     /// of any size, so the credit can become negative.
     static let window = 256 * 1024
-    /// A smaller value is still charged this many bytes of credit, so that `window` also limits the number of values.
+    /// The minimum credit that a value costs, in bytes. With this minimum, `window` also limits the number of values.
     static let minCost = 1024
 
-    /// The call has ended, so nothing more can be sent.
+    /// The error that `send` throws after the call has ended.
     struct Ended: Error {}
 
     private struct Credit {
         var ours = window
         var theirs = window
-        /// Credit for values that the reader has consumed, not yet returned to the peer.
+        /// The credit to return to the peer for values that `nextValue` has consumed.
         var owed = 0
     }
 
@@ -36,7 +36,7 @@ final class FrameStream: RPCStreamPayload {
 
     private static func cost(of value: ByteBuffer) -> Int { max(value.readableBytes, minCost) }
 
-    // MARK: For the call's tasks
+    // MARK: Called by the call's tasks
 
     func next<Value: Decodable>(_ type: Value.Type) async throws -> Value? { try await nextValue()?.decode(type) }
 
@@ -75,7 +75,7 @@ final class FrameStream: RPCStreamPayload {
 
     func finishSending() { post(Frame(.end, call)) }
 
-    // MARK: For the connection
+    // MARK: Called by the connection's channel handler
 
     /// Handles a `value`, `credit` or `end` frame, and throws if the peer exceeds its credit.
     func receive(_ frame: Frame) throws(Problem) {

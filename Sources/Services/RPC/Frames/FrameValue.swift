@@ -11,7 +11,7 @@ struct FrameValue: RPCPayload {
         case bytes, protobuf, json
     }
 
-    /// The maximum size of a value. With a `FrameCallHead` added, the size still fits in a frame's length field.
+    /// The maximum size of a value, in bytes. It leaves room for a `FrameCallHead` in a frame's 32-bit length field.
     static let maxBytes = 1 << 30
     static let byNameFlag: UInt8 = 0x80
     private static let codings = Locked<[ObjectIdentifier: MessageCoding?]>([:])
@@ -49,7 +49,7 @@ struct FrameValue: RPCPayload {
         return bytes
     }
 
-    /// - Throws: `EncodingError`; `Problem` 413 beyond `maxBytes`.
+    /// - Throws: `EncodingError`; `Problem` 413 if the encoded value exceeds `maxBytes`.
     static func encode<Value: Encodable>(_ value: Value) throws -> ByteBuffer {
         if Value.self == ByteBuffer.self { return try marked(.bytes, unsafeBitCast(value, to: ByteBuffer.self)) }
         if Value.self == [UInt8].self { return try marked(.bytes, unsafeBitCast(value, to: [UInt8].self)) }
@@ -61,7 +61,7 @@ struct FrameValue: RPCPayload {
         return try marked(.protobuf, message)
     }
 
-    /// Encodes the input of a call. An error becomes a 400, so that it does not count as a failure of the server.
+    /// Encodes a call's input. An encoding error is thrown as `Problem` 400, so it does not count as a server failure.
     static func input(_ value: some Encodable, of method: String, byName: Bool) throws -> ByteBuffer {
         do { return try encode(value, byName: byName) } catch {
             throw Problem.badRequest("The input of \(method) cannot be encoded: \(error).")

@@ -3,7 +3,8 @@ import ApusPrimitives
 import NIOCore
 
 extension GRPCClient {
-    /// Calls a method. Safe and idempotent methods are retried, unless `options` has its own retry policy.
+    /// Calls a unary method. By default, only safe or idempotent methods are retried. A retry policy in `options`
+    /// overrides this default.
     ///
     /// - Throws: the service's `Problem`, or one that describes a transport failure; `CancellationError`.
     public func call<Input, Output>(
@@ -18,7 +19,7 @@ extension GRPCClient {
     }
 
     /// Calls a streaming method. `sending` and `receiving` run concurrently, and the call ends when `receiving`
-    /// returns. A non-streaming input or output consists of one value.
+    /// returns. If the method streams in only one direction, the other direction carries exactly one value.
     ///
     /// - Throws: the errors of the unary `call`, and any error of `sending` or `receiving`.
     public func call<Input, Output, Result: Sendable>(
@@ -77,12 +78,11 @@ extension GRPCClient {
 }
 
 extension RPCSignature {
-    /// The method's name in gRPC.
     var path: String { "\(service)/\(method)" }
 }
 
 extension GRPCCallOptions {
-    /// These options with the token of the current task, unless they have their own credentials.
+    /// A copy of these options that carries the current task's bearer token, unless `metadata` already has a token.
     var withOutgoingToken: GRPCCallOptions {
         guard let token = CallCredentials.outgoingToken, metadata[BearerToken.fieldName] == nil else { return self }
         var options = self
@@ -90,8 +90,8 @@ extension GRPCCallOptions {
         return options
     }
 
-    /// Returns these options with retries off if the method is not idempotent, unless they set a retry policy. The call
-    /// is then sent again only if the server never saw it.
+    /// Returns a copy of these options that disables retries, if the method is not idempotent and `retry` is not set.
+    /// Even with retries disabled, a call is sent again if the server never saw it.
     fileprivate func repeating(_ signature: RPCSignature) -> GRPCCallOptions {
         var options = self
         if retry == nil, signature.effect == .other { options.retry = GRPCRetryPolicy.none }

@@ -4,12 +4,12 @@ import ApusResilience
 import NIOCore
 
 extension GRPCClient {
-    /// After a server reports that its schema differs from ours, requests also carry a JSON copy for this long.
+    /// How long requests include a JSON copy of their input after a server has reported a schema mismatch.
     private static let mismatchLifetime: Duration = .seconds(60)
     /// A stream message above this size gets no JSON copy (`NamedField`), which could exceed the server's size limit.
     private static let maxNamedStreamBytes: Int = 64 * 1024
-    /// The time until which requests also carry a JSON copy with field names, keyed by the hash of the input schema.
-    /// All servers share an entry, because a server that does not need the copy ignores it.
+    /// Maps the hash of an input schema to the time until which requests with that schema include a JSON copy. The key
+    /// does not identify the server, because a server that does not need the copy ignores it.
     private static let mismatches: Locked<[UInt64: MonotonicTime]> = Locked([:])
 
     /// Makes a unary call in plain protobuf. If the server reports that its schema differs, repeats the call with a
@@ -33,8 +33,8 @@ extension GRPCClient {
         return try await unary(raw: method.signature.path, named, options: options)
     }
 
-    /// Encodes a stream message as a JSON copy followed by protobuf. The copy is sent up front, because a stream cannot
-    /// be repeated after the server reports that its schema differs.
+    /// Encodes a stream message as a JSON copy followed by protobuf. The copy is sent without waiting for the server to
+    /// report a schema mismatch, because a stream cannot be retried. Large and protoc-generated messages get no copy.
     static func streamMessage(_ value: some Encodable, _ coding: MessageCoding) throws -> ByteBuffer {
         let positions: ByteBuffer = try coding.encode(value)
         guard case .shaped = coding, positions.readableBytes <= maxNamedStreamBytes else { return positions }

@@ -2,13 +2,14 @@ public import ApusGRPC
 import ApusResilience
 
 extension GRPCService {
-    /// Adapts an RPC service for a `GRPCServer`. A handler's `Problem` is sent with the gRPC code for its status, and
-    /// is attached in full as a status detail.
+    /// Adapts an RPC service for a `GRPCServer`. If a handler throws a `Problem`, the caller receives the gRPC code
+    /// that matches the problem's HTTP status, and the full problem as a status detail.
     ///
     /// - Throws: `TypeSchema.Unknown` for a type that protobuf cannot represent.
     public init(_ service: RPCService) throws(TypeSchema.Unknown) { try self.init(service, bindsHead: false) }
 
-    /// - Parameter bindsHead: whether `CallingWorkload.grpcHead` is set even outside the mesh.
+    /// - Parameter bindsHead: true to set the task-local `CallingWorkload.grpcHead` for every call; false to set it
+    ///   only for calls from a peer in the service mesh.
     package init(_ service: RPCService, bindsHead: Bool) throws(TypeSchema.Unknown) {
         var methods: [(RPCHandler, GRPCCodings)] = []
         for handler in service.handlers {

@@ -2,7 +2,7 @@ import ApusGRPC
 
 /// Maps between HTTP statuses and gRPC codes.
 enum GRPCStatusTable {
-    /// The first matching row wins, in both directions.
+    /// A status or a code may occur in several rows. Lookups in either direction use the first row that matches.
     private static let rows: [(status: Int, code: GRPCCode)] = [
         (400, .invalidArgument), (422, .invalidArgument), (415, .invalidArgument),
         (401, .unauthenticated), (403, .permissionDenied),

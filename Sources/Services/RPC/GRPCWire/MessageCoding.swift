@@ -1,7 +1,7 @@
 import NIOCore
 import SwiftProtobuf
 
-/// Encodes one type as protobuf, either from its inferred schema or with its code generated from a `.proto`.
+/// The protobuf codec of one type. `shaped` uses a schema inferred from `Codable`; `generated` uses protoc's code.
 // Safe: the `ProtobufField` that `shaped` points to is never changed or freed.
 enum MessageCoding: @unchecked Sendable {
     case shaped(ProtobufField.Pointer)
@@ -19,7 +19,7 @@ enum MessageCoding: @unchecked Sendable {
         }
     }
 
-    /// - Throws: `Problem` 422 that names the field.
+    /// - Throws: `Problem` 422 if the bytes cannot be decoded. The problem names the invalid field if it is known.
     func decode<Value: Decodable>(_ type: Value.Type, from bytes: ByteBuffer) throws -> Value {
         do {
             return try bytes.withUnsafeReadableBytes { bytes in

@@ -4,10 +4,10 @@ import NIOCore
 /// An extra first field of a gRPC message that holds the whole value as JSON. A peer whose field numbers differ from
 /// ours decodes this copy by field name.
 ///
-/// The field's number is in protobuf's reserved range, so other programs and earlier releases skip the field.
+/// The field's number is in protobuf's reserved range, so other gRPC programs and older Apus releases skip the field.
 enum NamedField: UInt32 {
-    /// The encoded protobuf tags of field 19,000 (requests) and field 19,001 (replies). The two differ so that a
-    /// request's JSON, if a server echoes it as an unknown field, is not mistaken for the reply.
+    /// The encoded protobuf tags of field 19,000 (requests) and field 19,001 (replies). The tags differ because a
+    /// server may echo a request's unknown fields, and the client must not mistake its own JSON for the reply.
     case request = 0xC2_A309
     case reply = 0xCA_A309
 
@@ -15,7 +15,8 @@ enum NamedField: UInt32 {
     private static let lengthBytes: Int = 4
     private static let tagBytes: Int = 3
 
-    /// - Throws: `EncodingError`; `Problem` 413.
+    /// Returns this field with `value` as JSON, followed by `positions`, the ordinary protobuf encoding of `value`.
+    /// - Throws: `EncodingError`; `Problem` 413 if the JSON is too long for the length prefix.
     func encode(_ value: some Encodable, before positions: ByteBuffer = ByteBuffer()) throws -> ByteBuffer {
         let json: Data = try ExactJSON.encode(value)
         let limit: Int = 1 << (7 * Self.lengthBytes) - 1

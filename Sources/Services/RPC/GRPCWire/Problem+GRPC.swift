@@ -3,7 +3,7 @@ import Foundation
 import NIOCore
 import SwiftProtobuf
 
-/// `google.api.HttpBody`, the status detail that carries the full problem.
+/// The `google.api.HttpBody` message. It is attached to a gRPC status as a detail, and holds the `Problem` as JSON.
 private struct HTTPBody: Codable {
     var contentType: String
     var data: Data
@@ -31,7 +31,6 @@ extension GRPCError {
     /// This gRPC error as the `Problem` that the client throws to its caller.
     package var receivedProblem: Problem { Problem(self).received }
 
-    /// Converts an error that an RPC handler has thrown.
     init(handler error: any Error) {
         switch error {
         case let error as GRPCError: self = error
@@ -42,7 +41,7 @@ extension GRPCError {
 }
 
 extension Problem {
-    /// Restores the problem that the server attached, or derives one from the status.
+    /// Decodes the `Problem` in the error's details. If there is none, derives one from the gRPC code and message.
     init(_ error: GRPCError) {
         let sent = error.details.first { $0.typeURL.hasSuffix("/\(HTTPBody.type)") }.flatMap { detail in
             let body = try? HTTPBody.coding.get().decode(HTTPBody.self, from: ByteBuffer(bytes: detail.value))

@@ -1,4 +1,4 @@
-/// Writes gob's primitive numbers and strings.
+/// Appends numbers and strings in gob, the binary format of Go's `encoding/gob`.
 extension [UInt8] {
     mutating func gob(uint value: UInt64) {
         if value < 0x80 { return append(UInt8(truncatingIfNeeded: value)) }

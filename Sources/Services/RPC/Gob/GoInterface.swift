@@ -8,19 +8,20 @@ import ApusPrimitives
 /// Numbers, `bool`, `string`, `[]byte` and slices of these are preregistered. Protocols other than gob encode only
 /// `value`, without its type name.
 public struct GoInterface: Codable, Sendable {
-    /// Nil for a nil interface.
+    /// The concrete value, or nil for a nil Go interface.
     public let value: (any Codable & Sendable)?
 
     public init(_ value: (any Codable & Sendable)?) { self.value = value }
 
-    /// Registers a type like Go's `gob.RegisterName`, before the first call that needs it. The first registration wins.
+    /// Registers a type under a name, as Go's `gob.RegisterName` does. Register the type before the first call that
+    /// sends or receives it. If a name or a type is registered twice, the first registration wins.
     ///
     /// - Parameter name: the package path and type name, such as "main.Circle" or "example.org/shapes.Circle".
     public static func register<Value: Codable & Sendable>(_ type: Value.Type, as name: String) {
         registry.withLock { $0.add(type, name) }
     }
 
-    /// Decodes as nil, because protocols other than gob do not transmit the concrete type.
+    /// Sets `value` to nil. Gob does not use this initializer, and other protocols do not send the concrete type.
     public init(from decoder: any Decoder) throws { value = nil }
 
     public func encode(to encoder: any Encoder) throws {

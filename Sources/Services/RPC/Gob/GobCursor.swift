@@ -1,4 +1,4 @@
-/// A gob stream, or one value in it, is malformed.
+/// The error for a malformed gob stream, or for a malformed value in a stream.
 struct GobMalformed: Error, Equatable, CustomStringConvertible {
     let description: String
 
@@ -16,7 +16,8 @@ struct GobCursor {
 
     init(_ bytes: UnsafeRawBufferPointer) { self.bytes = bytes }
 
-    /// Reads an unsigned integer: one byte below 128, or a negated byte count followed by that many big-endian bytes.
+    /// Reads an unsigned integer. A value below 128 is a single byte. A larger value is a negated byte count followed
+    /// by that many big-endian bytes.
     mutating func uint() throws(GobMalformed) -> UInt64 {
         guard position < bytes.count else { throw .endsEarly }
         let first = bytes[position]
@@ -31,13 +32,13 @@ struct GobCursor {
         return value
     }
 
-    /// Reads a signed integer. Gob stores the sign in the lowest bit, and complements the other bits if it is negative.
+    /// Reads a signed integer. The lowest bit is the sign, and the other bits are complemented for a negative number.
     mutating func int() throws(GobMalformed) -> Int64 {
         let value = try uint()
         return value & 1 == 0 ? Int64(value >> 1) : ~Int64(value >> 1)
     }
 
-    /// Reads a type ID. A negative one is followed by the type's definition.
+    /// Reads a type ID. A negative ID means that the definition of type `-id` follows.
     mutating func typeID() throws(GobMalformed) -> Int {
         let id = try int()
         guard Int32(exactly: id) != nil else { throw GobMalformed("type \(id)") }
@@ -67,7 +68,7 @@ struct GobCursor {
         return Int(count)
     }
 
-    /// Advances to the next field of a structure, and returns false at its end.
+    /// Advances the index `field` to the next field sent of a structure with `count` fields. Returns false at the end.
     mutating func next(_ field: inout Int, of count: Int) throws(GobMalformed) -> Bool {
         let delta = try uint()
         guard delta > 0 else { return false }

@@ -1,5 +1,5 @@
 extension GobReader: Decoder {
-    /// Always empty, because keys are added to an error's path as the error propagates.
+    /// Always empty. Instead, each container adds its key to a `DecodingError`'s path as the error propagates.
     var codingPath: [any CodingKey] { [] }
     var userInfo: [CodingUserInfoKey: Any] { [:] }
 

@@ -6,7 +6,7 @@ import ApusPrimitives
 struct GobPlan: Sendable {
     enum Kind: Hashable, Sendable {
         case bool, int, uint, float, bytes, string, time, interface, structure
-        /// Holds the index in `nodes` of the element type.
+        /// A list. The associated value is the index of the element type in `GobPlan.nodes`.
         case list(Int)
         case map(key: Int, value: Int)
     }
@@ -23,11 +23,11 @@ struct GobPlan: Sendable {
         /// The name of the coding key.
         let name: String
         let node: Int
-        /// Whether the field is optional. A non-nil optional is sent even if it is zero, or it would arrive as nil.
+        /// Whether the field is optional. An optional zero is sent explicitly, because an omitted field decodes as nil.
         let isOptional: Bool
     }
 
-    /// One node for each type that occurs in the encoded type. `nodes[0]` is the encoded type itself.
+    /// The nodes of the plan's root type, which is `nodes[0]`, and of every type nested in the root type.
     fileprivate(set) var nodes: [Node] = []
     fileprivate(set) var fields: [Field] = []
     /// The encoded gob messages that define the plan's types.
@@ -78,7 +78,7 @@ struct GobPlan: Sendable {
 private struct GobPlanBuilder {
     var plan = GobPlan()
     var nextID: Int
-    /// The enclosing structures, for resolving recursive references.
+    /// The structures that are currently being added, outermost first. A recursive `.reference` is looked up here.
     private var enclosing: [(name: String, node: Int)] = []
 
     init(nextID: Int) { self.nextID = nextID }
@@ -166,7 +166,7 @@ private struct GobPlanBuilder {
 }
 
 extension [UInt8] {
-    /// Writes a structure of a name and a type ID. An empty name is omitted.
+    /// Appends a gob struct with two fields, a name and a type ID. An empty name is omitted.
     fileprivate mutating func gob(_ name: String, _ id: Int) {
         if name.isEmpty {
             append(2)

@@ -1,5 +1,5 @@
 extension GobReader {
-    /// Moves the cursor to the field `name` of the structure in `frames[level]`. Returns its type ID, or nil if absent.
+    /// Moves the cursor to field `name` of `frames[level]`. Returns the field's type ID, or nil if the field is absent.
     func find(_ name: String, _ level: Int) throws -> Int? {
         guard let structure = frames[level].structure,
             let field = structure.index(of: name, expected: frames[level].expected)
@@ -14,14 +14,14 @@ extension GobReader {
         return nil
     }
 
-    /// Records that the field that `find` last located has been read, and that its value ends at the cursor.
+    /// Records that the caller has decoded the field located by the last `find`, and that the value ends at the cursor.
     func hasRead(_ level: Int) {
         guard frames[level].isUnread, frames[level].expected == frames[level].last + 1 else { return }
         frames[level].isUnread = false
         frames[level].next = cursor.position
     }
 
-    /// Advances to the next field that is present, and returns false at the end.
+    /// Moves the cursor to the next field that was sent for `frames[level]`. Returns false at the end of the structure.
     func advance(_ level: Int) throws -> Bool {
         guard !frames[level].isDone, let structure = frames[level].structure else { return false }
         if frames[level].isUnread {

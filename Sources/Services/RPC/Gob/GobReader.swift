@@ -1,9 +1,9 @@
 /// Decodes one value of a gob stream.
 ///
-/// Omitted fields are zero, as in Go, and fields that the type does not ask for are skipped. A type that asks for its
-/// fields in wire order is read in one pass.
+/// A field that the sender omitted decodes as zero, as in Go. Fields that the Swift type does not decode are skipped.
+/// If the Swift type decodes its fields in wire order, the value is read in one pass.
 ///
-/// Only one decoding uses a reader at a time, so Swift's exclusivity checks are off. They took a third of the run time.
+/// Exclusivity checks took a third of the run time, so they are off. This is safe, as a reader is never shared.
 final class GobReader {
     /// The memory budget for decoded lists and dictionaries is `memoryFactor` bytes per input byte, plus `freeMemory`.
     /// A budget is needed because an all-zero structure takes one byte of input, but may take hundreds in memory.
@@ -25,13 +25,13 @@ final class GobReader {
         let start: Int
         let structure: GobStructure?
         let firstPosition: Int
-        /// The index of the last field that the scan has reached. `isUnread` is true until its value has been decoded.
+        /// The index of the last field located in the input. `isUnread` is true until that field's value is decoded.
         var last = -1
         var isUnread = false
         /// The byte offset at which the scan for fields resumes. If `isDone`, it is the offset of the end of the value.
         var next: Int
         var isDone = false
-        /// The index of the field that is requested next if the Swift type decodes its fields in wire order.
+        /// The index of the field that `init(from:)` will request next, assuming that it decodes fields in wire order.
         var expected = 0
     }
 
@@ -59,7 +59,6 @@ final class GobReader {
         return value
     }
 
-    /// Returns the type's zero value, as Go defines it.
     static func zero<Value: Decodable>(_ type: Value.Type) throws -> Value {
         try GobReader(UnsafeRawBufferPointer(start: nil, count: 0), GobTypes()).zero(type)
     }
@@ -112,7 +111,6 @@ final class GobReader {
         return value
     }
 
-    /// Decodes a value whose Swift type is known to be a scalar.
     @inline(__always)
     func scalar<Value: GobScalar>(_ type: Value.Type, of id: Int) throws -> Value {
         id == GobTypes.interface ? try value(type, of: id) : try type.read(self, id)
@@ -149,7 +147,8 @@ final class GobReader {
         guard try scanner.run(&cursor, &types, isNew: false) else { throw GobMalformed.endsEarly }
     }
 
-    /// Decodes an interface: the type's name, any definitions (already registered by the stream), and the value.
+    /// Decodes a Go interface value, which consists of the concrete type's name, any inline type definitions, and the
+    /// value itself. The definitions are skipped, because `GobInput` has already added them to `types`.
     private func concrete<Value: Decodable>(_ type: Value.Type) throws -> Value {
         let name = try cursor.counted()
         if name.isEmpty { return try zero(type) }

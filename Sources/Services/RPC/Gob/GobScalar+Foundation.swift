@@ -47,7 +47,7 @@ extension Date: GobScalar {
     }
 }
 
-/// A `URL` is encoded as a string, as in JSON. So are `UUID` and `Decimal`, because gob has none of these types.
+/// `URL`, `UUID` and `Decimal` are encoded as strings, because gob has none of these types.
 extension URL: GobScalar {
     static func read(_ reader: GobReader, _ id: Int) throws -> URL {
         guard let url = URL(string: try String.read(reader, id)) else { throw DecodingError.invalid("not a URL.") }

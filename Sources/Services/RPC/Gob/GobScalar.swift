@@ -1,11 +1,11 @@
 /// A type that gob encodes as a number, a string or bytes.
 protocol GobScalar: Codable {
-    /// - Parameter id: the type of the value at the cursor.
-    /// - Throws: `GobMalformed`; `DecodingError` if the value is of another kind or out of range.
+    /// - Parameter id: the gob type ID of the value at the reader's cursor.
+    /// - Throws: `GobMalformed`; `DecodingError` if the value does not match `Self` or is out of range.
     static func read(_ reader: GobReader, _ id: Int) throws -> Self
-    /// Returns the value of a field that Go has omitted.
+    /// Returns the zero value, which stands for a field that the sender has omitted.
     static func zero() throws -> Self
-    /// - Throws: `EncodingError` when the field is of another kind.
+    /// - Throws: `EncodingError` if `kind`, which the schema declares for this value, does not match `Self`.
     func write(_ writer: GobWriter, _ kind: GobPlan.Kind) throws
 
     // `list` and `write` are protocol requirements so that each type gets a specialized loop for its arrays.
@@ -107,7 +107,7 @@ extension GobReader {
 
 // MARK: Lists and maps
 
-/// A type that gob encodes as a list. It is read in bulk, which is faster than an unkeyed container.
+/// A type that gob encodes as a list. Reading all elements in one call is faster than using an unkeyed container.
 protocol GobReadableList {
     static func read(_ reader: GobReader, _ element: Int, _ count: Int) throws -> Self
 }
@@ -132,7 +132,7 @@ protocol GobReadableMap {
 
 extension Dictionary: GobReadableMap where Key: Decodable, Value: Decodable {
     static func read(_ reader: GobReader, _ keyID: Int, _ valueID: Int, _ count: Int) throws -> [Key: Value] {
-        // Count twice the size of the entries, because a hash table may be half empty after it has grown.
+        // Charge the memory budget twice the entries' size, because a hash table may be half empty after it has grown.
         try reader.charge(count, 2 * (MemoryLayout<Key>.stride + MemoryLayout<Value>.stride))
         var map: [Key: Value] = [:]
         map.reserveCapacity(count)

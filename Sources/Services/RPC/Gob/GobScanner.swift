@@ -13,7 +13,7 @@ struct GobScanner {
         case pairs(key: Int, value: Int, left: UInt64)
         /// Reads the ID of an interface value's concrete type, or an inline type definition.
         case concrete
-        /// Reads the length that follows an inline type definition, and that may be in the next message.
+        /// Reads the length that follows an inline type definition. That length may arrive in the next gob message.
         case continued
     }
 

@@ -1,7 +1,7 @@
 import ApusPrimitives
 import NIOCore
 
-/// An encoded value with the types needed to decode it later, on any thread.
+/// A gob-encoded value, together with the type definitions that are needed to decode it later on any thread.
 struct GobValue: Sendable {
     let id: Int
     /// The bytes after the type ID.
@@ -20,7 +20,7 @@ struct GobInput {
     let maxBytes: Int
     private(set) var types = GobTypes()
     private var buffer = ByteBuffer()
-    /// An incomplete value that defines types inline, and therefore spans several messages.
+    /// A value that has only partly arrived. A value spans several gob messages if it contains inline type definitions.
     private var open: (value: GobValue, scanner: GobScanner, position: Int)?
     /// The cached results of `GobTypes.containsInterface`, by type ID. It is cleared when a message defines a new type.
     private var withInterfaces: [Int: Bool] = [:]
@@ -31,7 +31,7 @@ struct GobInput {
         if buffer.readableBytes == 0 {
             buffer = bytes
         } else {
-            // Values returned earlier may still share the old storage, so copy the rest instead of compacting it.
+            // Copy the unread bytes instead of compacting in place, since earlier `GobValue`s may share the storage.
             if buffer.readerIndex > buffer.readableBytes { buffer = ByteBuffer(buffer: buffer.slice()) }
             buffer.writeImmutableBuffer(bytes)
         }
@@ -62,7 +62,7 @@ struct GobInput {
     /// Reads a message's type ID. If the message is a definition, registers it and returns the ID zero.
     private mutating func begin(_ content: ByteBuffer) throws(GobMalformed) -> (id: Int, position: Int) {
         var types = GobTypes()
-        // Move the table out, so that adding a definition does not trigger a copy-on-write.
+        // Move `self.types` into a local variable, so that adding a definition does not trigger a copy-on-write.
         swap(&types, &self.types)
         defer { swap(&types, &self.types) }
         let result = content.withCursor { (cursor) throws(GobMalformed) in
@@ -90,7 +90,7 @@ struct GobInput {
     /// Resumes scanning the incomplete value in `open`, and returns the value once it is complete.
     private mutating func resume() throws(GobMalformed) -> GobValue? {
         var (value, scanner, position) = open!
-        // Swap `self.types` out while the scanner adds to it, or each new definition would copy the whole table.
+        // Move `self.types` into a local variable, so that the scanner adds definitions without a copy-on-write.
         var types = GobTypes()
         swap(&types, &self.types)
         let result = value.bytes.withCursor { (cursor) throws(GobMalformed) in
@@ -107,7 +107,7 @@ struct GobInput {
         return isWhole ? value : nil
     }
 
-    /// Returns the next message, both without and with its length prefix.
+    /// Returns the next gob message: `content` excludes the length prefix, and `whole` includes it.
     private mutating func nextMessage() throws(GobMalformed) -> (content: ByteBuffer, whole: ByteBuffer)? {
         guard let first = buffer.getInteger(at: buffer.readerIndex, as: UInt8.self) else { return nil }
         let width = first < 0x80 ? 1 : 257 - Int(first)
@@ -132,7 +132,7 @@ struct GobInput {
 }
 
 extension ByteBuffer {
-    /// Runs `body` on the readable bytes. It returns a `Result` because `withUnsafeReadableBytes` has no typed throws.
+    /// Runs `body` on the readable bytes. Returns a `Result`, because `withUnsafeReadableBytes` has no typed throws.
     func withCursor<Result>(
         _ body: (inout GobCursor) throws(GobMalformed) -> Result
     ) -> Swift.Result<Result, GobMalformed> {
@@ -150,7 +150,8 @@ extension ByteBuffer {
 /// Writes an outgoing gob stream, and defines each type before its first value.
 struct GobOutput {
     private var defined: Set<Int> = []
-    /// The IDs of the types that contain a Go interface. Before such a value, all registered types must be defined.
+    /// The IDs of the types that contain a Go interface. The interface may hold any type in `GoInterface.registry`, so
+    /// the stream must define all registered types before it sends a value of one of these types.
     private var withInterfaces: Set<Int> = []
     /// The number of types in `GoInterface.registry` that this stream has already defined.
     private var registered = 0

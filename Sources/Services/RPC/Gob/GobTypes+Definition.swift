@@ -1,7 +1,7 @@
 import ApusText
 
 extension GobTypes {
-    /// Reads gob's `wireType`, a structure with one field for each kind of type, of which exactly one is present.
+    /// Reads a type definition. Gob's `wireType` struct has one field for each kind of type, and exactly one is set.
     static func definition(_ cursor: inout GobCursor) throws(GobMalformed) -> GobType {
         var type: GobType?
         var kind = -1

@@ -1,9 +1,9 @@
 /// A type as a gob stream describes it. It refers to other types by ID.
 enum GobType: Sendable {
     case bool, int, uint, float, bytes, string, complex, interface
-    /// A type with its own encoder, such as `time.Time`, sent as length-prefixed bytes.
+    /// A Go type that marshals itself, such as `time.Time`. Its values are sent as length-prefixed bytes.
     case opaque
-    /// `count` is the length of an array, and nil for a slice.
+    /// A Go array or slice. `count` is the fixed length of an array, and nil for a slice.
     case list(element: Int, count: Int?)
     case map(key: Int, value: Int)
     case structure(GobStructure)
@@ -42,7 +42,7 @@ struct GobTypes: Sendable {
     /// The limits on the number of types that a stream defines, and on the total size of their definitions.
     static let maxCount = 4096
     static let maxBytes = 1 << 20
-    /// The most types that `containsInterface` visits. It bounds the CPU time that a peer's small message can cost.
+    /// The maximum number of types that `containsInterface` visits. It limits the CPU time that one message can cost.
     private static let maxSearchedTypes = 256
 
     static let (bool, int, uint, float, bytes, string, complex, interface) = (1, 2, 3, 4, 5, 6, 7, 8)

@@ -8,7 +8,8 @@ final class GobWriter {
     let plan: GobPlan
     /// The state of the innermost `encode(to:)` in progress.
     @exclusivity(unchecked) private var frame: Frame
-    /// The index and offsets in `bytes` of each field written to a still unfinished structure, for `sortFields`.
+    /// One entry for each field written so far in the unfinished structures, for use by `sortFields`. `start` and
+    /// `value` are the offsets in `bytes` at which the field and its value begin.
     @exclusivity(unchecked) private var spans: [(field: Int, start: Int, value: Int)] = []
     @exclusivity(unchecked) private var depth = 0
 
@@ -115,7 +116,7 @@ final class GobWriter {
         frame.isWritten = true
     }
 
-    /// Writes a field, or leaves it out when it is zero.
+    /// Writes a field of the current structure. A zero value is omitted if the field is not optional and `omitsZero`.
     @inline(__always)
     func field(_ name: String, _ write: (_ node: Int) throws -> Void) throws {
         var field = frame.expected
@@ -142,7 +143,7 @@ final class GobWriter {
         frame.last = max(field, frame.last)
     }
 
-    /// Sorts the written fields into the order that gob requires. If a field was encoded twice, the last one wins.
+    /// Sorts the written fields by index, as gob requires. If a field was encoded twice, the last value wins.
     private func sortFields(from start: Int) {
         let written = spans[frame.firstSpan...]
         let ends = written.dropFirst().map(\.start) + [bytes.count]

@@ -7,7 +7,8 @@ enum JSONRPCCall {
 
     static func request(_ signature: RPCSignature, _ input: some Encodable) throws -> ServiceRequest {
         var params = try JSONFragment(encoding: input)
-        // JSON-RPC needs an object or array as `params`, so wrap other values in an array. Always wrap a `JSONValue`.
+        // JSON-RPC needs an object or array as `params`, so wrap other values in an array. A `JSONValue` is always
+        // wrapped, because the server expects such an input as the only element of an array.
         if !params.isObject && !params.isArray || input is JSONValue { params = .array([params]) }
         let text = JSONFragment.object([
             (name: "id", value: JSONFragment(accepted: Array(id.utf8)[...])),
@@ -20,7 +21,7 @@ enum JSONRPCCall {
 
     /// Converts a JSON-RPC response to the equivalent REST response, so that `ServiceClient` can handle both alike.
     ///
-    /// - Throws: `Problem` 502 if it is not a valid response to `request`.
+    /// - Throws: `Problem` 502 if `response` is not a valid JSON-RPC response to the call.
     static func unwrapped(_ response: ServiceResponse) throws -> ServiceResponse {
         guard response.status < 400 else { return response }
         guard (try? JSONScanner.check(response.body)) != nil else { throw invalid("it is not JSON") }

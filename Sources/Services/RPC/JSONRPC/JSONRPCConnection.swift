@@ -21,15 +21,15 @@ package final class JSONRPCConnection: ChannelDuplexHandler {
     private var begun = 0
     /// The number of running calls plus unwritten responses.
     private var inFlight = 0
-    /// A read was deferred until there is room for more calls.
+    /// Whether a socket read is postponed until `hasRoom` becomes true.
     private var isReadDeferred = false
     private var isInputClosed = false
     /// Queues finished responses for the event loop, so that responses that are ready together share a write.
     private var responses: LoopInbox<(id: Int, text: ByteBuffer?)>!
-    /// The connection accepts no more calls, and closes after the last response.
+    /// Whether the connection has stopped accepting calls, and will close after the last response.
     private var isEnding = false
 
-    /// `maxBytes` limits each JSON text, and `timeout` each call.
+    /// `maxBytes` limits the size of each request or batch, and `timeout` limits the duration of each call.
     package init(
         _ responder: JSONRPCResponder, maxBytes: Int, timeout: Duration, onEventLoop: Bool = false,
         explaining explain: @escaping JSONRPCResponder.Explanation

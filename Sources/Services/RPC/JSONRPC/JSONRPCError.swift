@@ -1,12 +1,12 @@
-/// An error as JSON-RPC writes it (JSON-RPC 2.0, section 5.1).
+/// A JSON-RPC error object (JSON-RPC 2.0, section 5.1). Its code corresponds to the HTTP status of a `Problem`:
 ///
-/// | code | problem |
+/// | code | HTTP status |
 /// | --- | --- |
 /// | -32700, -32600 | 400 |
 /// | -32601 | 501 |
 /// | -32602 | 422 |
 /// | -32603, -32099 to -32000 | 500 |
-/// | 400 to 599 | the status of that number |
+/// | 400 to 599 | the same number |
 ///
 /// Application-defined codes are HTTP statuses. `data` holds the full problem, so that the client can restore it.
 struct JSONRPCError: Error {
@@ -33,14 +33,12 @@ struct JSONRPCError: Error {
         data = JSONFragment(accepted: problem.encoded()[...])
     }
 
-    /// Returns an "Invalid Request" error with an explanation.
     static func invalidRequest(_ detail: String) -> JSONRPCError {
         var error = invalidRequest
         error.data = JSONFragment(accepted: Problem.badRequest(detail).encoded()[...])
         return error
     }
 
-    /// Encodes the error response to the request with this ID.
     func response(to id: JSONFragment) -> [UInt8] {
         var text = Array(#"{"jsonrpc":"2.0","error":{"code":\#(code),"message":"#.utf8)
         text += JSONFragment(string: message).bytes
@@ -56,13 +54,12 @@ struct JSONRPCError: Error {
 }
 
 extension JSONRPCError {
-    /// An error received from a server.
     struct Received: Decodable {
         let code: Int
         let message: String
         let data: JSONValue?
 
-        /// The problem in `data`, or one derived from the code.
+        /// The `Problem` that the server sent in `data`. If there is none, a problem derived from `code` and `message`.
         var problem: Problem {
             if case .object(let members)? = data, let status = members["status"]?.integerValue,
                 (400...599).contains(status), members["title"]?.stringValue != nil,

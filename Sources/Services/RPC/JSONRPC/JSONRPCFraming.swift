@@ -1,13 +1,13 @@
 import NIOCore
 
-/// Splits a stream into JSON texts, with or without white space between them.
+/// Splits a byte stream into JSON texts (top-level objects or arrays), with or without white space between them.
 ///
 /// A malformed text ends at a mismatched bracket or at a newline inside a string, so that parsing can resume after it.
 struct JSONRPCFraming {
     enum Failure: Error, Equatable {
         case tooLong(limit: Int)
         /// The next text does not begin with `{` or `[`. Skipping to the next bracket would be unsafe: a web page could
-        /// make a browser send an HTTP request to this port, and its body would then run as a call.
+        /// make a browser send an HTTP request to this port, and the request's JSON body would then run as a call.
         case notJSONRPC
     }
 

@@ -21,7 +21,7 @@ struct JSONRPCMethod: Sendable {
     }
 
     /// Converts JSON-RPC `params` to the method's input. For a struct, positional parameters fill its fields in order.
-    /// A scalar input is the array's only element. Missing `params` count as an empty object or array.
+    /// For a scalar, `params` must be an array of one element. Missing `params` count as an empty object or array.
     private func input(_ params: JSONFragment?) throws -> JSONPayload {
         switch schema {
         case .structure(let structure):

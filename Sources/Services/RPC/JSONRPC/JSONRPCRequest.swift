@@ -9,9 +9,9 @@ struct JSONRPCRequest {
     /// The ID as the client wrote it; nil for a notification, which gets no response.
     let id: JSONFragment?
     let method: String
-    /// An object or an array.
+    /// The call's arguments as a JSON object or array; nil if the request has none.
     let params: JSONFragment?
-    /// The request's non-standard "authorization" member. It carries the token over plain TCP, which has no headers.
+    /// The values of the non-standard "authorization" member. It carries the bearer token, as plain TCP has no headers.
     private(set) var authorization: [String] = []
 
     init(_ text: JSONFragment) throws(InvalidCall) {

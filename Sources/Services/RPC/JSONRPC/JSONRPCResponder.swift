@@ -13,14 +13,15 @@ package struct JSONRPCResponder: Sendable {
 
     private let methods: [String: JSONRPCMethod]
 
-    /// A method is called as "Arith.Multiply", or by its bare name, which selects the first service that has it.
+    /// Creates a responder for the unary methods of `services`. A client names a method in full ("Arith.Multiply") or
+    /// without its service ("Multiply"). The short name selects the first service that has such a method.
     package init(_ services: [RPCService]) {
         let all = services.flatMap(\.handlers).compactMap(JSONRPCMethod.init)
         let names = all.map { ($0.signature.name, $0) } + all.map { ($0.signature.method, $0) }
         methods = Dictionary(names) { first, _ in first }
     }
 
-    /// - Parameter timeout: the limit for each call; with nil, only `Deadline.current` applies.
+    /// - Parameter timeout: the time limit for each call. If it is nil, only `Deadline.current` applies.
     /// - Returns: nil if the request has only notifications.
     package func answer(
         to bytes: [UInt8], within timeout: Duration? = nil, explaining explain: @escaping Explanation

@@ -64,7 +64,7 @@ public final class NetRPCClient: Sendable {
         }
     }
 
-    /// Like `call`, for an input that is already encoded with the connection's codec.
+    /// Sends a call whose `input` is already encoded with the connection's codec, and returns the undecoded result.
     func response(to method: String, _ input: ByteBuffer) async throws -> any RPCPayload {
         let call = NetRPCPendingCall(method: method, input: input, deadline: Deadline.current)
         return try await withTaskCancellationHandler {

@@ -2,7 +2,7 @@ import ApusPrimitives
 import ApusResilience
 import NIOCore
 
-/// A client's call, pending until its response, deadline or cancellation, or until the connection ends.
+/// A client's call. It is pending until it gets a response, times out or is cancelled, or until the connection ends.
 final class NetRPCPendingCall: Sendable {
     let method: String
     let input: ByteBuffer
@@ -36,7 +36,7 @@ final class NetRPCPendingCall: Sendable {
 }
 
 /// The client's side of a net/rpc connection.
-// Safe: it is confined to its event loop, and callers reach it through its inbox.
+// Safe: the handler's state is confined to its event loop. Other threads only post to the thread-safe `inbox`.
 final class NetRPCClientHandler: ChannelInboundHandler, @unchecked Sendable {
     typealias InboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer
@@ -52,7 +52,7 @@ final class NetRPCClientHandler: ChannelInboundHandler, @unchecked Sendable {
     private var inbox: LoopInbox<Post>!
     private var context: ChannelHandlerContext?
     private var calls: [UInt64: NetRPCPendingCall] = [:]
-    /// The time of the timer that next checks for expired calls. No pending call has an earlier deadline.
+    /// The time at which the timer next checks for expired calls. No pending call has an earlier deadline.
     private var wakes = MonotonicTime.distantFuture
     /// The reason why the connection no longer accepts calls.
     private var failure: Problem?

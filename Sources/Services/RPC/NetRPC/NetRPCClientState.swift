@@ -6,7 +6,7 @@ struct NetRPCClientState {
 
     private var codec: NetRPCCodec
     private var output = ByteBuffer()
-    /// The server's response to the HTTP CONNECT handshake, as far as it has arrived; nil once calls may be sent.
+    /// The bytes received so far of the server's response to HTTP CONNECT; nil once calls may be sent.
     private var opening: ByteBuffer?
     private var greeting: String?
     private var nextSequence: UInt64 = 0

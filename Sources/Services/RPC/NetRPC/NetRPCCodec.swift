@@ -1,6 +1,6 @@
 import NIOCore
 
-/// The codec of a connection, for either side.
+/// The codec of a net/rpc connection. Both clients and servers use it.
 enum NetRPCCodec {
     case gob(NetRPCGob)
     case json(NetRPCJSON)
@@ -38,7 +38,7 @@ enum NetRPCCodec {
         }
     }
 
-    /// Writes a gob request or response. It does nothing for JSON, whose messages `NetRPCJSON` builds statically.
+    /// Writes a gob request or response. It does nothing for JSON, where callers use `NetRPCJSON`'s static methods.
     mutating func write(_ header: NetRPCHeader, _ body: ByteBuffer?, to output: inout ByteBuffer) {
         guard case .gob(var gob) = self else { return }
         self = .busy

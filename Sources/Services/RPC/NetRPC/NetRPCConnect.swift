@@ -8,7 +8,7 @@ enum NetRPCConnect {
     private static let connected = "200 Connected to Go RPC"
 
     enum Response: Equatable {
-        /// Holds the response, and the bytes that followed the request head.
+        /// Holds the HTTP response to send, and the received bytes that followed the CONNECT request's head.
         case accepted(String, ByteBuffer)
         case rejected(String)
     }
@@ -34,7 +34,7 @@ enum NetRPCConnect {
 
     /// Returns the bytes after the server's response head, or nil while the head is incomplete.
     ///
-    /// - Throws: `Problem` (502) when the server does not speak net/rpc here.
+    /// - Throws: `Problem` 502 if the response head is too long, or is not net/rpc's "200 Connected to Go RPC".
     static func accepted(_ bytes: ByteBuffer) throws(Problem) -> ByteBuffer? {
         guard let (head, rest) = split(bytes) else {
             guard bytes.readableBytes < maxHeadBytes else {

@@ -17,7 +17,7 @@ struct NetRPCError: Error, Equatable {
         }
     }
 
-    /// Returns whether the error is an expected one, which is not logged.
+    /// Returns whether a handler's error is a normal outcome of a call. The server logs only the other errors.
     static func isExpected(_ error: any Error) -> Bool {
         error is Problem || error is CancellationError || error is ResilienceError
     }

@@ -1,6 +1,6 @@
 import NIOCore
 
-/// The gob codec of one connection, for either side. Each request or response is two values: a header and a body.
+/// The gob codec of a client or server connection. Each request or response is two gob values: a header and a body.
 struct NetRPCGob {
     private let isServer: Bool
     private var input: GobInput
@@ -45,11 +45,11 @@ struct NetRPCGob {
         if let body { output.append(body, to: &bytes) } else { bytes.writeBytes(Self.nothing) }
     }
 
-    /// The body of an error response, which clients discard. It is `false`, which needs no type definition.
+    /// The body of an error response. Clients discard it, so it is just a gob `false`, which needs no type definition.
     private static let nothing: [UInt8] = [3, 2, 0, 0]
 }
 
-/// The arguments of a call, or its result, in gob.
+/// The gob-encoded arguments or result of a call.
 struct NetRPCGobPayload: RPCPayload {
     let value: GobValue
     var byteCount: Int { value.bytes.readableBytes }

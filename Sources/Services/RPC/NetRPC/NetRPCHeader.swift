@@ -6,7 +6,7 @@ struct NetRPCHeader: Equatable {
     var sequence: UInt64 = 0
     /// A response's error message; empty if the call succeeded.
     var error = ""
-    /// A request's `Authorization` value. This field is an Apus extension, which Go and earlier releases ignore.
+    /// A request's `Authorization` value. This field is an Apus extension, which Go and older Apus releases ignore.
     var authorization: String?
 
     /// The gob type IDs of the request and response headers, and the first ID that arguments and results may use.
@@ -16,7 +16,8 @@ struct NetRPCHeader: Equatable {
     private static let requestDefinition = definition(requestID, "Request", [("ServiceMethod", text), number])
     private static let responseDefinition = definition(
         responseID, "Response", [("ServiceMethod", text), number, ("Error", text)])
-    /// The gob type ID of a request header with a token. `responseID` is free for this, as clients send no responses.
+    /// The gob type ID of a request header that includes `authorization`. It can reuse `responseID`, because each
+    /// direction of a connection has its own type IDs, and a client never sends a response header.
     private static let authorizedRequestID: Int = responseID
     static let authorizedRequestDefinition: [UInt8] = definition(
         authorizedRequestID, "Request", [("ServiceMethod", text), number, ("Authorization", text)])
@@ -81,7 +82,8 @@ enum GobPlainField: Equatable {
 }
 
 extension GobValue {
-    /// Reads the string and unsigned fields called `names` from a structure. This is faster than using `Decodable`.
+    /// Reads the fields in `names` from a gob structure, which is faster than using `Decodable`. The result has one
+    /// entry for each name, which is nil if the field is absent or is neither a string nor an unsigned integer.
     func fields(_ names: [String]) throws(GobMalformed) -> [GobPlainField?] {
         guard case .structure(let structure) = try types.type(id) else {
             throw GobMalformed("the header is not a struct")

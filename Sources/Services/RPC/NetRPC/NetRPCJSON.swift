@@ -1,6 +1,6 @@
 import NIOCore
 
-/// The `net/rpc/jsonrpc` codec of one connection, for either side: a sequence of JSON-RPC 1.0 objects.
+/// The `net/rpc/jsonrpc` codec of a client or server connection. The stream is a sequence of JSON-RPC 1.0 objects.
 struct NetRPCJSON {
     private let maxBytes: Int
     private var framing: JSONRPCFraming
@@ -16,9 +16,9 @@ struct NetRPCJSON {
         framing.append(&bytes)
     }
 
-    /// Returns the next complete object, which may be invalid JSON.
+    /// Returns the bytes of the next object, or nil if more bytes are needed. The bytes are not yet validated as JSON.
     ///
-    /// - Throws: `Problem` if the start of the next object cannot be found, which makes the connection unusable.
+    /// - Throws: `Problem` if the next value is too long or is not an object. The connection is then unusable.
     mutating func next() throws -> [UInt8]? {
         do throws(JSONRPCFraming.Failure) {
             guard let text = try framing.next() else { return nil }
@@ -34,7 +34,7 @@ struct NetRPCJSON {
 
     // MARK: Requests and responses
 
-    /// Parses a request. An invalid one yields a call with an error, so that it still gets a response.
+    /// Parses a request. For an invalid request it returns a `Call` with `error` set, so the client gets a response.
     static func call(_ text: [UInt8]) -> NetRPCServerState.Call {
         var (id, method, params) = (JSONFragment.null, "", JSONFragment.null)
         var error: NetRPCError?

@@ -24,7 +24,7 @@ struct NetRPCJSONPayload: RPCPayload {
         return ByteBuffer(bytes: try encoder.encode(value))
     }
 
-    /// The date format: ISO 8601 with fractional seconds, which Go's `time.Time` also has in JSON.
+    /// The date format: ISO 8601 with fractional seconds, which matches the JSON form of Go's `time.Time`.
     private static let dates = Date.ISO8601FormatStyle(includingFractionalSeconds: true)
 }
 

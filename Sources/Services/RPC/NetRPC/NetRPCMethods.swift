@@ -9,7 +9,7 @@ struct NetRPCMethods: Sendable {
         self.services = Set(services.map(\.name))
     }
 
-    /// - Throws: `NetRPCError` with Go's message for an unknown method, and also for a streaming method.
+    /// - Throws: `NetRPCError` if the method is a streaming method or is unknown. An unknown method gets Go's message.
     func find(_ name: String) throws(NetRPCError) -> @Sendable (any RPCPayload) async throws -> ByteBuffer {
         guard let method = methods[name] else {
             // Search `unicodeScalars`: a backward search by `Character` takes quadratic time on a run of flag emoji.

@@ -26,12 +26,12 @@ public struct NetRPCServer: Sendable {
         try channel.pipeline.syncOperations.addHandler(NetRPCServerHandler(methods, settings: settings, logger: logger))
     }
 
-    /// Listens and serves until the task is cancelled; then it closes all connections, whose calls are cancelled.
+    /// Listens and serves until the task is cancelled, and then closes all connections, which cancels their calls.
     ///
     /// - Parameters:
     ///   - port: 0 selects a free port.
     ///   - listening: called once with the bound address.
-    /// - Throws: when the address cannot be listened on.
+    /// - Throws: an error if the server cannot bind to the address.
     public func run(
         host: String = "127.0.0.1", port: Int, group: any EventLoopGroup = MultiThreadedEventLoopGroup.singleton,
         listening: @Sendable (SocketAddress) -> Void = { _ in }

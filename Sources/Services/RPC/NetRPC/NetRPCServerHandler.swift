@@ -6,9 +6,9 @@ import NIOCore
 
 /// Serves net/rpc on a channel: every call runs in a task of its own, which is cancelled when the connection closes.
 ///
-/// Responses that are ready together share a flush. Reading pauses while the client is not reading, or has reached its
-/// limit of calls in flight.
-// Safe: it is created and used on its event loop, and tasks reach it through its inbox.
+/// Responses that are ready together share a flush. The server stops reading from the socket while the client is not
+/// reading its responses, or while `maxCalls` calls are in flight.
+// Safe: the handler is created and used on its event loop. Other tasks only post to the thread-safe `inbox`.
 final class NetRPCServerHandler: ChannelDuplexHandler, @unchecked Sendable {
     typealias InboundIn = ByteBuffer
     typealias OutboundIn = ByteBuffer

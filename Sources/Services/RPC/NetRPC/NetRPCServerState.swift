@@ -2,7 +2,7 @@ import NIOCore
 
 /// The server's state machine, without I/O. It decodes calls, and encodes their responses in any order.
 ///
-/// The first bytes select the codec, gob or JSON. An HTTP CONNECT handshake may come before them.
+/// The first bytes that the client sends, after an optional HTTP CONNECT handshake, select the codec: gob or JSON.
 struct NetRPCServerState {
     /// Identifies a call when its response is written.
     enum Ticket: Sendable {
@@ -27,7 +27,7 @@ struct NetRPCServerState {
     private var codec: NetRPCCodec?
     private var output = ByteBuffer()
     private(set) var callsInFlight = 0
-    /// No more calls are read, after invalid input, a rejected CONNECT or a shutdown.
+    /// Whether reading of calls has stopped, because of invalid input, a rejected CONNECT or a shutdown.
     private var isClosed = false
     private(set) var failure: String?
 
@@ -103,7 +103,8 @@ struct NetRPCServerState {
     private mutating func open() {
         guard let first = opening.getInteger(at: opening.readerIndex, as: UInt8.self) else { return }
         let second = opening.getInteger(at: opening.readerIndex + 1, as: UInt8.self)
-        // Only gob has a byte above printable ASCII in its first two, which hold a length and a negative type ID.
+        // A gob stream begins with a length and a negative type ID, so one of its first two bytes is above printable
+        // ASCII. JSON and HTTP CONNECT begin with ASCII text.
         if first >= 0x80 || second.map({ $0 >= 0x7F }) == true {
             begin(.gob(NetRPCGob(isServer: true, maxBytes: settings.maxMessageBytes)))
         } else if second == nil {

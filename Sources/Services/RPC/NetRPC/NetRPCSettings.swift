@@ -15,12 +15,12 @@ public struct NetRPCSettings: Sendable {
     /// The maximum number of open connections on a server. Further ones are closed immediately.
     public var maxConnections = 10_000
     /// Whether a server's handlers start on the connection's event loop. This makes calls faster, but a handler that
-    /// computes for a long time delays the others.
+    /// computes for a long time delays the other calls on that event loop.
     public var handlersOnEventLoop = false
 
     /// How long a client waits for a connection.
     public var connectTimeout = Duration.seconds(10)
-    /// A client's mutual TLS settings, if its server is in the mesh.
+    /// A client's mutual TLS settings, if its server is in the service mesh.
     var mesh: MutualTLS.Dialing?
 
     public init() {}

@@ -6,12 +6,12 @@ package enum OpenAPIDocument {
     /// The methods that OpenAPI allows (section "Path Item Object").
     private static let methods: Set<String> = ["GET", "PUT", "POST", "DELETE", "OPTIONS", "HEAD", "PATCH", "TRACE"]
 
-    /// Returns the JSON document for the services, with the host's name as `title`.
+    /// Returns the OpenAPI document, as JSON, for the REST routes of `services`. `title` is the service host's name.
     package static func encode(_ title: String, _ services: [RPCService]) -> [UInt8] {
         encode(title, version: "1.0.0", issuers: [], routes: OpenAPIRoute.all(of: services))
     }
 
-    /// Returns indented JSON with sorted keys.
+    /// Returns the OpenAPI document for `routes`, as indented JSON with sorted keys.
     ///
     /// - Parameter issuers: the URLs of the OpenID Connect providers whose tokens are accepted.
     package static func encode(_ title: String, version: String, issuers: [String], routes: [OpenAPIRoute]) -> [UInt8] {
@@ -98,7 +98,7 @@ package enum OpenAPIDocument {
         return .object(Dictionary(body.contentTypes.map { ($0, media) }) { first, _ in first })
     }
 
-    /// - Parameter shown: the names of the path parameters in the document.
+    /// - Parameter shown: the path parameters' names in the document, which may differ from those in `route.path`.
     private static func input(
         _ route: OpenAPIRoute, _ shown: [String], _ schemas: inout OpenAPISchemas
     ) -> (parameters: [JSONValue], body: JSONValue?) {

@@ -6,7 +6,7 @@ package struct OpenAPIRoute: Sendable {
     /// The operation's ID. If it is nil, the ID is derived from the HTTP method and the path.
     package var name: String?
     package var tag: String?
-    /// The input's schema. Members that are not in the path go in the query if `usesQuery`, and else in a JSON body.
+    /// The input's schema. Members that are not path parameters go in the query if `usesQuery`, or else in a JSON body.
     package var input: TypeSchema?
     var usesQuery: Bool = true
     /// The names of optional request headers.

@@ -4,10 +4,10 @@ struct OpenAPISchemas {
     private var keys: [TypeSchema: String] = [:]
     /// The component names in use. It starts with `Problem` and the class names that openapi-python-client reserves.
     private var names: UniqueNames = UniqueNames(taken: ["problem", "client", "file", "response", "unset"])
-    /// The enclosing structures, for resolving recursive references.
+    /// The structures that are currently being described, outermost first. A recursive `.reference` is looked up here.
     var around: [TypeSchema.Structure] = []
 
-    /// - Parameter schema: nil if the type's schema cannot be inferred, which allows any value.
+    /// - Parameter schema: nil if the type's schema cannot be inferred. The result then allows any JSON value.
     mutating func schema(_ schema: TypeSchema?) -> JSONValue {
         switch schema {
         case nil, .json: [:]

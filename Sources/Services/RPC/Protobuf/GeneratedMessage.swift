@@ -1,7 +1,7 @@
 import Foundation
 public import SwiftProtobuf
 
-/// Marks the coders that treat a protoc-generated message as its serialized bytes. Other coders get its JSON form.
+/// Marks the encoders and decoders that handle a protoc-generated message as protobuf bytes. All others use JSON.
 protocol SchemaCoder {}
 extension ProtobufEncoder: SchemaCoder {}
 extension ProtobufDecoder: SchemaCoder {}
