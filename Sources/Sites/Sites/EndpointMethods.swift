@@ -8,7 +8,7 @@ enum EndpointMethods {
     struct Probe: Codable {
         /// The site of the caller.
         var from: String?
-        /// Whether the caller's data changed recently. Nil if the caller runs version 0.1.0, which does not report it.
+        /// Whether the calling process changed data recently. Nil from version 0.1.0, which does not report this.
         var hasChange: Bool?
     }
 

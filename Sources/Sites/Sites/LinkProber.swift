@@ -4,8 +4,8 @@ import ApusResilience
 import ApusSiteHealth
 import Logging
 
-/// Sends health probes to one site endpoint, and opens or closes the separate connection for calls based on the
-/// results.
+/// Sends health probes to one site endpoint. Based on the results, it also opens or closes the `EndpointLink`, which is
+/// a separate connection that carries RPC calls to the same endpoint.
 struct LinkProber: Sendable {
     private struct State {
         var schedule: ProbeSchedule
@@ -54,9 +54,9 @@ struct LinkProber: Sendable {
         return due
     }
 
-    /// Returns whether the endpoint is usable, and closes the connection for calls when it stops being so. An endpoint
-    /// whose probe responses are overdue stays usable only while it still counts as reachable and no other endpoint of
-    /// its site responds on time.
+    /// Returns whether the endpoint is usable, and closes `link`, which carries the calls, when it becomes unusable. An
+    /// endpoint is usable if it responds to probes on time. A late endpoint is also usable, provided that it still
+    /// counts as reachable and no other endpoint of its site responds on time.
     private func updateCallConnection(wasUsable: Bool) async -> Bool {
         let siblings = network.links.map(\.endpoint).filter { $0.site == link.endpoint.site }
         let (isPrompt, isUsable) = network.state.withLock { state in
@@ -89,8 +89,8 @@ struct LinkProber: Sendable {
                 return wasSilent
             }
             if endsSilence || pulse.hasChange != false { network.activity.wake() }
-            // The endpoint responds again after an outage, and on a new connection. The older connections are probably
-            // still stalled by TCP's retransmission backoff, so replace the connection that carries calls.
+            // If a new probe connection got the first response after an outage, older connections are probably still
+            // stalled by TCP's retransmission backoff. So replace the connection that carries calls.
             if endsSilence, connection.responses == 1 { link.renew() }
         } catch {
             let isCurrent = state.withLock { state in

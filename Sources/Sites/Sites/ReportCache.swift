@@ -8,7 +8,7 @@ import ApusResilience
 struct ReportCache: Sendable {
     private struct Stored: Codable {
         var report: SiteReport
-        /// This site's wall clock when it requested the report.
+        /// The time at which this site requested the report, in microseconds since 1970.
         var microseconds: Int64
     }
 

@@ -38,13 +38,13 @@ public struct Site: Sendable, Equatable {
     public var urls: [String]
     /// The addresses at which other sites connect to this site, one for each of its `SiteEndpoint`s.
     public var links: [SiteAddress]
-    /// The IPv4 and IPv6 addresses that DNS returns for it.
+    /// The IPv4 and IPv6 addresses that DNS returns for this site.
     public var addresses: [String]
     public var location: SiteLocation?
     /// The site's share of the traffic, relative to the other sites; 0 to 10,000.
     public var weight: Int
 
-    /// - Parameter addresses: nil uses the hosts of `urls` that are IP addresses.
+    /// - Parameter addresses: The site's IP addresses. With nil, they are the hosts in `urls` that are IP addresses.
     public init(
         name: String, urls: [String] = [], links: [SiteAddress] = [], addresses: [String]? = nil,
         location: SiteLocation? = nil, weight: Int = 100
@@ -56,7 +56,7 @@ public struct Site: Sendable, Equatable {
 
     static func isIPAddress(_ text: String) -> Bool { IPAddress(droppingZone: text) != nil }
 
-    /// Strips a trailing slash. Returns nil unless it is an HTTP(S) URL with a host and no user, query or fragment.
+    /// Returns `text` without a trailing slash, if it is an HTTP(S) URL with a host and no user, query or fragment.
     static func baseURL(_ text: String) -> String? {
         guard let url = URLComponents(string: text, encodingInvalidCharacters: false),
             ["http", "https"].contains(url.scheme), url.host?.isEmpty == false, (1...65535).contains(url.port ?? 1),

@@ -6,7 +6,7 @@ import ApusResilience
 import ApusSiteHealth
 
 extension SiteEndpoint {
-    /// The methods still served during a simulated outage (`.fail` drill). Only this site's processes may probe then.
+    /// The methods still served during a simulated outage (`.fail` drill). Probes from other sites are still rejected.
     private static let drillMethods = [
         EndpointMethods.probe.signature, EndpointMethods.status.signature, EndpointMethods.drill.signature,
     ].map(\.name)

@@ -23,14 +23,14 @@ public final class SiteEndpoint: Service {
     struct State {
         var report: (value: SiteReport, asked: MonotonicTime)?
         var drill: StoredDrill?
-        /// The number of drill commands that this endpoint has stored. If it changes while `readDrill` reads the store,
-        /// the value read may be outdated and is discarded.
+        /// The number of drill commands that this endpoint has stored. If this count changes while `readDrill` reads
+        /// the store, `readDrill` discards its result, which may be outdated.
         var orders = 0
         var knowsDrill = false
         var lastReady: MonotonicTime?
     }
 
-    /// The site counts as not ready if its health check takes longer than this, or if its last result is older.
+    /// The time limit of the health check, and the age of its last result at which the site counts as not ready.
     private static let reportTimeout = Duration.seconds(5)
 
     let network: SiteNetwork
@@ -66,7 +66,7 @@ public final class SiteEndpoint: Service {
 
     /// Serves until graceful shutdown or cancellation.
     ///
-    /// - Throws: `SiteError`: `.invalidRequest` if the map lacks the site or the link, `.cannotListen`.
+    /// - Throws: `SiteError`: `.invalidRequest` if the `SiteMap` lacks this site or its link `index`; `.cannotListen`.
     public func run() async throws {
         let links = try network.map.site(named: endpoint.site).links
         guard links.indices.contains(endpoint.index) else {
@@ -177,7 +177,7 @@ public final class SiteEndpoint: Service {
         let (report, now) = (currentReport, network.time.now())
         let (isReady, drill) = state.withLock { state in
             if report.isReady { state.lastReady = now }
-            // Stay ready for `timing.hold`, so that a single failed health check does not move the site's traffic.
+            // Stay ready for `timing.hold` after a good check, so one failed check does not divert the site's traffic.
             return (state.lastReady.map { now - $0 <= network.settings.timing.hold } ?? false, state.drill?.drill)
         }
         network.announce(

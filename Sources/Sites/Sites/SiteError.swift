@@ -5,7 +5,7 @@ public struct SiteError: Error, Hashable, CustomStringConvertible {
 
         /// A file cannot be read or written, or is invalid. The message names the file and the line.
         public static let invalidFile = Code(rawValue: "invalid file")
-        /// The map has no such site or endpoint, or an address is malformed.
+        /// The `SiteMap` has no such site or endpoint, or a URL or an HTTP request is malformed.
         public static let invalidRequest = Code(rawValue: "invalid request")
         /// An endpoint cannot listen on its address.
         public static let cannotListen = Code(rawValue: "cannot listen")
@@ -13,7 +13,7 @@ public struct SiteError: Error, Hashable, CustomStringConvertible {
         public static let unreachable = Code(rawValue: "unreachable")
         /// A request that is not safe to repeat was sent and got no response. It may have taken effect.
         public static let outcomeUnknown = Code(rawValue: "outcome unknown")
-        /// The drill would leave no site up.
+        /// The drill was rejected, because it would leave no site up, or no majority of the sites running.
         public static let refused = Code(rawValue: "refused")
     }
 

@@ -13,13 +13,13 @@ public struct SiteKey: Sendable, Equatable {
 
     let secret: SymmetricKey
 
-    /// A new random key.
+    /// Creates a random key.
     public init() {
         let random = SymmetricKey(size: .bits256).withUnsafeBytes { Array($0.dropFirst(Self.prefix.count)) }
         secret = SymmetricKey(data: Self.prefix + random)
     }
 
-    /// Reads 32 bytes in Base64.
+    /// Reads a key from a file that contains its 32 bytes in Base64.
     ///
     /// - Throws: `SiteError` `.invalidFile`.
     public init(contentsOf path: String) throws(SiteError) {
@@ -45,7 +45,7 @@ public struct SiteKey: Sendable, Equatable {
         ).withUnsafeBytes { Array($0) }
     }
 
-    /// Writes a new file that only its owner can read.
+    /// Writes the key to a new file that only the file's owner can read.
     ///
     /// - Throws: `SiteError` `.invalidFile`, also if the file exists: a key in use is never replaced.
     public func write(to path: String) throws(SiteError) {

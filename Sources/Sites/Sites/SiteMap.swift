@@ -4,8 +4,8 @@ import ApusText
 
 /// The list of all sites and their shared secret key, as in the file `sites.yaml`, which is the same at every site.
 public struct SiteMap: Sendable, Equatable {
-    /// The maximum number of sites. It is low because every process probes every endpoint, and each response has a
-    /// record of every endpoint.
+    /// The maximum number of sites. The limit is low because every process probes every endpoint, and each probe
+    /// response carries the health of every endpoint.
     public static let maxSites = 16
     /// The maximum number of endpoints of one site.
     public static let maxLinks = 8
@@ -14,19 +14,19 @@ public struct SiteMap: Sendable, Equatable {
     public var sites: [Site]
     /// The key that the endpoints of this process accept, and that its callers try first.
     public var key: SiteKey
-    /// The key that callers try when an endpoint rejects `key`. A rotation first puts the new key here, and later swaps
-    /// it with `key`.
+    /// The key that callers try when an endpoint rejects `key`. To rotate keys, first make the new key the
+    /// `secondaryKey` at every site, and later swap it with `key`.
     public var secondaryKey: SiteKey?
-    /// Whether connections between sites may use the handshake of the releases before TLS, for a rolling upgrade. With
-    /// nil, it is allowed only if `key` is in the format of those releases.
+    /// Whether connections between sites may use the legacy handshake of releases that predate TLS, for a rolling
+    /// upgrade. If nil, the legacy handshake is allowed only if `key` has the format of those releases.
     public var legacyHandshake: Bool?
 
-    /// - Parameter key: by default a new one.
+    /// - Parameter key: The secret that the sites share. The default is a new random key.
     public init(sites: [Site], key: SiteKey = SiteKey()) {
         (self.sites, self.key) = (sites, key)
     }
 
-    /// Reads the file and the keys that it names.
+    /// Reads a site file, such as `sites.yaml`, and the key files that it names.
     ///
     /// - Throws: `SiteError` `.invalidFile`, with file and line.
     public init(contentsOf path: String) throws {
@@ -40,14 +40,14 @@ public struct SiteMap: Sendable, Equatable {
         }
     }
 
-    /// Reads the file without its key, for clients.
+    /// Reads only the sites from a site file. This is for clients, which do not need the key.
     ///
-    /// - Throws: as `init(contentsOf:)`.
+    /// - Throws: `SiteError` `.invalidFile`, with file and line.
     public static func sites(inFile path: String) throws -> [Site] { try reading(path, sites) }
 
     public subscript(name: String) -> Site? { sites.first { $0.name == name } }
 
-    /// - Throws: `SiteError` `.invalidRequest`, which lists the sites.
+    /// - Throws: `SiteError` `.invalidRequest` if there is no such site. The message lists the known sites.
     public func site(named name: String) throws(SiteError) -> Site {
         if let site = self[name] { return site }
         let names = sites.map(\.name).joined(separator: ", ")

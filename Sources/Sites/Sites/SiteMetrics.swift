@@ -43,7 +43,7 @@ extension SiteEndpoint {
                 let labels: [(String, String)] = [("site", endpoint.site), ("store", copy.store)]
                 Gauge.set("apus_site_unreplicated_keys", labels, to: Double(copy.uncopiedCount))
                 for peer in copy.peers {
-                    // A peer that was never reached has no `age`. Use our uptime, because 0 would mean up to date.
+                    // A peer that was never reached has no `age`. Report this endpoint's uptime, as 0 means up to date.
                     let lag: Duration = peer.age ?? network.time.now() - start
                     Gauge.set("apus_site_replication_lag_seconds", labels + [("peer", peer.name)], to: lag.seconds)
                 }

@@ -8,7 +8,7 @@ extension SiteNetwork {
     /// Calls a method that `site` exposes, within the current `Deadline` or else `SiteSettings.callTimeout`.
     ///
     /// The call fails over to the site's next endpoint if it was not sent, or if the method is safe or idempotent. The
-    /// input may have 4 MiB and the output 64 MiB, encoded as JSON unless they are `[UInt8]`.
+    /// input is limited to 4 MiB and the output to 64 MiB. Both are encoded as JSON unless they are `[UInt8]`.
     ///
     /// - Throws: The handler's `Problem`; 503 if no endpoint responded or either site is in a failure drill, with
     ///   `isBeforeWork` if the call certainly did not start; 504 at the deadline; 501 for a method that is not exposed;
@@ -28,7 +28,7 @@ extension SiteNetwork {
         }
     }
 
-    /// Returns the other sites as peers of a `CRDTStore`. Their endpoints must expose its `changesMethod(of:)`.
+    /// Returns the other sites as peers for a `CRDTStore`. Their endpoints must expose `CRDTStore.changesMethod(of:)`.
     public func peers() -> [CRDTPeer] {
         otherSites.map { site in
             let lastHash: Locked<Int?> = Locked(nil)
@@ -74,9 +74,8 @@ extension SiteNetwork {
         state.withLock { state in state.failures.filter { $0.key.site == site }.min { $0.key < $1.key }?.value }
     }
 
-    /// Returns the endpoint of `site` to try next. It keeps to the endpoint used last as long as that responds
-    /// promptly, because each endpoint numbers its changes separately, so switching restarts replication from the
-    /// beginning.
+    /// Returns the endpoint of `site` to try next. It prefers the endpoint used last, as long as that endpoint responds
+    /// promptly. Each endpoint numbers its changes separately, so a switch restarts replication from the beginning.
     private func nextLink(of site: String, except tried: [DoorID]) -> EndpointLink? {
         let untried = links.filter { $0.endpoint.site == site && !tried.contains($0.endpoint) }
         return state.withLock { state in

@@ -6,12 +6,12 @@ public struct SiteSettings: Sendable {
     public var timing = SiteTiming()
     /// The timeout of a call without a deadline.
     public var callTimeout = Duration.seconds(30)
-    /// The interval between an endpoint's health checks. Unless the sites are idle, it also fetches the other sites'
-    /// reports and changes at this interval.
+    /// The interval between an endpoint's health checks. Unless the sites are idle, the endpoint also fetches the other
+    /// sites' reports and changes at this interval.
     public var interval = Duration.milliseconds(500)
     /// The maximum number of settings or instances in one response to another site; at least 1.
     public var pageEntries = 256
-    /// The size limit of one response to another site, in bytes. The entry that reaches it is still included.
+    /// The size in bytes at which a page of changes for another site ends. The page's last entry may exceed the limit.
     public var pageBytes = 128 * 1024
     /// The host to listen on instead of the one in `Site.links`, such as `0.0.0.0` behind NAT or in a container.
     public var listenHost: String?

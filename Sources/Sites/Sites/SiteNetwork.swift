@@ -18,8 +18,8 @@ public final class SiteNetwork: Service {
     struct State {
         var health: SiteHealth
         var drill: SiteDrill?
-        /// When the probe whose response set `drill` was sent; responses to earlier probes are ignored. It is the
-        /// distant future if a `SiteEndpoint` in this process sets `drill`, so that no probe overrides it.
+        /// The send time of the probe whose response set `drill`. Responses to earlier probes do not change `drill`. If
+        /// a `SiteEndpoint` in this process sets `drill`, this is the distant future, so no probe overrides it.
         var drillAsked = MonotonicTime(nanoseconds: .min)
         /// The error of each endpoint whose last probe failed.
         var failures: [DoorID: String] = [:]

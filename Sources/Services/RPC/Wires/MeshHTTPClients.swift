@@ -16,7 +16,7 @@ final class MeshHTTPClients: Sendable {
         }
     }
 
-    /// - Throws: `WireFailure` beyond `maxIdentities`.
+    /// - Throws: `WireFailure` if the identity is new and there are already clients for `maxIdentities` identities.
     func client(for mesh: MutualTLS.Dialing) throws -> HTTPClient {
         try clients.withLock { clients in
             if let client = clients[mesh.identity] { return client }
@@ -26,7 +26,7 @@ final class MeshHTTPClients: Sendable {
             }
             let client = HTTPClient.make(from: .betweenServices) { configuration in
                 // AsyncHTTPClient's own TLS can verify only host names, not mesh identities. So add mutual TLS in this
-                // debug hook, the only one that runs on a new connection before its first request.
+                // debug hook, which is the only hook that runs on a new connection before its first request.
                 configuration.http1_1ConnectionDebugInitializer = { mesh.secure($0) }
             }
             clients[mesh.identity] = client

@@ -1,10 +1,11 @@
 import Foundation
 
-/// Encodes JSON responses with millisecond precision in dates. JSON that is stored or compared does not use this.
+/// Encodes JSON responses and stream messages with millisecond precision in dates, if the task-local `isOn` is set.
+/// JSON that is stored or compared does not use this encoding.
 package enum MillisecondDates {
     @TaskLocal package static var isOn: Bool = false
 
-    /// Returns nil unless `isOn`.
+    /// Encodes `value` as JSON. Returns nil if `isOn` is false, and the caller then uses its default encoder.
     package static func encode(_ value: some Encodable) throws -> [UInt8]? {
         guard isOn else { return nil }
         let encoder: JSONEncoder = JSONCoding.encoder()

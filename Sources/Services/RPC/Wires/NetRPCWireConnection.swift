@@ -2,7 +2,7 @@ import ApusHTTP
 import ApusPrimitives
 import NIOCore
 
-/// Calls one instance by net/rpc with gob.
+/// Calls one instance with Go's net/rpc protocol and its gob encoding.
 final class NetRPCWireConnection: WireConnection {
     private let host: String
     private let port: Int

@@ -4,9 +4,9 @@ package import NIOCore
 package enum PlainWire: Sendable {
     /// JSON-RPC 2.0: the first JSON text has the member `jsonrpc`, is a batch, or is malformed.
     case jsonRPC
-    /// Apus frames, which begin with a zero.
+    /// Apus's own binary protocol (`RPCWire.frames`), whose first byte is zero.
     case frames
-    /// Everything else: gob, JSON of Go's `net/rpc/jsonrpc`, HTTP's CONNECT.
+    /// Go's net/rpc, assumed for all other input: gob, the JSON of `net/rpc/jsonrpc`, or an HTTP CONNECT request.
     case netRPC
 }
 
@@ -44,7 +44,7 @@ package final class PlainWireChooser: ChannelInboundHandler, RemovableChannelHan
         context.pipeline.syncOperations.removeHandler(context: context, promise: nil)
     }
 
-    /// Returns nil if it needs more bytes.
+    /// Identifies the protocol, given the newly read `bytes`. Returns nil if more bytes are needed to decide.
     private func wire(of bytes: inout ByteBuffer) -> PlainWire? {
         if received.peekInteger(as: UInt8.self) == Frame.preface[0] { return .frames }
         // Detect gob by its non-ASCII second byte. Its first byte is a length, which could be mistaken for `{` or `[`.

@@ -14,19 +14,19 @@ extension Problem {
         }
     }
 
-    /// 502 for a response that does not decode as its type.
+    /// Returns a 502 for a response that cannot be decoded as the expected type.
     static func undecodable(_ reason: any Error) -> Problem {
         .badGateway("The response of another service could not be decoded: \(reason).")
     }
 
-    /// 503 for a call that this client did not send.
+    /// Returns a 503 for a call that this client did not send.
     static func notSent(_ detail: String, policy: String, retryAfter: Duration?) -> Problem {
         var problem = Problem.unavailable(detail, policy: policy, retryAfter: retryAfter)
         problem.isBeforeWork = true
         return problem.markedAsNotSent
     }
 
-    /// A copy marked as a call that was never sent. Unlike `isBeforeWork`, the mark does not stop breakers counting it.
+    /// A copy with `wasNotSent` set. Circuit breakers still count such a problem, unless `isBeforeWork` is set too.
     var markedAsNotSent: Problem {
         var problem = self
         problem.wasNotSent = true

@@ -6,7 +6,7 @@ import NIOCore
 
 /// A connection to one instance, shared by many calls. It connects and reconnects on demand.
 protocol WireConnection: Sendable {
-    /// - Parameter encoded: the input, encoded for a server with the same schemas.
+    /// - Parameter encoded: `input` in this protocol's encoding, assuming that the server has the same message types.
     /// - Throws: the instance's `Problem`; `WireFailure` if there is no response; `CancellationError`.
     func call<Input, Output>(_ method: RPCMethod<Input, Output>, _ input: Input, encoded: ByteBuffer) async throws
         -> any RPCPayload

@@ -1,13 +1,13 @@
 import ApusPlacement
 
-/// A call by a protocol other than HTTP got no response from its instance.
+/// The error for a call that got no usable response from its instance over gRPC, net/rpc or `RPCWire.frames`.
 struct WireFailure: Error {
     /// The error for the caller if this is the last attempt.
     let problem: Problem
     let reason: String
-    /// The instance has definitely not started the call, so a retry is safe.
+    /// Whether a retry is safe, because the instance has definitely not started the call.
     let isSafe: Bool
-    /// The outcome to record for the instance.
+    /// The outcome that the load balancer records to track the instance's health.
     let outcome: EndpointTable.Outcome
 
     static func unreachable(_ address: String, _ reason: String) -> WireFailure {

@@ -1,4 +1,4 @@
-/// Ranks the gateways of a `SiteClient`: healthy, then degraded, then failed ones, and each group by latency.
+/// Ranks the gateways of a `SiteClient`: healthy ones first, then degraded, then failed, and by latency within a group.
 struct GatewayRanking: Sendable {
     enum Outcome: Sendable {
         case responded
@@ -44,8 +44,8 @@ struct GatewayRanking: Sendable {
         }
         let best = order[0]
         func rank(_ gateway: Int) -> (Int, Duration, Int) {
-            // Discount the latency of the current best gateway, so that small variations do not switch a user between
-            // sites, whose data may differ.
+            // Give the current best gateway a head start. Otherwise small changes in latency would move a user back and
+            // forth between sites, whose data may differ.
             let latency = entries[gateway].latency.map { gateway == best ? $0 * 0.8 - .milliseconds(2) : $0 }
             return (entries[gateway].tier, latency ?? .seconds(Int32.max), gateway)
         }

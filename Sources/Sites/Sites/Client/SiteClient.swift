@@ -33,7 +33,7 @@ public final class SiteClient: Sendable {
     private let measured = Signal<Void>()
     private let time = TimeSource.continuous
 
-    /// - Throws: `SiteError` `.invalidRequest` without a URL, or for one that is not like `http://host:port`.
+    /// - Throws: `SiteError` `.invalidRequest` if no site has a URL, or if a URL is not like `http://host:port`.
     public init(_ sites: [Site], settings: SiteClientSettings = SiteClientSettings()) throws {
         gateways = try sites.flatMap { site in
             try site.urls.map { text in
@@ -57,7 +57,8 @@ public final class SiteClient: Sendable {
     /// The URLs in the order in which the next request tries them.
     public var ranking: [String] { state.withLock { $0.ranking.order }.map { gateways[$0].url } }
 
-    /// Tries each gateway at most once, within the current `Deadline` or else `SiteClientSettings.timeout`.
+    /// Sends `request`, trying each gateway at most once. The time limit is the current `Deadline`, if there is one, or
+    /// else `SiteClientSettings.timeout`.
     ///
     /// - Returns: The first response other than 502 or 503. A 502 or 503 is returned if there is no other response, or
     ///   if the request is not repeatable and may have been processed.

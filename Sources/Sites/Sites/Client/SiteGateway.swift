@@ -7,7 +7,7 @@ import NIOCore
 import NIOHTTP1
 import NIOPosix
 
-/// An attempt that got no response.
+/// The error for a request that got no usable response from a gateway.
 struct GatewayFailure: Error {
     let reason: String
     let wasSent: Bool
@@ -18,7 +18,7 @@ struct SiteGateway: Sendable {
     /// The HTTP client is shared by the whole process, so that no `SiteClient` needs a shutdown.
     private static let http: HTTPClient = .make {
         $0.timeout.connect = .seconds(2)
-        // Shorter than the servers' idle timeout, so that no request is sent on a connection that is being closed.
+        // Stay below the servers' idle timeout, so that no request is sent on a connection that a server is closing.
         $0.connectionPool.idleTimeout = .seconds(20)
         $0.connectionPool.concurrentHTTP1ConnectionsPerHostSoftLimit = 512
     }

@@ -32,7 +32,7 @@ public struct SiteResponse: Sendable {
     public var site: String?
     /// The flags that follow the name in the `Apus-Site` header, such as `minority`.
     public var remarks: [String]
-    /// The gateways that were tried before, each with its failure.
+    /// The gateways that were tried before the responding gateway, each as text of the form `<url>: <failure>`.
     public var passedOver: [String] = []
 }
 

@@ -3,9 +3,9 @@ import ApusRPC
 import ApusResilience
 import ApusSiteHealth
 
-/// The connection for calls to one endpoint, which is reopened when it is lost. Probes use separate connections.
+/// Carries calls to one site endpoint, and reconnects if the connection is lost. Probes use separate connections.
 final class EndpointLink: Sendable {
-    /// If a call fails after this long and its connection got no response at all meanwhile, the connection is replaced.
+    /// A connection is replaced if a call on it fails after at least this long, and no call got a response meanwhile.
     private static let suspectAfter = Duration.seconds(2)
 
     private let dialer: LinkDialer
@@ -37,7 +37,7 @@ final class EndpointLink: Sendable {
     /// Retires the current connection, so that later calls get a new one.
     func renew() { connections.withLock { $0.last }?.retire() }
 
-    /// Fails the calls in flight. Later ones get a new connection.
+    /// Closes all connections, which fails the calls in flight. Later calls get a new connection.
     func close() async {
         for connection in connections.withLock({ exchange(&$0, with: []) }) { await connection.close() }
     }

@@ -31,7 +31,7 @@ final class LinkConnection: Sendable {
     var isBusy: Bool { state.withLock { $0.calls > 0 } }
     var responses: Int { state.withLock { $0.responses } }
 
-    /// Starts connecting, if it has not yet. The task is detached so that it survives the timeout of the first call.
+    /// Starts connecting, unless already started. The task is detached, so it continues if the first call times out.
     func open() {
         state.withLock { state in
             guard state.opening == nil, !state.isClosed else { return }
@@ -45,7 +45,8 @@ final class LinkConnection: Sendable {
         return try await transport.value
     }
 
-    /// - Throws: The endpoint's `Problem`; a `Problem` 413 or 504; `LinkFailure`; `CancellationError`.
+    /// - Throws: The endpoint's `Problem`; a `Problem` 413 (too large) or 504 (timeout); `LinkFailure`;
+    ///   `CancellationError`.
     func call<Input, Output>(_ method: RPCMethod<Input, Output>, _ input: Input) async throws -> Output {
         var message = ByteWriter()
         message.write(method.signature.name)

@@ -10,8 +10,8 @@ struct LinkDialer: Sendable {
     /// The keys to try; never empty.
     let keys: [SiteKey]
     let legacy: LegacyHandshake
-    /// The index in `keys` of the key to try first. It advances after a rejection and is kept for the next attempt,
-    /// because on a slow link an attempt may time out before it has tried the second key.
+    /// The index in `keys` of the key to try first. It advances when a key is rejected, and is kept between calls of
+    /// `connect`, because on a slow link `connect` may time out before it has tried the second key.
     private let preferred: Locked<Int> = Locked(0)
 
     /// - Throws: `LinkFailure`, `CancellationError`.

@@ -29,7 +29,8 @@ final class LinkProtocolChooser: ChannelInboundHandler {
     }
 }
 
-/// Reports the end of a TLS handshake. Only then is the peer known to have the key, as a ClientHello can be replayed.
+/// Calls `completed` when the TLS handshake has finished. Only a finished handshake proves that the peer has the shared
+/// key, because an attacker can replay a ClientHello.
 final class LinkHandshakeObserver: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
 

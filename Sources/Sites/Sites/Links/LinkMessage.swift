@@ -9,7 +9,7 @@ enum LinkMessage {
     }
 
     static let service = "apus.link"
-    /// Takes a method's name and input, and returns the output or a `Problem`, as encoded by `response`.
+    /// Takes the name and input of the method to call. Returns its output or its `Problem`, encoded by `response(_:)`.
     static let call = RPCMethod<[UInt8], [UInt8]>("apus.link.Call")
 
     static func response(_ output: [UInt8]) -> [UInt8] { [0] + output }

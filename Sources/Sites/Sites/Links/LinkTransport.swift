@@ -4,9 +4,9 @@ import ApusRPC
 protocol LinkTransport: Sendable {
     var client: FrameClient { get }
 
-    /// Sends the name and the input of a method, and returns the encoded `LinkMessage.response`.
+    /// Sends `message`, which holds a method's name and input. Returns the result, encoded by `LinkMessage.response`.
     ///
-    /// - Throws: a `Problem` 413 or 504; `LinkFailure`; `CancellationError`.
+    /// - Throws: a `Problem` 413 (too large) or 504 (timeout); `LinkFailure`; `CancellationError`.
     func send(_ message: [UInt8]) async throws -> [UInt8]
 }
 

@@ -4,7 +4,7 @@ import ApusRPC
 import NIOCore
 import NIOSSL
 
-/// RPC frames over TLS, with the sites' pre-shared key.
+/// The client side of a connection between sites: RPC frames over TLS, authenticated by the sites' pre-shared key.
 struct TLSTransport: LinkTransport {
     let client: FrameClient
     private let address: SiteAddress

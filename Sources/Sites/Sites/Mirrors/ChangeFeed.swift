@@ -5,7 +5,7 @@ import ApusPrimitives
 /// cannot make it reuse change numbers that readers have already seen.
 struct ChangeFeed: Sendable {
     struct Cursor: Sendable, Equatable {
-        /// The random ID of the feed. If it does not match the feed that is asked, reading restarts at the beginning.
+        /// The random ID of the feed that was read. If the feed now has another ID, reading restarts at the beginning.
         var feed: UInt64 = 0
         var number: UInt64 = 0
     }
@@ -27,7 +27,7 @@ struct ChangeFeed: Sendable {
         }
     }
 
-    /// The maximum number of deleted keys to remember. Beyond it, they are dropped and all readers must start over.
+    /// The maximum number of tombstones (deleted keys). Above it, all are dropped and every reader must start over.
     static let maxRemoved = 4096
 
     private var head = Cursor(feed: .random(in: 1 ... .max))

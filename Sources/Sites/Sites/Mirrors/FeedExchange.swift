@@ -47,7 +47,7 @@ final class FeedExchange: Sendable {
         }
     }
 
-    /// Runs `body`, which reads the store. After a failure, the feed is not served until the next success.
+    /// Runs `body`, which reads the store. If it throws, other sites get a 503 for the feed until a read succeeds.
     func reading<Value>(_ body: () async throws -> Value) async throws -> Value {
         var isStale = true
         defer { state.withLock { $0.isStale = isStale } }

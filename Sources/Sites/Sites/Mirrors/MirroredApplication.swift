@@ -14,8 +14,8 @@ struct MirroredApplication: Sendable {
         var incoming: SharedSetting?
     }
 
-    /// The key that holds the settings' write times, and the key prefix of config files. Both must match
-    /// `ConfigLayout`.
+    /// `stamps` is the key that holds the time at which each setting was written, and `files` is the key prefix of
+    /// config files. Both must match the names in `ConfigLayout`.
     private static let stamps: Bytes = ".written"
     private static let files: Bytes = ".files/"
 
@@ -60,10 +60,10 @@ struct MirroredApplication: Sendable {
         return true
     }
 
-    /// Returns a transaction that versions local changes or applies newer ones from `others`; nil if there are none.
+    /// Returns the next transaction to run, or nil if there is nothing to do. The transaction gives versions to local
+    /// changes or, if there are none, applies newer settings from `others`, the other sites' newest versions.
     ///
-    /// `others` has the other sites' newest versions. `wasWatched` means that the store was last read only moments ago,
-    /// so a local change without a timestamp of its own must be recent.
+    /// `wasWatched` means that the store was also read moments ago, so a local change with no write time is recent.
     func next(
         site: String, others: [Bytes: SharedSetting], at now: SharedClock.Reading, wasWatched: Bool
     ) throws -> TxnRequest? {
@@ -82,9 +82,9 @@ struct MirroredApplication: Sendable {
         return steps.isEmpty ? nil : try transaction(steps, at: now)
     }
 
-    /// Returns the version timestamp for a change made at this site. A change with no recorded write time is taken to
-    /// be from now if the store was watched without a break (`wasWatched`). Otherwise it may come from a restored
-    /// backup, so it gets the lowest timestamp that is still above that of the version it replaced.
+    /// Returns the version timestamp for a change made at this site. A change with no recorded write time counts as
+    /// made `now` if the store was watched without a break (`wasWatched`). After a break, such a change may come from a
+    /// restored backup, so it gets the lowest timestamp that is still above that of the version it replaced.
     private func stamp(ofChangeTo entry: Bytes, at now: SharedClock.Reading, wasWatched: Bool) -> Int64 {
         let own = release(values.entries[entry]?.value, at: entry).map { $0.serial &* 1000 } ?? written[entry.text] ?? 0
         let time =
@@ -111,7 +111,7 @@ struct MirroredApplication: Sendable {
         for var step in steps {
             if let incoming = step.incoming {
                 let value = try localized(incoming, at: step.entry, now)
-                // A running `ConfigCenter` ignores a changed setting unless its write time is later, so advance it.
+                // Advance the setting's write time. A running `ConfigCenter` ignores a new value without a later time.
                 if !step.entry.hasPrefix(Self.files) {
                     step.record.written = max(now.machine, written[step.entry.text, default: 0] &+ 1)
                     written[step.entry.text] = step.record.written
@@ -123,7 +123,7 @@ struct MirroredApplication: Sendable {
             request.success.append(stored.write(step.entry, step.record.encoded))
         }
         if written != self.written {
-            // Write the write times before the settings themselves, in the same order as `ConfigCenter` does.
+            // Store the timestamps (`written`) before the settings, which is the order that `ConfigCenter` uses.
             request.success.insert(values.write(Self.stamps, try ConfigLayout.encode(written)), at: 0)
         }
         return request

@@ -33,8 +33,8 @@ struct RegistryMirror: Sendable {
         var cache = StorePrefixCache(SiteMirror.instancePrefix(of: site))
         var settled: ChangeFeed.Cursor?
         await network.repeatingWhileActive("replicating the registry of \(site)") {
-            // Read the store before fetching. If another endpoint of this site stores newer data during the fetch, the
-            // conditional `write` below then fails instead of overwriting it.
+            // Read the store before fetching. Then, if another endpoint of this site stores newer data during the
+            // fetch, the conditional `write` below fails instead of overwriting that data.
             if try await cache.refresh(from: store) { settled = nil }
             let fetched = try await exchange.fetch(from: site)
             if settled != fetched.cursor {

@@ -47,7 +47,7 @@ extension SharedSetting {
     }
 }
 
-/// The version of a setting, with a hash of its value to detect later changes. It is kept after the setting is deleted.
+/// The stored version of a setting, with a hash of the value to detect later changes. It outlives a deleted setting.
 struct SettingRecord: Sendable {
     var version: SettingVersion
     /// The value's digest, or nil if the setting is deleted.

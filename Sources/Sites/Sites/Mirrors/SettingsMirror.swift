@@ -18,7 +18,8 @@ struct SettingsMirror: Sendable {
     private struct Work {
         var applications: [MirroredApplication]
         var clock: SharedClock
-        /// How far the last `round` merged each other site's changes; nil if it failed, so that all is compared again.
+        /// The position in each other site's feed up to which the last `round` merged changes. Nil if that round
+        /// failed, which makes the next round compare all settings again.
         var settled: [String: ChangeFeed.Cursor]?
     }
 
@@ -101,7 +102,7 @@ struct SettingsMirror: Sendable {
         _ application: inout MirroredApplication, others: [Bytes: SharedSetting], lead: Int64, wasWatched: Bool
     ) async throws {
         for _ in 0..<Self.maxTransactions {
-            // Read the clock anew after each read of the store, so that no change that was read is later than `now`.
+            // Read the clock again after each read of the store, so that `now` is not earlier than any loaded change.
             let now = SharedClock.Reading(lead: lead)
             guard let request = try application.next(site: site, others: others, at: now, wasWatched: wasWatched) else {
                 return

@@ -17,7 +17,7 @@ struct SharedClock: Sendable {
         init(lead: Int64) { shared = machine &+ lead }
     }
 
-    /// In microseconds. A smaller clock offset counts as zero, and a smaller change of an offset is not persisted.
+    /// The threshold in microseconds up to which a clock offset counts as zero, and a change in it is not persisted.
     private static let tolerance: UInt64 = 1_000_000
 
     private let key: Bytes

@@ -12,7 +12,7 @@ public struct SiteMirror: Sendable {
     ///   - namespaces: The applications whose overrides and published files are shared, in all environments. Each is
     ///     the `namespace` of a `ConfigCenter`, or `team/application` for a `ConfigScope` outside the default
     ///     namespace.
-    ///   - registry: Whether the other sites' instances are copied, each site's under `instancePrefix(of:)`.
+    ///   - registry: Whether to copy the service instances of each other site to `instancePrefix(of:)` in this store.
     public init(settings namespaces: [String] = [], registry: Bool = true) {
         (self.namespaces, self.registry) = (namespaces, registry)
     }

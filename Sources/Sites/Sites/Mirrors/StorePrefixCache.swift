@@ -8,7 +8,7 @@ struct StorePrefixCache: Sendable {
     static let timeout = Duration.seconds(5)
     /// The maximum number of keys in one transaction. Each key may take two operations, and etcd allows 128 in all.
     static let batchKeys = 48
-    /// The maximum bytes of values in a transaction, unless it has only one key.
+    /// The maximum total size of the values in one transaction. A single larger value gets a transaction of its own.
     static let batchBytes = 512 * 1024
 
     let prefix: Bytes

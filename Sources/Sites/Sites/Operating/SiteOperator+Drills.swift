@@ -9,7 +9,7 @@ extension SiteOperator {
     /// Starts or ends a drill, and waits for its effect. The drill stays in force after a timeout.
     ///
     /// - Parameters:
-    ///   - drill: Nil returns the site to service.
+    ///   - drill: The drill to start, or nil to end the current drill and return the site to service.
     ///   - force: Proceeds even if no site would be up afterwards.
     ///   - timeout: How long to wait for the drill to take effect; see `DrillReport.waitingFor`.
     /// - Throws: `SiteError`: `.invalidRequest`, `.unreachable`, `.refused`; `CancellationError`.
@@ -47,7 +47,8 @@ extension DrillReport {
     fileprivate mutating func take(_ survey: SiteSurvey, sinceOrder: Duration, elapsed: Duration) {
         guard let status = survey[site]?.status else {
             // The site no longer responds, so estimate its lost keys from the last report that another site kept.
-            // Ignore a report from before the drill command: it may be much older, as a `.fail` drill blocks reports.
+            // Ignore a report from before the drill command. Such a report can be very old, because a site serves no
+            // reports during a `.fail` drill.
             let kept = survey[site]?.lastReport.flatMap { $0.ageMilliseconds < sinceOrder.milliseconds ? $0 : nil }
             lost = kept?.report.uncopied ?? uncopied
             return waitingFor = ["\(site) no longer responds"]
@@ -63,11 +64,10 @@ extension DrillReport {
             if !status.report.isReady {
                 copying.append("\(site) is not ready, so its report may omit unreplicated keys")
             }
-            // An empty backlog is not final yet: new writes arrive until all other sites know that this site is
-            // draining.
+            // The backlog may refill, because writes keep arriving until all other sites see this site as draining.
             if copying.isEmpty, !disagreeing.isEmpty { return waitingFor = disagreeing }
         case nil:
-            // The returning site cannot replicate its keys if no other site is alive.
+            // If no other site is alive, do not measure catching up: the returning site has no peer to sync with.
             guard survey.alive.contains(where: { $0.name != site }) else { return waitingFor = disagreeing + copying }
             copying = survey.lagging(around: site, by: sinceOrder)
         }
@@ -81,7 +81,7 @@ extension SiteSurvey {
         sites.compactMap { site in site.status.flatMap { $0.drill == .fail ? nil : (site.name, $0) } }
     }
 
-    /// Returns the reason why the drill would leave no site up, or nil if it is safe.
+    /// Returns why the drill is unsafe (it would leave no site up, or no majority), or nil if it is safe.
     fileprivate func hazard(of drill: SiteDrill, at site: String) -> String? {
         let others = sites.filter { $0.name != site }
         guard others.contains(where: { $0.condition == .up && $0.status?.drill == nil }) else {
@@ -109,7 +109,7 @@ extension SiteSurvey {
             .map { "\($0.name) sees \(site) as \($0.condition.rawValue)" }
     }
 
-    /// Lists the stores in which `site` and another live site have not fully synchronized within the last `time`.
+    /// Describes each store that `site` and another live site have not synchronized within the last `time` interval.
     fileprivate func lagging(around site: String, by time: Duration) -> [String] {
         let names = alive.map(\.name)
         return alive.flatMap { name, status in

@@ -17,7 +17,7 @@ public struct SiteOperator: Sendable {
     /// Queries all endpoints concurrently. The result names those that do not respond.
     public func survey() async -> SiteSurvey { await withLinks { await survey($0).survey } }
 
-    /// Returns one site's copies of the registries of all sites.
+    /// Returns the service instances of every site, as known to the one site that is asked.
     ///
     /// - Parameter site: The site to ask, or nil for the first that responds.
     /// - Throws: `SiteError`: `.invalidRequest`, `.unreachable`.

@@ -4,16 +4,16 @@ import ApusResilience
 
 /// Suspends the background work of a process while all sites are idle, and resumes it when data changes at any site.
 ///
-/// Each process flags its recent changes in the health probes that it sends to the site endpoints, which repeat the
-/// flag in their responses to all other processes. So a change wakes every process within two probe intervals. The
-/// sites count as idle only while all are up and respond promptly, because a flag could otherwise be lost.
+/// A process that has changed data sets a flag in its health probes. The site endpoints repeat the flag in their probe
+/// responses to all other processes, so a change wakes every process within two probe intervals. The sites count as
+/// idle only while all of them are up and respond promptly, because a flag could otherwise be lost.
 public final class SiteActivity: Sendable {
     /// Runs the iterations of one background loop, and suspends them while the sites are idle.
     public struct Gate: Sendable {
         fileprivate let activity: SiteActivity
         fileprivate let lastStart: Locked<MonotonicTime> = Locked(MonotonicTime(nanoseconds: .min))
 
-        /// Waits while the sites are idle, then runs `work`. If it throws, the loops stay awake so that it is retried.
+        /// Waits while the sites are idle, then runs `work`. An error keeps the loops awake, so `work` can be retried.
         ///
         /// - Throws: the error of `work`, or `CancellationError`.
         public func run(_ work: () async throws -> Void) async throws {
@@ -44,7 +44,8 @@ public final class SiteActivity: Sendable {
     /// The longest time that an idle loop is suspended. It then runs anyway, to find changes that were never reported.
     public static let resyncInterval: Duration = .seconds(60)
 
-    /// How long probes keep reporting a change, and how long loops keep running after that. It spans several probes.
+    /// The time for which probes keep reporting a change, and for which loops keep running after a wake-up. It spans
+    /// several probe intervals.
     private let linger: Duration
     private let time: TimeSource = .continuous
     private let state: Locked<State>
@@ -64,7 +65,8 @@ public final class SiteActivity: Sendable {
     /// Returns a gate that suspends a background loop while the sites are idle. Each loop needs its own gate.
     public func makeGate() -> Gate { Gate(activity: self) }
 
-    /// Suspends until the next change or `resyncInterval`, but only if the sites have been idle since `start`.
+    /// Suspends the caller until the next change, for at most `resyncInterval`. Returns immediately unless the sites
+    /// have been idle since `start`.
     ///
     /// - Parameter start: when the loop's last iteration began, on `TimeSource.continuous`.
     /// - Throws: `CancellationError`.
@@ -102,7 +104,7 @@ public final class SiteActivity: Sendable {
         wake()
     }
 
-    /// Wakes this process's loops without notifying other sites, which would otherwise keep waking each other forever.
+    /// Wakes only this process's loops. If it notified other sites too, the sites would keep waking each other forever.
     func wake() {
         let wakeUp: Signal<Void>? = state.withLock { state in
             let now: MonotonicTime = time.now()

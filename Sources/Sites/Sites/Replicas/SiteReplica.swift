@@ -11,8 +11,9 @@ public import ServiceLifecycle
 
 /// Keeps an instance from serving requests until its `CRDTStore` has caught up with the other sites.
 ///
-/// A database cannot detect that it was restored from a backup. So after each start, an instance first fetches from a
-/// majority of the sites, which recovers its own changes since the backup. Run it as a service, next to the store.
+/// A database cannot detect that it was restored from a backup. So after every start, the instance first fetches
+/// changes from a majority of the sites, which recovers any of its own writes that a restore has lost. Run the replica
+/// as a service, next to the store.
 public final class SiteReplica: Service {
     /// Names a replica, and provides the RPC methods by which other services of the same site call it.
     public struct ID: Sendable {
@@ -57,11 +58,11 @@ public final class SiteReplica: Service {
     private let opening: Signal<Void> = Signal()
     private let created: MonotonicTime = TimeSource.continuous.now()
     private let isOpen: Locked<Bool> = Locked(false)
-    /// Whether the service from `replication()` replicates the store, pausing while the sites are idle.
+    /// Whether `replication()` was called, which means that replication pauses while the sites are idle.
     private let sleepsWhenIdle: Locked<Bool> = Locked(false)
 
     /// - Parameters:
-    ///   - store: has `site.network.peers()` as its peers.
+    ///   - store: the store to replicate, whose peers must be `site.network.peers()`.
     ///   - load: returns the load of the instance, from 0 to 1.
     ///   - prepare: runs once the store has caught up, and is repeated until it succeeds. The replica is then ready.
     public init<Value: CRDT>(
@@ -87,8 +88,8 @@ public final class SiteReplica: Service {
         }
     }
 
-    /// Returns a service to run instead of the `CRDTStore`. It replicates likewise, but pauses while all sites are
-    /// idle.
+    /// Returns a service that replicates the `CRDTStore`, but pauses while all sites are idle. Run this service instead
+    /// of running the store itself.
     ///
     /// Each update of the store wakes all sites. If another process updates the data without running this service, the
     /// sites wake only when a `SiteReport` shows unreplicated keys, so include `State.progress` in that report.
@@ -114,7 +115,8 @@ public final class SiteReplica: Service {
     /// Whether the store has caught up and `prepare` has succeeded. It never becomes false again.
     public var isReady: Bool { isOpen.withLock { $0 } }
 
-    /// Whether the store has caught up with a majority of the sites and, in the first 10 s, with every reachable site.
+    /// Whether the store has caught up with a majority of the sites, counting this site. During the first 10 s after
+    /// the replica is created, the store must also have caught up with every reachable site.
     public var hasCaughtUp: Bool {
         if isReady { return true }
         let peers = caughtUpPeers()
@@ -148,8 +150,8 @@ public final class SiteReplica: Service {
 
     /// Waits until the instance may serve a read for which outdated data is better than an error.
     ///
-    /// It waits for the replica only during the first `SiteTiming.silence` (4 s) after the start, which is the time
-    /// needed to detect a partition.
+    /// Only during the first `SiteTiming.silence` (4 s by default) after the start does it wait for the replica to be
+    /// ready. That is the time needed to detect a partition.
     ///
     /// - Throws: `Problem` 503 during a failure drill.
     public func admitStaleRead() async throws {

@@ -22,7 +22,7 @@ struct ACMEAccountKey: Sendable {
 
     let key: P256.Signing.PrivateKey
 
-    /// The public key as a JSON Web Key, with only the required members, as a thumbprint needs (RFC 7638).
+    /// The public key as a JSON Web Key. It has only the members that RFC 7638 includes in a key's thumbprint.
     private var jwk: [String: String] {
         let point = Array(key.publicKey.rawRepresentation)
         return ["crv": "P-256", "kty": "EC", "x": Base64URL.encode(point[..<32]), "y": Base64URL.encode(point[32...])]

@@ -1,12 +1,12 @@
 struct ACMEError: Error, CustomStringConvertible {
-    /// An error as the authority reports it (RFC 8555, section 6.7).
+    /// An error as the certificate authority reports it (RFC 8555, section 6.7).
     struct Document: Decodable {
         let type: String?
         let detail: String?
     }
 
     let description: String
-    /// The authority's type of error without its namespace, such as `badNonce`.
+    /// The ACME error type without the prefix `urn:ietf:params:acme:error:`, such as `badNonce`.
     private(set) var type: String?
     /// The minimum wait before the next attempt.
     var retryAfter: Duration?

@@ -40,7 +40,7 @@ final class ACMEManager: Sendable {
     let clock: Locked<WallClock> = Locked(.system)
     /// The state of each certificate, keyed by its path so that a configuration reload does not reset a backoff.
     private let entries: Locked<[String: Entry]> = Locked([:])
-    /// The URL of the gateway's ACME account with each certificate authority.
+    /// The URL of the gateway's account with each certificate authority, keyed by `ACMESettings.authorityDirectory`.
     private let accounts: Locked<[String: String]> = Locked([:])
     private let registering: ApusChannels.Semaphore = .init(permits: 1)
 
@@ -75,7 +75,7 @@ final class ACMEManager: Sendable {
         var due: [String] = []
         for host in hosts {
             let path: String = acme.certificate(for: host).chainFile
-            // Editing a copy outside the lock is safe: only this method changes an entry that is not ordering.
+            // Editing a copy outside the lock is safe: while `isOrdering` is false, only this method changes an entry.
             var entry: Entry =
                 entries.withLock { $0[path] }
                 ?? Entry(
@@ -183,7 +183,7 @@ final class ACMEManager: Sendable {
                 return Issued(pem: pem, orderedAt: stored.createdAt)
             }
             let order: ACMEOrder = try await session.prepareOrder(for: host, challenges: self.challenges, at: self.now)
-            // Store the order first, so that a crash cannot lose the private key of an issued certificate.
+            // Store the order, which holds the private key, before completing it, so a crash cannot lose that key.
             try await Self.files.run { try acme.write(order, to: acme.orderFile(of: host)) }
             return Issued(pem: try await session.complete(order, for: host), orderedAt: order.createdAt)
         }

@@ -10,8 +10,8 @@ struct ACMEOrder: Codable, Sendable {
     /// The creation time, in seconds since 1970.
     let createdAt: Int64
 
-    /// Returns whether the stored certificate, whose period is `validity`, is newer than this order. That happens if an
-    /// older version of the gateway, which does not resume orders, has run in the meantime.
+    /// Returns whether the certificate on disk, which is valid during `validity`, is newer than this order. That
+    /// happens if an older gateway version, which does not resume orders, has obtained a certificate in the meantime.
     func isSuperseded(by validity: ClosedRange<Int64>?, at now: Int64) -> Bool {
         validity.map { createdAt < $0.lowerBound && $0.lowerBound <= now } ?? false
     }

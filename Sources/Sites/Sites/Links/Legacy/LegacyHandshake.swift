@@ -5,7 +5,7 @@ import Logging
 /// Controls and logs the use of the legacy handshake, with which older releases encrypted site links instead of TLS.
 final class LegacyHandshake: Sendable {
     private struct State {
-        /// The endpoints whose latest connection has the legacy handshake.
+        /// The endpoints to which this process last connected with the legacy handshake.
         var callees = Set<DoorID>()
         var callers = 0
         var hasLoggedRejection = false
@@ -59,7 +59,7 @@ final class LegacyHandshake: Sendable {
 
     func callerLeft() { state.withLock { $0.callers -= 1 } }
 
-    /// Logs only the first rejection, because any unauthenticated client could flood the log.
+    /// Logs that a caller without TLS was rejected. It logs only once, because any client could flood the log.
     func callerRejected(from source: String) {
         guard state.withLock({ !exchange(&$0.hasLoggedRejection, with: true) }) else { return }
         logger?.warning("rejected a caller without TLS; \(Self.turnOn)", metadata: ["address": "\(source)"])
@@ -74,7 +74,6 @@ final class LegacyHandshake: Sendable {
     }
 }
 
-/// The use of the legacy handshake by the process of one site endpoint.
 struct LegacyHandshakeStatus: Sendable, Codable {
     var isOn: Bool
     /// The sites that the process calls with the legacy handshake.

@@ -7,10 +7,12 @@ enum LegacyMessage {
     struct Identity: Codable {
         var site: String
         var index: Int
-        /// Whether the endpoint supports TLS; nil in older releases. It is authenticated, to prevent downgrade attacks.
+        /// Whether the endpoint supports TLS; nil in older releases. If true, the caller rejects the legacy connection,
+        /// so an attacker cannot force a downgrade by blocking TLS.
         var speaksTLS: Bool?
     }
 
-    /// Takes the caller's greeting. Returns the endpoint's greeting, followed by its `Identity` encrypted with nonce 0.
+    /// The handshake method. It takes the caller's `LinkCipher.Handshake.greeting`, and returns the endpoint's greeting
+    /// followed by the endpoint's `Identity`, which is encrypted with nonce 0.
     static let open = RPCMethod<[UInt8], [UInt8]>("apus.link.Open")
 }

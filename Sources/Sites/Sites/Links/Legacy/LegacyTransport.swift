@@ -3,7 +3,7 @@ import ApusRPC
 import ApusResilience
 
 /// The client side of a connection between sites that uses the legacy handshake instead of TLS. Only the payloads are
-/// encrypted, so it ignores what else the peer sends, and sends no deadline or trace context.
+/// encrypted, so the client trusts nothing else in a response, and sends no deadline or trace context.
 struct LegacyTransport: LinkTransport {
     /// The peer's frame limit, less space for the header, the call number and the cipher's authentication tag.
     private static let maxMessageBytes = FrameSettings().maxMessageBytes - 64

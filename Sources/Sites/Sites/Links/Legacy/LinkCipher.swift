@@ -4,9 +4,9 @@ import Foundation
 
 /// Encrypts the messages of one legacy (pre-TLS) connection between sites, with one key for each direction.
 ///
-/// They derive from an X25519 exchange and the shared key, so a recorded connection can be neither replayed nor
-/// decrypted with a key stolen later. A call's number is the nonce of its request and its response, which ties each
-/// response to its request.
+/// Both keys are derived from an X25519 exchange and the shared `SiteKey`. So a recorded connection cannot be replayed,
+/// nor decrypted with a `SiteKey` that is stolen later. Each call has a number, which is the nonce of both its request
+/// and its response, and so ties the two together.
 struct LinkCipher: Sendable {
     /// One side's part of the X25519 key exchange.
     struct Handshake {
@@ -24,7 +24,7 @@ struct LinkCipher: Sendable {
             return text + HMAC<SHA256>.authenticationCode(for: text, using: key.secret)
         }
 
-        /// Derives the cipher from the peer's greeting `other`. Returns nil if that uses another key or version.
+        /// Derives the cipher from `other`, the peer's `greeting`. Returns nil if the peer has another key or version.
         func finish(_ other: [UInt8], asCaller: Bool) -> LinkCipher? {
             let (text, proof) = (other.prefix(1 + Self.keyBytes), Array(other.dropFirst(1 + Self.keyBytes)))
             guard text.first == Self.version,
@@ -74,10 +74,10 @@ struct LinkCipher: Sendable {
 
 /// Detects replayed calls by their numbers. Calls can arrive out of order, so the highest number alone is not enough.
 struct ReplayWindow {
-    /// The window size, which is well above the number of calls that a connection allows in flight.
+    /// The number of slots in the window. It is well above the number of calls that a connection allows in flight.
     static let size: UInt64 = 8192
 
-    /// The highest number seen for each remainder modulo `size`.
+    /// The highest call number seen in each slot. A number's slot is `number % size`.
     private var highest: [UInt64: UInt64] = [:]
 
     /// Records the number, and returns whether it is new. 0 is reserved for the handshake.
