@@ -13,13 +13,13 @@ import NIOPosix
 /// The outcome of sending a call to one instance.
 enum Attempt {
     final class Failure: Error {
-        /// The instance's error response, if any. If no retry follows, the caller gets it, or else `problem` is thrown.
+        /// The instance's error response, if any. After the last attempt, it is returned; if nil, `problem` is thrown.
         let response: ServiceResponse?
         let problem: Problem
         let reason: String
-        /// The instance has definitely not started the request, so a retry is safe.
+        /// Whether a retry is safe because the instance has definitely not started the request.
         let isSafe: Bool
-        /// Another attempt would not help.
+        /// Whether the call must not be retried, because another attempt would not help.
         let isFinal: Bool
 
         init(response: ServiceResponse?, problem: Problem, reason: String, isSafe: Bool, isFinal: Bool = false) {
@@ -72,8 +72,8 @@ extension ServiceClient {
         let isFault = response.status >= 500 && !passesOn && !response.isInconclusive
         finish(
             lease, isHurried ? .ignored : !isFault ? .success : response.isUnprocessed ? .refused : .failure)
-        // Do not retry a 502, a 504 or a propagated failure. They mean that a downstream service failed, which the next
-        // instance depends on too, and retrying at every level multiplies the load.
+        // Retry only a 503 of the service itself. A 502, a 504 or a failure that names another service (`passesOn`)
+        // comes from downstream. Other instances would fail too, and retries at every level multiply the load.
         let mayRetry = response.status == 503 && !passesOn
         guard mayRetry || isFault && !isHurried, let problem = response.problem else { return .reply(reply) }
         return .failure(
@@ -84,7 +84,7 @@ extension ServiceClient {
 
     @inline(never)
     private func finish(_ call: ClientCall, on lease: ClientEndpoints.Lease, after error: any Error) throws -> Attempt {
-        // Convert the problem to a REST response, so that the policies treat all protocols alike.
+        // RPC protocols throw an error response as a `Problem`. Convert it to an HTTP response, to classify both alike.
         if let wire = call.wire, let problem = error as? Problem {
             return finish(call, on: lease, with: .response(ServiceResponse(problem, from: lease.instance.id, by: wire)))
         }
@@ -95,7 +95,7 @@ extension ServiceClient {
             throw Problem.badGateway("The response from \(service) exceeds \(settings.maxResponseBytes) bytes.")
         }
         let now = time.now()
-        // The HTTP client has its own timer, which may fire before the deadline cancels this task.
+        // Check the clock as well, because the HTTP client's own timeout may fire before the deadline cancels the task.
         let isLate = Deadline.current?.hasPassed(at: now) == true
         if Task.isCancelled || isLate {
             finish(lease, isLate && now - start >= settings.blameAfter ? .failure : .ignored)

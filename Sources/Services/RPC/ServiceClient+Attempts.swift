@@ -81,8 +81,9 @@ extension ServiceClient {
         return failure?.problem.retryAfter.map { .retryAfter($0) } ?? .retry
     }
 
-    /// Classifies a failed attempt for the service-wide circuit breaker. The attempt does not count if no instance
-    /// started it, its response was too long, or a retry goes to another instance. Each call counts at most once.
+    /// Classifies a failed attempt for the service-wide circuit breaker. The attempt is ignored if it was rejected
+    /// before the handler ran (`isBeforeWork`), if its response was too long, or if a retry goes to another instance.
+    /// Every attempt that times out counts as a failure. Other failures count at most once per call.
     private func outcome(of error: any Error, of call: ClientCall, _ callee: Callee) -> CircuitBreaker.Outcome {
         guard let failure = error as? Attempt.Failure else { return Self.isTimeout(error) ? .failure : .ignored }
         if failure.problem.isBeforeWork { return .ignored }
@@ -91,12 +92,12 @@ extension ServiceClient {
         return withTries(of: call) { Swift.exchange(&$0.isCounted, with: true) } ? .ignored : .failure
     }
 
-    /// Returns whether the policy timed out an attempt, which the instance may still have executed.
+    /// Returns whether `error` is the policy's per-attempt timeout. The instance may have run the request anyway.
     private static func isTimeout(_ error: any Error) -> Bool {
         (error as? ResilienceError)?.code == .attemptTimedOut
     }
 
-    /// Chooses an instance that this call has not tried. If it has tried all of them, any instance may be chosen again.
+    /// Chooses an instance that the call has not tried yet. Once all have been tried, any of them may be chosen again.
     @inline(never)
     private func lease(for call: ClientCall) throws -> ClientEndpoints.Lease {
         if let lease = try pick(for: call) { return lease }

@@ -3,15 +3,15 @@ import ApusResilience
 import Synchronization
 
 extension ServiceClient {
-    /// The longest wait for the first registry read if a call has no deadline. Otherwise the call would hang forever
-    /// if the `ServiceDirectory` was never started.
+    /// The longest time that a call without a deadline waits for the first registry read. Without this limit, the call
+    /// would hang forever if the `ServiceDirectory` was never started.
     private static let maxDirectoryWait: Duration = .seconds(10)
 
     /// Waits for the directory's first read of the registry, unless an instance of the service is known.
     ///
     /// Calls wait before their `ResiliencePolicy` runs, so that waiting uses no attempt and no bulkhead permit.
     ///
-    /// - Throws: `noInstance` after `timeout` or at the current deadline; `CancellationError`.
+    /// - Throws: `Problem` 503 if the wait reaches `timeout` or the current deadline; `CancellationError`.
     @inline(never)
     func waitForDirectory(toCall service: String, timeout: Duration?) async throws {
         if settings.partition?.host(of: service) != nil { return }

@@ -21,8 +21,8 @@ extension ServiceClient {
     /// Whether the client or any known service is partitioned, so that calls must go through `choosePartition`.
     var mayCallPartitions: Bool { settings.partition != nil || directory.hasPartitions }
 
-    /// Returns the name to report as the failed service when another partition of `service` has failed. With the plain
-    /// service name, callers would count the failure against the healthy instance that only passed it on.
+    /// Returns the name for `failedServiceHeader` when an instance relays a failure from another partition of its own
+    /// `service`. Given the plain service name, callers would count the failure against the healthy relaying instance.
     package static func otherPartition(of service: String) -> String { "\(service)-partition" }
 
     /// Sets `call.partition` and returns the `Callee` for that partition. Waits while no instance serves the partition.
@@ -38,17 +38,16 @@ extension ServiceClient {
         return isOwn ? callee : callee.partition(number, on: time, logger)
     }
 
-    /// Waits before a retry until an instance serves the call's partition, which may have lost its instances.
+    /// Delays a retry until an instance serves the call's partition, in case the partition has lost all its instances.
     @inline(never)
     func waitForOwner(of call: ClientCall) async throws {
         do {
             try await wait(for: call, timeout: nil) { try hasOwner(call) }
         } catch is Problem {
-            // The wait failed. Let the retry go on: it finds no instance and throws the previous attempt's error.
+            // Ignore the failed wait. The retry then finds no instance and throws the previous attempt's error.
         }
     }
 
-    /// Returns the instances that may get a call.
     func instances(for call: ClientCall) -> [ServiceInstance] {
         guard let number = call.partition else { return directory.unpartitionedInstances(of: call.service) }
         let own: PartitionAnnouncement? = settings.partition?.number == number ? settings.partition : nil
@@ -61,7 +60,7 @@ extension ServiceClient {
         }
     }
 
-    /// Sets the partition of a call if its service has partitions. Returns false if the call must wait.
+    /// Sets `call.partition` if the service is partitioned. Returns false if that partition is unknown or has no owner.
     @inline(never)
     private func resolve(_ call: ClientCall) throws -> Bool {
         let own: PartitionAnnouncement? = settings.partition
@@ -88,7 +87,7 @@ extension ServiceClient {
         return number == settings.partition?.number ? nil : number
     }
 
-    /// - Throws: `Problem` 503 if the client's own partition is stopping, because waiting would delay its shutdown.
+    /// - Throws: `Problem` 503 if the call is for the client's own, stopping partition. Waiting would delay shutdown.
     private func hasOwner(_ call: ClientCall) throws -> Bool {
         guard instances(for: call).isEmpty else { return true }
         if let own = settings.partition, own.number == call.partition, case .stopped = own.host(of: call.service) {

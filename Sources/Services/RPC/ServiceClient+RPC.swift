@@ -5,10 +5,11 @@ extension ServiceClient {
     ///
     ///     let product = try await client.call(Arith.multiply, Factors(a: 6, b: 7), of: "arith", by: .grpc)
     ///
-    /// Like `send`, it retries on another instance if the method is safe or idempotent, or the call never started.
+    /// As with `send`, a failed call is retried on another instance if the method is safe or idempotent, or if the
+    /// failing instance never started the call.
     ///
     /// - Parameters:
-    ///   - service: the name under which the host registers.
+    ///   - service: the service's name in the registry.
     ///   - wire: the protocol. gRPC, net/rpc and frames need a host with `HostSettings.rpcPort`, or an instance that
     ///     serves the protocol on its main port.
     ///   - key: the routing key; see `ServiceRequest.routingKey`.

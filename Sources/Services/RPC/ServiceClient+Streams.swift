@@ -7,11 +7,11 @@ extension ServiceClient {
     /// Calls a streaming method. `sending` and `receiving` run concurrently, and the call ends when `receiving`
     /// returns. A non-streaming input or output consists of one value.
     ///
-    /// The instance is chosen as for any call. A stream may last for days, so the service's policy does not apply and
-    /// the call is not retried, except that the frames protocol skips an unreachable instance.
+    /// The instance is chosen as for any call. A stream may last for days, so the service's `ResiliencePolicy` does not
+    /// apply and the call is not retried. With `.frames`, however, an unreachable instance is skipped for another one.
     ///
     /// - Parameter wire: `.frames` or `.grpc`; the other protocols cannot stream.
-    /// - Throws: the service's `Problem`, 502 or 503 without a response, or an error of `sending` or `receiving`.
+    /// - Throws: the service's `Problem`; `Problem` 502 or 503 if no instance responded; an error from either closure.
     public func call<Input, Output, Result: Sendable>(
         _ method: RPCStreamingMethod<Input, Output>, of service: String, by wire: RPCWire = .frames,
         key: String? = nil, sending: @escaping @Sendable (RPCSender<Input>) async throws -> Void,
@@ -38,8 +38,8 @@ extension ServiceClient {
         var last: Problem?
         while let lease = try pick(for: call) {
             var outcome = EndpointTable.Outcome.ignored
-            // Record a neutral outcome before the stream starts. If this call is the probe of a half-open circuit
-            // breaker, a long-lived stream would otherwise block further probes until it ends.
+            // Record a neutral outcome before the stream starts. This call may be the probe of a half-open circuit
+            // breaker, and a probe without an outcome would block further probes for as long as the stream lasts.
             endpoints.withLock { $0.record(lease, .ignored, at: time.now()) }
             defer { finish(lease, outcome) }
             do {

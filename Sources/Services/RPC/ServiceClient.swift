@@ -10,10 +10,10 @@ import Synchronization
 
 /// Calls other services by name.
 ///
-/// Finds the instances in the directory and balances over them, as `settings.balancing` says. A failed call is retried
-/// on another instance if that is safe (the method is idempotent, the request has an idempotency key, or the instance
-/// has certainly not started it), within the `ResiliencePolicy` for the service. Failing instances are skipped by means
-/// of a circuit breaker and outlier detection. The caller's deadline and trace are passed on.
+/// The client finds instances in the directory and balances calls over them according to `settings.balancing`. It
+/// retries a failed call on another instance, within the limits of the service's `ResiliencePolicy`, if that is safe:
+/// the method is idempotent, the request has an idempotency key, or the instance has not started the request. Circuit
+/// breakers and outlier detection skip failing instances. The caller's deadline and trace are propagated.
 ///
 /// A call waits, within its deadline, until the directory has read the service registry for the first time.
 ///
@@ -33,8 +33,8 @@ public final class ServiceClient: Sendable {
     /// Set once `directory` has loaded the service registry, so that later calls can skip `waitForDirectory`.
     let isDirectoryRead: Atomic<Bool> = Atomic(false)
 
-    /// - Parameter http: the HTTP client, which should not follow redirects and is not used for instances in the mesh.
-    ///   With nil, a process-wide client with a connect timeout of one second is used.
+    /// - Parameter http: the HTTP client, which should not follow redirects. Calls over mutual TLS do not use it. If it
+    ///   is nil, a process-wide client with a connect timeout of one second is used.
     public init(
         directory: ServiceDirectory, http: HTTPClient? = nil,
         settings: ServiceClientSettings = ServiceClientSettings(), time: TimeSource = .continuous,
@@ -59,10 +59,10 @@ public final class ServiceClient: Sendable {
 
     /// Sends a request and returns the response, whatever its status.
     ///
-    /// - Throws: `Problem` when there was no response: 400 for an invalid request, 503 without an instance or with all
-    ///   breakers open, 502 when the connection failed, 504 when the deadline passed. `extensions["policy"]` names the
-    ///   policy that rejected the call, `retryAfter` says when to retry. `CancellationError` when the task was
-    ///   cancelled.
+    /// - Throws: `Problem` if there was no response: 400 for an invalid request, 503 if no instance is known or all
+    ///   circuit breakers are open, 502 if the connection failed, or 504 if the deadline passed. If a policy rejected
+    ///   the call, `extensions["policy"]` names it and `retryAfter` says when to retry. Throws `CancellationError` if
+    ///   the task was cancelled.
     public func send(_ request: ServiceRequest, to service: String) async throws -> ServiceResponse {
         if let reason = request.validationError { throw Problem.badRequest("Invalid call to \(service): \(reason).") }
         let call = ClientCall(
@@ -105,7 +105,7 @@ public final class ServiceClient: Sendable {
         }
     }
 
-    /// The current caller's token, if this client forwards it and the task has no outgoing token yet.
+    /// The bearer token of `Caller.current` if `settings.forwardsCaller` is set and the task has no outgoing token yet.
     var tokenToForward: BearerToken? {
         settings.forwardsCaller && CallCredentials.outgoingToken == nil ? Caller.current.token : nil
     }
@@ -126,8 +126,8 @@ public final class ServiceClient: Sendable {
 
     /// Records a call that got no response, and returns the error for its caller.
     ///
-    /// It is not inlined, because errors and `Problem`s are large values. Inlined, they would enlarge the async frame
-    /// that every call allocates, even a successful one.
+    /// This function is kept out of line because errors and `Problem`s are large values. Inlining it would enlarge the
+    /// async frame that every call allocates, even a successful one.
     @inline(never)
     private func failure(of call: ClientCall, _ callee: Callee, _ error: any Error, after took: Duration) -> any Error {
         guard (error as? ResilienceError)?.code == .deadlineExceeded else {
@@ -139,12 +139,12 @@ public final class ServiceClient: Sendable {
         return Problem.timeout("\(call.service) did not respond before the deadline.")
     }
 
-    /// Replaces the default policy for new calls, and keeps the state of its breaker, budget and other parts.
+    /// Replaces the default policy for new calls. Circuit breakers, retry budgets and other parts keep their state.
     public func update(_ policy: ResiliencePolicy.Configuration) {
         for known in policies.withLock({ $0.update(policy) }) { known.update(policy) }
     }
 
-    /// Sets or changes the policy of one service. Its name in errors and metrics is "`service` calls".
+    /// Sets or changes the policy of one service. Errors and metrics call it "orders calls" for the service "orders".
     public func update(_ policy: ResiliencePolicy.Configuration, of service: String) {
         policies.withLock { $0.dedicate(policy, to: service, on: time, logger) }?.update(policy)
     }

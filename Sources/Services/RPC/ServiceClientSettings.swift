@@ -30,11 +30,12 @@ public struct ServiceClientSettings: Sendable {
     public var breaker = CircuitBreaker.Configuration()
     /// The settings for ejecting an instance that performs worse than its peers, and for readmitting it.
     public var outliers = OutlierConfiguration()
-    /// A missed deadline counts against an instance only if it had at least this long to respond, so that callers with
-    /// little time left do not open its breaker.
+    /// The minimum time that an instance must have had to respond before a missed deadline counts as its failure. This
+    /// keeps callers with very short deadlines from opening the circuit breaker of a healthy instance.
     public var blameAfter = Duration.milliseconds(500)
-    /// The partition that this client belongs to, if any. A call to a partitioned service that sets no
-    /// `PartitionRoute.current` goes to this partition's instances of the same epoch, or to partition 1 if this is nil.
+    /// The partition that this client belongs to, if any. When `PartitionRoute.current` is nil, a call to a partitioned
+    /// service goes to this partition, and only to instances with the same `epoch` (the same owner of the partition).
+    /// If this property is nil too, the call goes to partition 1.
     public var partition: PartitionAnnouncement?
     /// The mutual TLS settings for calls to instances in the mesh.
     package var mutualTLS: MutualTLS?

@@ -4,8 +4,8 @@ import Foundation
 public struct ServiceRequest: Sendable {
     /// The HTTP method, in upper case.
     public var method: String
-    /// Path and query, starting with "/". Pass user input through `pathSegment`. Escapes are sent unchanged; characters
-    /// that a URL cannot contain are escaped.
+    /// The path and query, starting with "/". Encode user input with `pathSegment`. Existing percent-escapes are sent
+    /// unchanged. Other printable ASCII characters that a URL cannot contain are percent-encoded.
     public var path: String
     public var headers: [(name: String, value: String)]
     public var body: [UInt8]?
@@ -40,7 +40,6 @@ public struct ServiceRequest: Sendable {
             || headers.contains { $0.name.lowercased() == "idempotency-key" }
     }
 
-    /// The reason why the request is invalid, or nil if it is valid.
     var validationError: String? {
         guard path.hasPrefix("/"), path.utf8.allSatisfy({ (0x21...0x7E).contains($0) }) else {
             return "invalid path \"\(path)\""
@@ -68,8 +67,8 @@ public struct ServiceRequest: Sendable {
             }
     }
 
-    /// `path` with the characters that a URL cannot contain percent-encoded. If one of them were left, the HTTP client
-    /// would encode the whole path again, including its existing escapes.
+    /// `path`, with every character that a URL cannot contain percent-encoded. Given even one such character, the HTTP
+    /// client would encode the whole path itself, and so double-encode the existing escapes.
     package var target: String {
         var target = ""
         var rest = path.utf8[...]

@@ -10,13 +10,13 @@ public struct ServiceResponse: Sendable {
     /// True if an error status may not be the instance's fault (a 501, or any net/rpc error), so breakers ignore it.
     var isInconclusive = false
 
-    /// The header that marks a 503 for a request that the instance has not started, so that a retry is always safe.
-    /// The mark is not part of the `Problem` body, so that it is dropped when a service relays the problem.
+    /// The header on a 503 that says that the instance has not started the request, so a retry is always safe. It is a
+    /// header instead of a member of the `Problem` body, so that a service that relays the problem does not pass it on.
     public static let unprocessedHeader = Problem.unprocessedHeader
 
     /// The header that names the downstream service that caused a 5xx. The caller neither counts such a failure against
     /// the responding instance nor retries it, since retries at every level multiply the load on the failing service.
-    /// A service omits the header if it could not reach the downstream service at all, as that may be its own fault.
+    /// An instance that could not reach the downstream service at all omits the header, as the fault may then be local.
     public static let failedServiceHeader = "apus-failed-service"
 
     /// The first header of that name, case-insensitively.
@@ -26,7 +26,7 @@ public struct ServiceResponse: Sendable {
         return headers.first { $0.name.lowercased() == name }?.value
     }
 
-    /// The body as JSON.
+    /// Decodes the body from JSON.
     ///
     /// - Throws: `Problem` 502 when the body does not decode.
     public func decode<Value: Decodable>(_ type: Value.Type = Value.self) throws -> Value {
@@ -48,7 +48,7 @@ public struct ServiceResponse: Sendable {
     /// Whether the host rejected the request before starting it.
     var isUnprocessed: Bool { header(Self.unprocessedHeader) != nil }
 
-    /// The problem of a response with a status of 400 or more.
+    /// The error that the response reports, or nil if its status is below 400.
     public var problem: Problem? {
         guard status >= 400 else { return nil }
         var problem = Problem(status: status)
@@ -65,7 +65,7 @@ public struct ServiceResponse: Sendable {
     }
 }
 
-/// The result type of calls without a response body, or when it does not matter.
+/// The result type for a call whose response has no body, or whose response body the caller ignores.
 public struct NoContent: Codable, Hashable, Sendable {
     public init() {}
 }

@@ -7,13 +7,13 @@ public struct RouteBody: Sendable {
     }
 
     private static let binary: String = "application/octet-stream"
-    /// The schema of a file. Apple's generator needs `contentMediaType`, and openapi-python-client needs `format`.
+    /// The schema of a file. swift-openapi-generator needs `contentMediaType`; openapi-python-client needs `format`.
     private static let file: JSONValue = ["type": "string", "format": "binary", "contentMediaType": .string(binary)]
 
     let contentTypes: [String]
     let kind: Kind
 
-    /// JSON of this type. A request with an optional type may have no body.
+    /// Describes a JSON body of `type`. If `type` is an `Optional`, a request may omit the body.
     public static func json(_ type: any Decodable.Type) -> RouteBody {
         let kind: Kind = .json(TypeSchema.withAllCases(type), isOptional: type is any Nullable.Type)
         return RouteBody(contentTypes: ["application/json"], kind: kind)
@@ -32,7 +32,7 @@ public struct RouteBody: Sendable {
         RouteBody(contentTypes: contentTypes.map { $0.lowercased() } + [binary], kind: .other(schema: file))
     }
 
-    /// A multipart form with these text fields, files and file lists. The handler must check which parts it gets.
+    /// A multipart form with these text fields, files and file lists. The handler must validate the parts itself.
     public static func multipart(fields: [String] = [], files: [String] = [], fileLists: [String] = []) -> RouteBody {
         var parts: [String: JSONValue] = [:]
         for name in fields { parts[name] = ["type": "string"] }

@@ -9,7 +9,7 @@ struct ProtoFileBuilder {
     private var known: [String: String] = [:]
     private var taken: Set<String>
     private var imports: Set<String> = []
-    /// The file that defines each generated message, by message name.
+    /// The name of the imported `.proto` file that defines each protoc-generated message, by full message name.
     private var homes: [String: String] = [:]
 
     init(package: String, services: [RPCService], imported: [Google_Protobuf_FileDescriptorProto]) {
@@ -165,7 +165,8 @@ struct ProtoFileBuilder {
         }
     }
 
-    /// Returns an enum's protobuf name, or nil if its raw values are strings, are unknown, or do not fit in an `Int32`.
+    /// Adds an enum to the file unless it is already there, and returns its protobuf name. Returns nil if the enum's
+    /// cases are unknown, or if its raw values are strings or do not fit in an `Int32`.
     private mutating func enumeration(_ enumeration: TypeSchema.Enumeration) -> String? {
         let numbers = enumeration.cases.compactMap { Int32($0) }
         guard !numbers.isEmpty, numbers.count == enumeration.cases.count, enumeration.rawValue != .string else {

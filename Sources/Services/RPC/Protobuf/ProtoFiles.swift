@@ -29,11 +29,10 @@ public struct ProtoFiles: Sendable {
 }
 
 extension RPCService {
-    /// The package, such as "shop" for "shop.Cart"; empty if there is none.
     fileprivate var package: String { name.lastIndex(of: ".").map { String(name[..<$0]) } ?? "" }
 }
 
-/// The descriptor of google.protobuf.Timestamp. It must match protoc's, or a client that has both reports a conflict.
+/// The descriptor of google.protobuf.Timestamp. A client reports a conflict if this differs from its copy from protoc.
 enum ProtoTimestamp {
     static let name = ".google.protobuf.Timestamp"
     static let file = Google_Protobuf_FileDescriptorProto.with { file in

@@ -5,7 +5,7 @@ struct ProtobufDecoder: Decoder {
     /// The index of the value's `ProtobufSlot` on the reader's stack. For a message, the slots of its fields follow.
     let own: Int
 
-    /// Always empty, because keys are added to an error's path as the error propagates.
+    /// Always empty. An error gets its path as it propagates instead: each enclosing container adds its own key.
     var codingPath: [any CodingKey] { [] }
     var userInfo: [CodingUserInfoKey: Any] { [:] }
 
@@ -135,7 +135,7 @@ private struct ProtobufSingleReader: SingleValueDecodingContainer {
     func decodeNil() -> Bool { slot.count == 0 }
 
     func decode<Value: Decodable>(_ type: Value.Type) throws -> Value {
-        // A single-value wrapper around a message: its fields are already scanned, so reuse this decoder for them.
+        // The type being decoded only wraps a message, whose fields are already scanned. Reuse the same decoder.
         if decoder.field.pointee.form == .message { return try Value(from: decoder) }
         return try decoder.reader.value(type, decoder.field, slot)
     }

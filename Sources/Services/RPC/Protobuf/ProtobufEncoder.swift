@@ -127,7 +127,7 @@ private struct ProtobufSingleWriter: SingleValueEncodingContainer {
     }
 
     func encode<Value: Encodable>(_ value: Value) throws {
-        // For a single-value wrapper around a message, the writer has already begun the message. Do not nest another.
+        // The type being encoded only wraps a message, which the writer has already opened. Do not open a second one.
         if field.pointee.form == .message {
             try value.encode(to: ProtobufEncoder(writer: writer, field: field))
         } else {

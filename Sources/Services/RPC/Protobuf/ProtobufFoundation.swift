@@ -48,7 +48,7 @@ extension Date: ProtobufScalar {
     }
 
     private var outOfRange: EncodingError {
-        // Report the interval, because a date that is NaN cannot be printed.
+        // Put the time interval in the error instead of the date, because a NaN date cannot be printed.
         .invalidValue(
             timeIntervalSince1970,
             .init(codingPath: [], debugDescription: "the date is not in the years 1 to 9999"))

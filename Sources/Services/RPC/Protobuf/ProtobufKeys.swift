@@ -8,7 +8,7 @@ final class ProtobufKeys: Sendable {
         let fieldIndices: UnsafeMutablePointer<Int16>
     }
 
-    /// The address of the `Table`, or 0 until it is built. It serves only the first key type used, and is never freed.
+    /// The address of the `Table`, or 0 until it is built. Only one key type gets a table, which is never freed.
     private let table = Atomic<UInt>(0)
 
     /// Returns a table from a key's byte value to its field index, or nil if the keys have to be found by name.

@@ -1,7 +1,7 @@
 import Foundation
 
-/// Reads and writes the standard types that have a built-in protobuf encoding, such as `String` and `Date`. It finds
-/// them by comparing types with `==`, because a cast to `ProtobufScalar` would take longer than the encoding itself.
+/// Reads and writes the standard types that have a built-in protobuf encoding, such as `String` and `Date`. Types are
+/// recognized with `==`, because a dynamic cast to `ProtobufScalar` would take longer than the encoding itself.
 enum ProtobufKnown {
     /// - Parameter other: reads a value of any other type.
     static func read<Value>(

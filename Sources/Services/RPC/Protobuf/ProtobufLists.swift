@@ -1,4 +1,4 @@
-/// An array, set or dictionary, whose elements are repeated fields of the enclosing message.
+/// An array, set or dictionary. On the wire, its elements are the values of one repeated protobuf field.
 protocol ProtobufReadableList {
     /// - Parameter memory: uninitialized memory for one value of this type.
     static func read(
@@ -29,7 +29,7 @@ extension Array: ProtobufReadableList where Element: Decodable {
                     try reader.charge(MemoryLayout<Scalar>.stride)
                     list.append(try Scalar.read(slot, element))
                 }
-                // `Scalar` is `Element`, but the compiler cannot know that.
+                // The cast is safe because `Scalar` and `Element` are the same type, which the compiler cannot see.
                 return unsafeBitCast(list, to: [Element].self)
             }
             return try scalars(scalar)

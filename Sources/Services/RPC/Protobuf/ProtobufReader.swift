@@ -41,7 +41,8 @@ final class ProtobufReader {
         }
         let reader = ProtobufReader(bytes.count)
         let own = reader.push(ProtobufSlot(bits: 1))
-        // The slots point into `bytes`, which is valid only in this call. Drop them in case a type kept the decoder.
+        // A decoded value may keep its decoder, but the slots point into `bytes`, which is valid only during this call.
+        // Empty the stack on return, so that such a decoder cannot read through dangling pointers.
         defer { reader.memory.pointee.used = 0 }
         try reader.scan(bytes, field.pointee.message!)
         return try reader.fields(type, field, own)
@@ -73,7 +74,7 @@ final class ProtobufReader {
         index < memory.pointee.used ? memory.pointee.slots[index] : ProtobufSlot()
     }
 
-    /// Charges list elements to the memory budget, and throws once it is exhausted.
+    /// Subtracts `bytes` from the memory budget for decoded list elements, and throws if the budget is exceeded.
     @inline(__always)
     func charge(_ bytes: Int) throws {
         memory.pointee.allowance -= bytes
@@ -84,7 +85,7 @@ final class ProtobufReader {
 
     // MARK: Messages
 
-    /// Pushes a `ProtobufSlot` for each field of `shape`, and stores in it that field's value or location in `bytes`.
+    /// Scans the message in `bytes`, and pushes one `ProtobufSlot` per field of `shape` with its value or location.
     private func scan(_ bytes: UnsafeRawBufferPointer, _ shape: ProtobufShape.Pointer) throws {
         let fields = shape.pointee.fields
         reserve(fields.count)
@@ -131,7 +132,7 @@ final class ProtobufReader {
                 debugDescription: "it is not written as \(field.pointee.schema.word)."))
     }
 
-    /// Decodes a scanned message. `own` is the stack index of the message's slot, which the slots of its fields follow.
+    /// Decodes a scanned message. Its slot is at stack index `own`, and the slots of its fields start at `own + 1`.
     private func fields<Value: Decodable>(
         _ type: Value.Type, _ field: ProtobufField.Pointer, _ own: Int
     ) throws -> Value {
@@ -140,7 +141,7 @@ final class ProtobufReader {
         return try Value(from: ProtobufDecoder(reader: self, field: field, own: own))
     }
 
-    /// Scans a nested message, and calls `body` with the stack index of its slot, which the slots of its fields follow.
+    /// Scans a nested message and calls `body` with the stack index of the message's slot. Its fields' slots come next.
     func message<Result>(
         _ slot: ProtobufSlot, _ field: ProtobufField.Pointer, _ body: (Int) throws -> Result
     ) throws -> Result {

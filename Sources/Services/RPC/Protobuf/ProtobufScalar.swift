@@ -1,6 +1,6 @@
 import Foundation
 
-/// A type that protobuf encodes as a scalar field.
+/// A type that reads and writes its protobuf field directly, without going through a `Decoder` or an `Encoder`.
 protocol ProtobufScalar: Codable {
     func write(_ field: ProtobufField.Pointer, to writer: ProtobufWriter) throws
     /// - Parameter slot: the field's value or location, which is all zeros if the field is missing.

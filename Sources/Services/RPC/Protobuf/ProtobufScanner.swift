@@ -5,7 +5,7 @@ struct ProtobufSlot {
     /// The numeric value, or the address of the bytes.
     var bits: UInt64 = 0
     var length: UInt32 = 0
-    /// The number of times that the field occurs in the message.
+    /// The number of occurrences of a message or list field. For a scalar field, it is 1 if the field is present.
     var count: UInt32 = 0
 
     var bytes: UnsafeRawBufferPointer {
@@ -36,7 +36,7 @@ struct ProtobufScanner {
         let start: UnsafeRawPointer
     }
 
-    /// The start of the next field.
+    /// The address of the next unread byte.
     private(set) var at: UnsafeRawPointer
     let end: UnsafeRawPointer
 
@@ -144,7 +144,7 @@ struct ProtobufScanner {
     }
 }
 
-/// A malformed message. The reader, which knows the field names, converts this to a `DecodingError`.
+/// The error for a malformed message. `ProtobufReader`, which knows the field names, converts it to a `DecodingError`.
 struct ProtobufMalformed: Error {
     let number: Int?
     let reason: String

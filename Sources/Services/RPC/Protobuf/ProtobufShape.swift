@@ -3,11 +3,11 @@ struct ProtobufShape {
     typealias Pointer = UnsafePointer<ProtobufShape>
 
     let name: String
-    /// Whether this is a wrapper message with the one field `value`, for a non-struct type such as `Int`.
+    /// Whether this message only wraps a non-struct type, such as `Int` or an optional, in one field named `value`.
     let isBox: Bool
     let fields: UnsafeBufferPointer<ProtobufField>
     let keys = ProtobufKeys()
-    /// The index in `fields` for each field number, or -1 if it is unused. Numbers above `maximumDense` are searched.
+    /// Maps field numbers up to `maximumDense` to indices in `fields`, or to -1 if no field has that number.
     private let dense: UnsafeMutableBufferPointer<Int16>
 
     static let maximumDense = 1024
@@ -41,16 +41,16 @@ struct ProtobufField {
     enum Form: UInt8 {
         case varint, fixed32, fixed64, text, bytes, date, message, map, repeated
 
-        /// Whether the field is a message on the wire. If such a field occurs twice, both occurrences count.
+        /// Whether the field is a message on the wire. Multiple occurrences of such a field are merged, not replaced.
         var isMessage: Bool { self == .message || self == .date || self == .map }
     }
 
     let name: String
     let number: Int
     let form: Form
-    /// The field number and wire type; 0 for an element of a packed list, which has no tag.
+    /// The protobuf tag, `number << 3 | wire`; 0 for an element of a packed list, which has no tag.
     let tag: UInt32
-    /// Whether zero is written instead of omitted, as it must be for an optional or a list element.
+    /// Whether a zero or empty value is written instead of omitted. Optionals and list elements need this.
     let writesZero: Bool
     let isOptional: Bool
     /// The schema of the value, or of a list's elements.

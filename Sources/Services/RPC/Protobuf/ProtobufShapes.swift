@@ -9,7 +9,7 @@ struct ProtobufShapes {
 
     private static let known = Locked<[ObjectIdentifier: Known]>([:])
 
-    /// Returns the root field of a type, which has no tag and stands for the whole message.
+    /// Returns the layout of `type` as a synthetic field that has no tag and represents the whole top-level message.
     ///
     /// - Throws: `TypeSchema.Unknown` for a type without a schema, or with field numbers that protobuf does not allow.
     static func of(_ type: any Decodable.Type) throws(TypeSchema.Unknown) -> ProtobufField.Pointer {
@@ -28,7 +28,7 @@ struct ProtobufShapes {
             ProtobufField(
                 name: shape.pointee.name, number: 0, form: .message, tag: 0, writesZero: true, isOptional: false,
                 schema: schema, message: shape, element: nil, packed: nil))
-        // If another thread has cached this type meanwhile, use its result, because its callers may already hold it.
+        // If another thread has cached this type meanwhile, return the cached pointer, which may already be in use.
         return known.withLock {
             let kept = $0[id] ?? Known(root: root)
             $0[id] = kept

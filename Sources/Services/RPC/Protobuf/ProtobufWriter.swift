@@ -6,7 +6,7 @@ final class ProtobufWriter {
         var start: UnsafeMutableRawPointer
         var count = 0
         var capacity: Int
-        /// Set if the value of the open message field encoded itself as nil. `close` then removes the field again.
+        /// Set if the nested message that is being written encoded itself as nil. `close` then discards its field.
         var sawNil = false
         var depth = 0
     }
@@ -128,6 +128,6 @@ final class ProtobufWriter {
         }
     }
 
-    /// Makes `close` discard the open field.
+    /// Records that the nested message being written is nil, so that `close` removes its field from the output.
     func markNil() { memory.pointee.sawNil = true }
 }

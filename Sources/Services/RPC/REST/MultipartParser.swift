@@ -13,7 +13,7 @@ package struct MultipartParser {
 
     private enum State { case preamble, head, content }
 
-    /// The limit of the preamble, and of the header fields of each part.
+    /// The maximum size of the text before the first boundary, and of the header fields of each part.
     package static let maxHeadBytes: Int = 8_192
 
     private let delimiter: [UInt8]
@@ -26,7 +26,7 @@ package struct MultipartParser {
     /// The number of leading bytes in `buffer` that have been searched without a match.
     private var searched: Int = 0
 
-    /// - Throws: `Problem` 415 for another type, and 400 without a boundary of 1 to 200 bytes.
+    /// - Throws: `Problem` 415 unless the type is `multipart/form-data`; 400 unless its boundary has 1 to 200 bytes.
     package init(contentType: String?, maxParts: Int) throws {
         let type = HeaderValue(contentType ?? "")
         guard type.essence == "multipart/form-data" else {
@@ -43,9 +43,9 @@ package struct MultipartParser {
         buffer.writeImmutableBuffer(bytes)
     }
 
-    /// Returns nil if it needs more bytes.
+    /// Returns the next event, or nil if more input must be appended first.
     ///
-    /// - Throws: `Problem` 400 for invalid syntax, and 413 beyond a limit. Further calls throw the same.
+    /// - Throws: `Problem` 400 for invalid syntax, or 413 if a limit is exceeded. Later calls throw the same error.
     package mutating func next() throws -> Event? {
         let isFound: Bool = search()
         if state == .content, searched > 2 {
@@ -102,7 +102,7 @@ package struct MultipartParser {
             while index < end, let base = bytes.baseAddress, let found = memchr(base + index, 0x0D, end - index) {
                 index = base.distance(to: UnsafeRawPointer(found)) + 1
                 guard memcmp(found, pattern, pattern.count) == 0 else { continue }
-                // It is a boundary only if "--" or white space follows. Otherwise it is content that looks like one.
+                // A match is a boundary only if "--" or white space follows it. Any other match is ordinary content.
                 let rest: Slice<UnsafeRawBufferPointer> = bytes.dropFirst(index - 1 + pattern.count)
                 if isHead || rest.starts(with: "--".utf8) || " \t\r".utf8.contains(rest.first ?? 0) { return index - 1 }
             }

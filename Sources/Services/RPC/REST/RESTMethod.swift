@@ -2,7 +2,7 @@ import ApusText
 import Foundation
 package import NIOCore
 
-/// Adapts a method to REST, where its input comes from the path, the query and the body.
+/// Serves an RPC method over REST, building the method's input from the request's path, query and body.
 package struct RESTMethod: Sendable {
     let handler: RPCHandler
     /// The path template. Routers and OpenAPI treat `/a/{x}` and `/a/{y}` as one path, so methods whose paths differ
@@ -54,7 +54,7 @@ package struct RESTMethod: Sendable {
     ///   - query: the raw query string.
     ///   - body: JSON; an empty body counts as an empty object.
     /// - Returns: JSON; nil when the method returns `NoContent`.
-    /// - Throws: `Problem`, which names the field, or what the handler throws.
+    /// - Throws: a `Problem` that names the invalid input field, or the handler's error.
     package func answer(path: [String], query: String, body: ByteBuffer) async throws -> ByteBuffer? {
         let result = try await call(try input(path, query, body))
         return handler.output == NoContent.self ? nil : result
@@ -85,11 +85,11 @@ package struct RESTMethod: Sendable {
         return payload
     }
 
-    /// Returns whether a member of the query or body repeats a path parameter, and throws if the values differ.
+    /// Returns whether the query or body field `name` is also a path parameter. Throws if the two values conflict.
     private func repeats(_ path: [String], _ name: String, _ value: @autoclosure () -> String) throws -> Bool {
         guard let index = route.members.firstIndex(of: name) else { return false }
         let (text, given): (String, String) = (value(), path[index])
-        // Swift writes a UUID in upper case, and most other languages in lower case.
+        // Compare UUIDs ignoring case: Swift writes them in upper case, and most other languages in lower case.
         let isSameID: Bool = UUID(uuidString: text)?.uuidString == given.uppercased()
         if text.isEmpty || text == given || isSameID { return true }
         throw Problem.unprocessable("\"\(name)\" differs from its value in the path.", field: name)
@@ -115,7 +115,7 @@ package struct RESTMethod: Sendable {
     private func members(_ pairs: [(name: String, value: String)]) throws -> [(name: String, value: JSONFragment)] {
         var (names, values): ([String], [String: [String]]) = ([], [:])
         for (name, value) in pairs {
-            // Ignore repetitions of a parameter that the schema does not know, so that they do not cause an error.
+            // Keep only the first value of a parameter that is not in the schema, so that repeating it is not an error.
             if values[name] != nil, schema != nil, field(name) == nil { continue }
             if values[name] == nil { names.append(name) }
             values[name, default: []].append(value)

@@ -17,7 +17,7 @@ enum RESTValue {
         return element
     }
 
-    /// Returns whether an empty query parameter (`?a=`) is a value of this schema. Otherwise it counts as absent.
+    /// Returns whether an empty query parameter (`?a=`) is a valid value of `schema`. If not, it is treated as absent.
     static func canBeEmpty(_ schema: TypeSchema?) -> Bool {
         [.string, .bytes, nil].contains(element(of: schema) ?? schema)
     }

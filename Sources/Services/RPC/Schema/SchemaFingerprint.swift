@@ -1,7 +1,8 @@
 import ApusPlacement
 import ApusPrimitives
 
-/// The hashes of a method's input and output schemas. Peers encode fields by number only if their hashes match.
+/// The hashes of a method's input and output schemas. A client and a server use protobuf field numbers only if their
+/// hashes match, and otherwise identify fields by name.
 ///
 /// The hashes cover the names, numbers and types of all fields, but not the names of the types themselves.
 struct SchemaFingerprint: Equatable, Sendable {
@@ -10,7 +11,7 @@ struct SchemaFingerprint: Equatable, Sendable {
         let output: ObjectIdentifier
     }
 
-    /// The hash of every protoc-generated message. It is constant, since `.proto` field numbers do not change.
+    /// The one hash that all protoc-generated messages share, since `.proto` field numbers stay stable across versions.
     static let generated: UInt64 = 0
     private static let known: Locked<[Types: SchemaFingerprint]> = Locked([:])
 

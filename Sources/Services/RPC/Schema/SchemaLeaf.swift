@@ -9,8 +9,8 @@ protocol SchemaLeaf: Decodable {
 extension TypeSchema {
     /// Returns the schema and a placeholder value of a primitive type, such as `Int` or `Date`; nil for other types.
     package static func leaf(_ type: any Any.Type) -> (schema: TypeSchema, empty: any Decodable)? {
-        // `JSONValue` is a special case instead of a `SchemaLeaf`. With that conformance in this module, the check for
-        // breaking API changes would wrongly report the members of `JSONValue` as removed.
+        // `JSONValue` is handled here instead of conforming to `SchemaLeaf`. If this module declared that conformance,
+        // the check for breaking API changes would wrongly report the members of `JSONValue` as removed.
         if type == JSONValue.self { return (.json, JSONValue.null) }
         return (type as? any SchemaLeaf.Type).map { ($0.leafSchema, $0.empty) }
     }

@@ -1,6 +1,6 @@
 import ApusPrimitives
 
-/// A decoder that infers a type's schema by returning an empty value for every field and recording the requests.
+/// A decoder that infers a type's schema. It records each field that the type decodes, and supplies an empty value.
 final class SchemaRecorder {
     private let name: String
     /// The enclosing types, for detecting recursion.
@@ -27,7 +27,7 @@ final class SchemaRecorder {
     /// newly listed cases would change the type of existing `.proto` fields from an integer to an enum.
     @TaskLocal static var findsAllCases: Bool = false
 
-    /// Returns whether `type` decodes only value types; false if that cannot be determined.
+    /// Returns whether `type` and everything that it decodes are value types; false if that cannot be determined.
     static func hasOnlyValues(_ type: any Decodable.Type) -> Bool {
         let met = Locked(false)
         let schema = $hasMetClass.withValue(met) { try? Self.schema(of: type, within: []) }
@@ -50,7 +50,7 @@ final class SchemaRecorder {
         } catch let error as TypeSchema.Unknown {
             throw TypeSchema.Unknown(place: "\(recorder.name).\(error.place)", reason: error.reason)
         } catch {
-            // Decoding failed, so later fields were not seen. Any of them may be a class, so `hasOnlyValues` must fail.
+            // The fields after the failure were not seen and may be classes, so make `hasOnlyValues` return false.
             Self.hasMetClass?.withLock { $0 = true }
             let example = (type as? any SchemaExample.Type)?.schemaExample
             guard example != nil || recorder.schema == .array(.json) && !needsValue else {
@@ -64,7 +64,8 @@ final class SchemaRecorder {
 
     private var result: TypeSchema { schema ?? .structure(.init(name: name, fields: fields)) }
 
-    /// Returns the schema and a placeholder of a `RawRepresentable` type, which might reject an empty value if decoded.
+    /// Returns the schema and a placeholder value of a `RawRepresentable` type, or nil if they cannot be determined.
+    /// The type is not decoded, because it might reject an empty raw value such as 0 or "".
     private static func enumeration<Value: RawRepresentable>(
         _ type: Value.Type, _ around: [ObjectIdentifier]
     ) throws(TypeSchema.Unknown) -> (TypeSchema, (any Decodable)?)? {
@@ -74,7 +75,7 @@ final class SchemaRecorder {
         let first = cases.first as? Value ?? (rawType.empty as? Value.RawValue).flatMap(Value.init(rawValue:))
         guard let value = first ?? firstCase(of: type) else { return nil }
         let values = cases.compactMap { $0 as? Value }
-        // A struct that wraps a raw value has that value's schema.
+        // Only an enum gets an enumeration schema. A `RawRepresentable` struct gets the schema of its raw value.
         let isEnumeration = Mirror(reflecting: value).displayStyle == .enum
         let schema = rawType.schema
         let enumeration = TypeSchema.Enumeration(
@@ -85,7 +86,7 @@ final class SchemaRecorder {
 
     private static func allCases<Value: CaseIterable>(of type: Value.Type) -> [Any] { Array(type.allCases) }
 
-    /// Returns the first case of an enum without payloads, which is all zeros in memory.
+    /// Creates the first case of an enum without associated values by zeroing memory, which is how that case is stored.
     private static func firstCase<Value>(of type: Value.Type) -> Value? {
         guard _isPOD(type), MemoryLayout<Value>.size <= 1 else { return nil }
         return withUnsafeTemporaryAllocation(of: Value.self, capacity: 1) { memory in
@@ -145,7 +146,7 @@ extension SchemaRecorder: Decoder {
         KeyedDecodingContainer(Fields(recorder: self))
     }
 
-    /// Records a list of arbitrary JSON values and throws, since the element types cannot be known without real input.
+    /// Records the schema as a list of any JSON values, then throws: the element types are unknown without real input.
     func unkeyedContainer() throws -> any UnkeyedDecodingContainer {
         schema = .array(.json)
         throw DecodingError.misfit([Never].self)
@@ -169,7 +170,7 @@ extension SchemaRecorder: Decoder {
         func decodeIfPresent<Value: Decodable>(_ type: Value.Type, forKey key: Key) throws -> Value? {
             try absent(type, key)
         }
-        // These overloads replace the standard library's default implementations, which would decode a value.
+        // Without these overloads, the standard library's defaults would decode a placeholder instead of returning nil.
         func decodeIfPresent(_ type: Bool.Type, forKey key: Key) throws -> Bool? { try absent(type, key) }
         func decodeIfPresent(_ type: String.Type, forKey key: Key) throws -> String? { try absent(type, key) }
         func decodeIfPresent(_ type: Double.Type, forKey key: Key) throws -> Double? { try absent(type, key) }

@@ -1,4 +1,4 @@
-/// Reads the cases and stored properties of a type from the Swift runtime. `Mirror` shows them only for a value.
+/// Reads the cases and stored properties of a type from the Swift runtime. Unlike `Mirror`, it needs no instance.
 ///
 /// The offsets follow Swift's stable 64-bit ABI: see `swift/ABI/Metadata.h` and `swift/RemoteInspection/Records.h`.
 package enum TypeMetadata {
@@ -21,7 +21,7 @@ package enum TypeMetadata {
         }
     }
 
-    /// Returns the cases of an enum without associated values, in declaration order; empty for other types.
+    /// Returns an enum's cases in declaration order; empty if any case has associated values or `type` is not an enum.
     package static func cases<Value>(of type: Value.Type) -> [(name: String, value: Value)] {
         guard isEnum(type) else { return [] }
         let payloadCases: UInt32 = descriptor(of: type).load(fromByteOffset: 20, as: UInt32.self) & 0xFF_FFFF

@@ -14,7 +14,7 @@ public indirect enum TypeSchema: Hashable, Sendable {
     case date
     /// Foundation's `Decimal`: a number in JSON, text elsewhere.
     case decimal
-    /// `JSONValue`, or an element of a list that a type decodes by hand. Only JSON-based protocols support it.
+    /// Any JSON: a `JSONValue`, or an element read from an unkeyed container. Only JSON-based protocols support it.
     case json
     /// An enumeration with raw values.
     case enumeration(Enumeration)
@@ -52,7 +52,7 @@ public indirect enum TypeSchema: Hashable, Sendable {
         public let isOptional: Bool
     }
 
-    /// The schema of a type cannot be inferred.
+    /// The error thrown when the schema of a type cannot be inferred.
     public struct Unknown: Error, Hashable, Sendable, CustomStringConvertible {
         /// The type or field that caused the error, such as `Order.lines`.
         public let place: String
@@ -65,10 +65,10 @@ public indirect enum TypeSchema: Hashable, Sendable {
 
     /// Infers the schema of a type from its `Decodable` conformance, and caches it.
     ///
-    /// Field numbers are the integer values of the coding keys (`enum CodingKeys: Int, CodingKey`), or else the
-    /// positions of the fields, so new fields must be added at the end.
+    /// Field numbers are the integer values of the coding keys (`enum CodingKeys: Int, CodingKey`). Without such keys,
+    /// fields are numbered by position, so add new fields at the end to keep the existing numbers.
     ///
-    /// - Throws: `Unknown` for a type that does not decode without valid input and has no `SchemaExample`.
+    /// - Throws: `Unknown` if the type cannot be decoded from empty values and does not conform to `SchemaExample`.
     public static func of(_ type: any Decodable.Type) throws(Unknown) -> TypeSchema {
         let id = ObjectIdentifier(type)
         if let schema = known.withLock({ $0[id] }) { return schema }
@@ -83,8 +83,8 @@ public indirect enum TypeSchema: Hashable, Sendable {
     }
 }
 
-/// Provides a valid value of a type that validates its input or decodes a list by hand, so that schemas can be inferred
-/// for it and for the types that contain it.
+/// A type that supplies a valid example value, so that schemas can be inferred for it and for types that contain it.
+/// Adopt this protocol if the type's `init(from:)` rejects empty values or reads from an unkeyed container.
 public protocol SchemaExample: Decodable {
     static var schemaExample: Self { get }
 }

@@ -1,6 +1,6 @@
 import Foundation
 
-/// Lossless JSON between two Swift programs: dates keep their fractions, and numbers may be infinite or NaN.
+/// Lossless JSON between two Swift programs: dates keep their fractional seconds, and numbers may be infinite or NaN.
 enum ExactJSON {
     static func encode(_ value: some Encodable) throws -> Data {
         let encoder = JSONEncoder()

@@ -21,7 +21,7 @@ struct GRPCWireConnection: WireConnection {
         settings.maxReceiveBytes = maxReplyBytes
         settings.mesh = mesh
         settings.maxIdle = WireConnections.maxIdle
-        // Keep the reconnect backoff short. The client's circuit breakers already keep calls from a failing instance.
+        // A short reconnect backoff is enough, as `ServiceClient`'s circuit breakers already avoid a failing instance.
         settings.backoff = ConnectionBackoff(
             initial: .milliseconds(50), maximum: .milliseconds(500), minimumConnectTimeout: .seconds(1))
         address = ServiceClient.authority(host, port)

@@ -3,7 +3,6 @@ import AsyncHTTPClient
 import NIOCore
 
 extension HTTPClient.Configuration {
-    /// The configuration for the calls of a `ServiceClient`.
     static var betweenServices: Self {
         var configuration = standard
         configuration.httpVersion = .http1Only
@@ -12,8 +11,8 @@ extension HTTPClient.Configuration {
         configuration.timeout.connect = .seconds(1)
         // Shorter than the servers' idle timeout, so that a request is not sent on a connection that is closing.
         configuration.connectionPool.idleTimeout = .seconds(20)
-        // Allow more connections than the default bulkhead allows calls. Excess calls then wait in the bulkhead, where
-        // metrics show them, instead of in the connection pool.
+        // Keep this above the default bulkhead's limit on concurrent calls. Excess calls then wait in the bulkhead,
+        // where metrics show them, instead of in the connection pool.
         configuration.connectionPool.concurrentHTTP1ConnectionsPerHostSoftLimit = 512
         return configuration
     }

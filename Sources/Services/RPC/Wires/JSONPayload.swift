@@ -29,7 +29,6 @@ struct JSONPayload: RPCPayload {
         try TypeSchema.listingCases { try JSONCoding.decode(type, fromChecked: json.bytes, strictly: isStrict) }
     }
 
-    /// Encodes `NoContent` as `null`.
     func encode(_ value: some Encodable) throws -> ByteBuffer {
         if value is NoContent { return ByteBuffer(bytes: JSONFragment.null.bytes) }
         return ByteBuffer(bytes: try MillisecondDates.encode(value) ?? JSONCoding.encodeQuickly(value))

@@ -13,12 +13,12 @@ package final class LocalEndpoint: Sendable {
 
     /// The endpoint's ID. It is random, because a host in another process may have the same name and address.
     package let token = (0..<2).map { _ in String(UInt64.random(in: 0 ... .max), radix: 36) }.joined()
-    /// The methods and the number of running calls. `close` releases the methods to break a retain cycle, because
-    /// their handlers may hold a client that holds this endpoint.
+    /// The methods (nil once closed) and the number of running calls. `close` releases the methods to break a retain
+    /// cycle: a method's handler may hold a client, which in turn holds this endpoint.
     private let state: Locked<(methods: LocalMethods?, calls: Int)>
     private let drained = Signal<Void>()
 
-    /// Registers the endpoint until it is closed.
+    /// Creates the endpoint and adds it to the process-wide table in which clients look it up, until `close` is called.
     package init(_ services: [RPCService]) {
         state = Locked((methods: LocalMethods(services), calls: 0))
         Self.all.withLock { $0[token] = self }
@@ -79,9 +79,8 @@ package final class LocalEndpoint: Sendable {
     }
 }
 
-/// The methods of an open endpoint.
 private final class LocalMethods: Sendable {
-    /// A method whose input and output contain no classes, so they can be passed without an encoded copy.
+    /// A method whose input and output contain no class references, so they need not be encoded to make a copy.
     private struct Direct {
         let input: ObjectIdentifier
         let output: ObjectIdentifier
@@ -121,8 +120,8 @@ private final class LocalMethods: Sendable {
         return values
     }
 
-    /// Runs a call with the task-locals of a remote call: the handler receives the caller's bearer token, but does not
-    /// inherit `Caller.current` or `PartitionRoute.current`.
+    /// Runs a call with the task-local values that it would have if it came over the network. The handler receives the
+    /// caller's bearer token, but does not inherit `Caller.current` or `PartitionRoute.current`.
     @inline(never)
     func runIsolated<Output>(
         _ name: String, _ input: some Encodable, returning output: Output.Type
@@ -146,7 +145,7 @@ private final class LocalMethods: Sendable {
 
 /// The payload of an in-process call, which holds the values without encoding them. The handler gets the input from
 /// `decode` and stores its output with `encode`. After that, `decode` returns the output to the caller.
-// Safe: the handler and the caller use it one after the other, and their types have been checked to match.
+// Safe: the handler and the caller never use the payload concurrently, and both have the same `Input` and `Output`.
 private final class LocalValues<Input, Output>: RPCPayload, @unchecked Sendable {
     private let input: Input
     private var output: Output?
@@ -158,7 +157,7 @@ private final class LocalValues<Input, Output>: RPCPayload, @unchecked Sendable 
         hasOutput ? decodeOutput() : unsafeBitCast(input, to: type)
     }
 
-    /// Returns the output. Inlined into `decode`, it would add a runtime metadata lookup to decoding the input too.
+    /// Returns the output. This is kept out of `decode`, so that decoding the input avoids a runtime metadata lookup.
     @inline(never)
     private func decodeOutput<Value>() -> Value {
         unsafeBitCast(output!, to: Value.self)
