@@ -15,7 +15,7 @@ extension Gateway {
         var group: (any EventLoopGroup)?
         /// The listeners that have no socket yet, because they have no usable TLS certificate.
         var closed: [ListenerSetup] = []
-        /// The reason why the files of an `UpstreamTLS` cannot be used, for each one that failed to load.
+        /// The error message for each `UpstreamTLS` whose files failed to load.
         var upstreamFaults: [UpstreamTLS: String] = [:]
         /// The `FileStamp` of each upstream TLS file as last read, by path. Empty unless the gateway watches the files.
         var upstreamFiles: [String: FileStamp] = [:]
@@ -23,15 +23,16 @@ extension Gateway {
         var setups: [ListenerSetup] { sockets.map(\.setup) + closed }
     }
 
-    /// Replaces the routes; waits until the gateway runs. Requests in flight complete as they began.
+    /// Waits until the gateway is running, then replaces the routes. Requests in flight finish with the old routes.
     ///
     /// - Throws: `GatewayError` when a file cannot be used or the gateway has ended. A failed update changes nothing.
     public func update(routes: [GatewayRoute]) async throws {
         try await update(routing: Routing(routes), settings: nil)
     }
 
-    /// Replaces the settings, except `threads` and `eventLoopGroup`; waits until the gateway runs. Listeners whose
-    /// address stays keep their socket. The connections of a removed or changed listener end after their requests.
+    /// Waits until the gateway is running, then replaces the settings, except `threads` and `eventLoopGroup`. A
+    /// listener keeps its socket if its address is unchanged. The connections of a removed or changed listener are
+    /// closed once their current requests have finished.
     ///
     /// - Throws: `GatewayError` for an invalid value, a file that cannot be used, an address that is taken, or when
     ///   the gateway has ended. A failed update changes nothing.
@@ -174,7 +175,7 @@ extension Gateway {
 }
 
 extension GatewayListener {
-    /// Returns whether this listener accepts the same connections as `old`, so that those can stay open.
+    /// Returns whether this listener admits clients by the same rules as `old`, so that open connections can be kept.
     fileprivate func admitsLike(_ old: GatewayListener) -> Bool {
         continues(old) && name == old.name && tls?.clientCertificates == old.tls?.clientCertificates
             && expectsProxyProtocol == old.expectsProxyProtocol

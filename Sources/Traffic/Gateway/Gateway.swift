@@ -11,9 +11,9 @@ public import ServiceLifecycle
 
 /// A reverse proxy for HTTP/1.1, HTTP/2, gRPC and WebSocket, in front of the instances of services.
 ///
-/// Requests and responses are streamed with bounded buffers. Requests that are safe to retry are tried on another
-/// instance when one fails; failing instances are ejected for a while. The gateway's own errors are problems (RFC
-/// 9457). It also serves `/livez`, `/readyz` and `/metrics`.
+/// Requests and responses are streamed with bounded buffers. When an instance fails, requests that are safe to retry go
+/// to another instance, and failing instances are ejected for a while. The gateway reports its own errors as problem
+/// details (RFC 9457). The gateway also serves `/livez`, `/readyz` and `/metrics`.
 public final class Gateway: Service {
     let core: GatewayCore
     let configuration: Locked<Configuration>
@@ -25,8 +25,8 @@ public final class Gateway: Service {
 
     /// - Parameters:
     ///   - directory: provides the instances; the caller runs it.
-    ///   - metrics: served at `/metrics`; without it, metrics go to the process's backend and `/metrics` does not
-    ///     exist.
+    ///   - metrics: the registry to serve at `/metrics`. With nil, metrics go to the process's metrics backend, and
+    ///     `/metrics` does not exist.
     ///   - health: more checks for `/readyz`.
     public convenience init(
         routes: [GatewayRoute], directory: ServiceDirectory, settings: GatewaySettings = GatewaySettings(),
@@ -70,7 +70,7 @@ public final class Gateway: Service {
 
     /// The address of the listener with this name; waits until the gateway listens.
     ///
-    /// - Throws: `GatewayError` when it cannot listen or has no such open listener, `CancellationError`.
+    /// - Throws: `GatewayError` if the gateway cannot listen or has no such open listener, or `CancellationError`.
     public func boundAddress(of listener: String) async throws -> SocketAddress {
         _ = try await listening.value
         let socket = configuration.withLock { $0.sockets }.first { $0.setup.listener.name == listener }
@@ -139,7 +139,7 @@ public final class Gateway: Service {
         }
         reminder.cancel()
         configuration.withLock { $0.group = nil }
-        // Wait for a running configuration update to release `updating`, since it still needs the event loops.
+        // Wait for any configuration update in progress to finish, because the update still needs the event loops.
         await Task { try? await updating.withPermit {} }.value
         await close(configuration.withLock { $0.sockets })
         await drain(workers)

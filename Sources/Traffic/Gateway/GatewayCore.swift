@@ -15,11 +15,12 @@ final class GatewayCore: Sendable {
     let origin: SharedOrigin
     let names: NameCache
     let endpointHealth: HealthTable = HealthTable()
-    /// Finds the mesh identity of an address. Nil without a service registry, and in a sidecar, which does not use it.
+    /// Looks up the mesh identity of an address. Nil in a sidecar, and in a gateway that has no service directory.
     let meshAddresses: MeshAddresses?
     let acme: ACMEManager = ACMEManager()
     let canaries: CanaryStorage = CanaryStorage()
-    /// The most client connections that fit the open-file limit. Each may need a second descriptor for the service.
+    /// The maximum number of client connections that the open-file limit allows. Each client counts as two file
+    /// descriptors, because it may also need a connection to a service.
     let possibleConnections = (FileLimit.current - reservedFiles) / 2
     private let connections = Locked(0)
     /// The gauge of open connections. It is set under the lock of `connections`, so that an event loop cannot overwrite

@@ -1,4 +1,4 @@
-/// Why a gateway cannot run.
+/// An error that prevents a gateway from starting or from applying an update.
 public struct GatewayError: Error, CustomStringConvertible {
     public struct Code: Hashable, Sendable {
         private let name: String

@@ -35,7 +35,6 @@ final class GatewayMetrics {
     }
 }
 
-/// The metrics of one pair of route and service.
 final class RouteMetrics {
     private let labels: [(String, String)]
     private let factory: any MetricsFactory

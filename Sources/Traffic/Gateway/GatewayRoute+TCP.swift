@@ -10,11 +10,11 @@ extension GatewayRoute {
     /// Returns a route that forwards the connections of a listener byte for byte, including their TLS if they use it.
     ///
     /// Only `maxAttempts` (for connecting), `tls`, `access` and `timeout` (as the idle timeout) apply to this route.
-    /// A TCP connection has no credentials, so it is closed if `access` or `GatewaySettings.access` requires any.
+    /// A TCP connection carries no credentials, so it is closed if `access` or `GatewaySettings.access` requires them.
     ///
     /// - Parameters:
     ///   - listener: the name of a listener. The gateway throws a `GatewayError` if it has no such listener.
-    ///   - serverNames: names like `db.example` or `*.example`, of which the TLS server name (SNI) must match one. An
+    ///   - serverNames: patterns like `db.example` or `*.example`. The TLS server name (SNI) must match one of them. An
     ///     empty list matches all connections that no other route matches.
     public static func tcp(on listener: String, serverNames: [String] = [], to service: String) -> GatewayRoute {
         GatewayRoute(TCPMatch(listener: listener, serverNames: serverNames, terminatesTLS: false), to: service)
@@ -49,7 +49,7 @@ extension GatewayPolicy.Route {
 }
 
 extension GatewayPolicy {
-    /// Converts the TCP routes in `routes`, and builds the `serverNames` tables that select them.
+    /// Strips the HTTP-only options from the TCP routes, and builds the `serverNames` tables that select those routes.
     ///
     /// - Parameter given: the `GatewayRoute`s that `routes` was built from, in the same order.
     mutating func addTCPRoutes(of given: [GatewayRoute]) {

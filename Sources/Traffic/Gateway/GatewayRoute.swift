@@ -15,8 +15,8 @@ public struct GatewayRoute: Sendable, Hashable {
     public var service: String
     /// The allowed methods; nil means all. Other methods get 405.
     public var methods: [String]?
-    /// The time that the service has to begin its response, counted from the last byte of the request. A shorter
-    /// `apus-timeout-ms` of the client is honoured.
+    /// The time that the service has to begin its response, counted from the last byte of the request. A client can
+    /// shorten this time with the `apus-timeout-ms` header.
     public var timeout: Duration
     /// The size and time limits with which this route overrides those of `GatewaySettings`.
     public var limits: RouteLimits = RouteLimits()
@@ -32,8 +32,8 @@ public struct GatewayRoute: Sendable, Hashable {
     /// With `Balancing.consistentHash`, the header whose value is hashed to choose the instance. If this is nil or the
     /// header is missing, the request's path is hashed instead.
     public var routingHeader: String?
-    /// The key by which requests to a partitioned service find their partition. A request without that key goes to any
-    /// partition. With nil, all requests go to partition 1. Services without partitions ignore it.
+    /// Where to find the key that selects a request's partition. A request without the key goes to any partition. If
+    /// this property is nil, all requests go to partition 1. It has no effect on a service without partitions.
     public var partitionKey: PartitionKeySource?
     /// The route's CORS policy; nil uses `GatewaySettings.cors`.
     public var cors: CORSPolicy?

@@ -31,8 +31,8 @@ public struct GatewaySettings: Sendable {
     public var parkingThreshold: Int = 512
     /// The maximum number of requests in flight on one HTTP/2 connection; further ones get REFUSED_STREAM.
     public var maxConcurrentStreams: Int = 128
-    /// How many resets, settings, pings and the like an HTTP/2 peer may send. The limits on headers are derived from
-    /// `maxHeaderBytes` and `maxHeaderFields`.
+    /// The limits on how many resets, settings, pings and similar frames an HTTP/2 peer may send. The HTTP/2 header
+    /// limits are derived from `maxHeaderBytes` and `maxHeaderFields`.
     public var http2Limits = HTTP2Limits()
     /// The maximum size of a request line with its headers; a longer one gets 431.
     public var maxHeaderBytes: Int = 16 << 10
@@ -43,21 +43,22 @@ public struct GatewaySettings: Sendable {
     /// The maximum size of a request body; a longer one gets 413. `Int.max` means no limit, and 0 rejects every body.
     /// A route can override it; see `RouteLimits`.
     public var maxBodyBytes: Int = 1 << 20
-    /// Bytes of pipelined requests to buffer while a response is pending; reading pauses above it.
+    /// The number of bytes of pipelined requests to buffer while a response is pending. Above that, reading pauses.
     public var maxPipelinedBytes: Int = 16 << 10
     /// The maximum size of the headers in a service's response. If they are longer, the client gets 502.
     public var maxResponseHeaderBytes: Int = 64 << 10
     /// A request body up to this size is kept until the response begins, so that the request can be retried.
     public var maxReplayBytes: Int = 64 << 10
-    /// The number of bytes buffered for one peer above which reading from the other peer pauses.
+    /// The backpressure threshold: when more bytes than this wait to be sent to one side, reading from the other side
+    /// (the client or the service) pauses.
     public var highWaterBytes: Int = 64 << 10
-    /// The number of buffered bytes at which reading resumes.
+    /// The number of unsent bytes at which reading resumes after `highWaterBytes` has paused it.
     public var lowWaterBytes: Int = 32 << 10
 
     /// The maximum time from the first byte of a request to the end of its headers. A slower client gets 408.
     public var headerTimeout: Duration = .seconds(10)
-    /// The longest silence of a client that is sending a request body; it then gets 408. The whole upload can take
-    /// any time.
+    /// How long a client may pause while it sends a request body before it gets 408. The total duration of the upload
+    /// is not limited.
     public var bodyTimeout: Duration = .seconds(60)
     /// How long a connection may be idle between requests.
     public var idleTimeout: Duration = .seconds(60)
@@ -67,9 +68,9 @@ public struct GatewaySettings: Sendable {
     /// How long a WebSocket, a tunnel or a gRPC call may be silent in both directions. `maxBodyBytes` and `bodyTimeout`
     /// do not apply to them.
     public var streamIdleTimeout: Duration = .seconds(3600)
-    /// How long to keep reading a connection after its last response. Closing it with unread input would cause a TCP
-    /// reset, which can discard the response. For a client that is still sending, the time is extended to at most 30
-    /// seconds, as long as the client does not pause for more than 5 seconds.
+    /// How long to keep reading from a connection after its last response. Closing a socket with unread input causes a
+    /// TCP reset, which can make the client lose the response. If the client is still sending, reading continues for up
+    /// to 30 seconds, or until the client pauses for more than 5 seconds.
     public var lingerTimeout: Duration = .seconds(1)
     /// How long the gateway goes on serving at a graceful shutdown while `/readyz` fails, so that load balancers can
     /// take it out of rotation. `drainTimeout` begins afterwards.
@@ -82,16 +83,16 @@ public struct GatewaySettings: Sendable {
     /// The maximum number of idle connections to each instance, per thread.
     public var maxIdlePerInstance: Int = 64
     /// Whether plaintext HTTP/1 connections to a `ServiceHost` in the same process use memory instead of a socket. The
-    /// host must have `requestsOnEventLoop` set. Its end of such a connection runs on the gateway's event loops, so
-    /// `eventLoopGroup` must be set to a group that outlives the host.
+    /// host must have `requestsOnEventLoop` set. The host's side of such a connection runs on the gateway's event
+    /// loops, so `eventLoopGroup` must be set to a group that outlives the host.
     public var connectsInProcess = false
     /// How long to keep an idle connection to an instance.
     public var upstreamIdleTimeout: Duration = .seconds(30)
-    /// The longest time that a pooled connection may have been idle to be used for a request that is unsafe to retry.
-    /// After a longer time, the instance might close the connection just as the request is sent.
+    /// A request that is unsafe to retry reuses a pooled connection only if the connection has been idle for at most
+    /// this long. An instance might close a connection that has been idle longer just as the request is sent.
     public var unsafeReuseLimit: Duration = .seconds(1)
-    /// The time between two lookups of an instance whose host is a DNS name, from 10 ms to 24 hours. Each address of
-    /// the name is an endpoint.
+    /// The interval between DNS lookups for an instance whose host is a DNS name, from 10 ms to 24 hours. Each address
+    /// that the name resolves to is a separate endpoint.
     public var dnsRefreshInterval: Duration = .seconds(5)
     package var resolver: NameResolver = .system
     /// How an instance is chosen for each request.
@@ -106,14 +107,14 @@ public struct GatewaySettings: Sendable {
     /// Paths that are never routed, whatever the routes say; services keep their internal endpoints below them.
     public var hiddenPrefixes: [String] = ["/internal"]
     /// Whether to take the client's address, scheme, host and port from `X-Forwarded-*` or `Forwarded`, and to pass
-    /// these headers on. Set it only for a gateway behind another proxy; otherwise they are replaced. If
-    /// `AddressRules.trustedProxies` lists any networks, only peers in them are trusted.
+    /// these headers on. If false, the gateway replaces these headers. Enable this only behind another proxy. If
+    /// `AddressRules.trustedProxies` lists any networks, only peers in those networks are trusted.
     public var trustForwarded: Bool = false
     /// The CORS policy for routes without their own, and for the gateway's own responses. Nil: the gateway adds no CORS
     /// headers, and services can add their own.
     public var cors: CORSPolicy?
-    /// Additional domain names to accept in the `Host` of plaintext requests over the loopback, which the gateway
-    /// checks to prevent DNS rebinding; see docs/guides/network/security.md. `*` matches any text.
+    /// Additional domain names to accept in the `Host` header. To prevent DNS rebinding, the gateway checks `Host` in
+    /// plaintext requests over the loopback; see docs/guides/network/security.md. `*` matches any text.
     public var allowedHosts: [String] = []
     /// Additional origins whose web pages are exempt from the gateway's check for cross-site requests. `*` matches any
     /// text. Origins that a route's CORS policy allows need not be listed.
@@ -128,9 +129,9 @@ public struct GatewaySettings: Sendable {
     public var via: String = "apus"
     /// Where the access log is written; nil disables it.
     public var accessLog: AccessLog?
-    /// The gateway's identity in the mesh: `MutualTLS(identity:)` or `MeshMember.tls`. Instances that are registered
-    /// with an identity are then called by mutual TLS and must prove that identity, and `/readyz` fails until the
-    /// gateway has its first certificate. Set this before the gateway runs.
+    /// The gateway's identity in the mesh: `MutualTLS(identity:)` or `MeshMember.tls`. If this is set, the gateway uses
+    /// mutual TLS for each instance that is registered with an identity, and verifies that identity. `/readyz` fails
+    /// until the gateway has its first certificate. Set this before the gateway runs.
     public var mutualTLS: MutualTLS?
 
     public init() {}

@@ -1,4 +1,3 @@
-/// Counts of a gateway's connections and requests at one moment.
 struct GatewaySnapshot: Sendable, Hashable {
     var clients = 0
     var instances = 0

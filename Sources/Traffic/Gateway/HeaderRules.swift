@@ -4,15 +4,15 @@ import ApusTraffic
 /// Changes to the headers of the requests or responses of a route.
 ///
 /// Values can contain variables, such as `$remote_addr` and `${http_user_agent}`; docs/guides/traffic/gateway.md lists
-/// them. A header whose variables leave it empty is not sent.
+/// them. A header is not sent if its value is empty after the variables are expanded.
 public struct HeaderRules: Hashable, Sendable {
     private(set) var changes: HeaderChanges = HeaderChanges()
 
     /// - Parameters:
-    ///   - set: headers that replace those of the same name. In a request this can be `Host`.
+    ///   - set: headers that replace those of the same name. In a request, `Host` may be one of them.
     ///   - add: headers that are added to those of the same name.
-    /// - Throws: `GatewayError` for an invalid name or value, and for a header that frames the message or concerns
-    ///   its connection.
+    /// - Throws: `GatewayError` for an invalid name or value, and for a framing or hop-by-hop header, such as
+    ///   `Content-Length` or `Connection`.
     public init(
         set: KeyValuePairs<String, String> = [:], add: KeyValuePairs<String, String> = [:], remove: [String] = []
     ) throws(GatewayError) {

@@ -1,7 +1,7 @@
 import ApusTraffic
 import NIOCore
 
-/// The size and time limits of one route. Each that is not nil overrides the `GatewaySettings` property of its name.
+/// The size and time limits of one route. A limit that is set overrides the `GatewaySettings` limit of the same name.
 public struct RouteLimits: Hashable, Sendable {
     /// A timeout that does not expire in practice: ten years.
     public static let unlimitedTime: Duration = .seconds(10 * 365 * 86_400)
@@ -9,16 +9,15 @@ public struct RouteLimits: Hashable, Sendable {
     /// The maximum size of a request body in bytes; a larger one gets 413. `Int.max` means no limit, and 0 rejects
     /// every body.
     public var maxBodyBytes: Int?
-    /// The longest silence of a client that is sending a request body; it then gets 408.
+    /// How long a client may pause while it sends a request body before it gets 408.
     public var bodyTimeout: Duration?
     /// The longest time for which a response that has begun may make no progress.
     public var stallTimeout: Duration?
-    /// The longest silence in an upgraded connection, a tunnel or a gRPC call.
+    /// How long an upgraded connection, a tunnel or a gRPC call may be idle in both directions.
     public var streamIdleTimeout: Duration?
 
     public init() {}
 
-    /// The limits in force for a route, with times converted to NIO's `TimeAmount`.
     struct Resolved {
         var maxBodyBytes: Int
         let body: TimeAmount

@@ -1,7 +1,7 @@
 import ApusPrimitives
 import NIOCore
 
-/// Runs the async work of request filters, and delivers each result to the event loop unless that has shut down.
+/// Runs the async work of request filters, and delivers each result to the event loop if the loop is still running.
 final class FilterTasks: Sendable {
     private let cancellations = Locked<[ObjectIdentifier: @Sendable () -> Void]>([:])
 
@@ -12,7 +12,8 @@ final class FilterTasks: Sendable {
         cancellations.withLock { $0[id] = { promise.fail(CancellationError()) } }
         Task {
             let value = await work()
-            // Call `execute` under the lock, so that `abandon` and the loop's shutdown cannot come after the check.
+            // Hold the lock across the check and `execute`. Otherwise `abandon` could run between the two, and the
+            // event loop could shut down before it receives the result.
             cancellations.withLock {
                 guard $0.removeValue(forKey: id) != nil else { return }
                 promise.futureResult.eventLoop.execute { promise.succeed(value) }

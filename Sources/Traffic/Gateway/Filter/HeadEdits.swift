@@ -20,7 +20,7 @@ struct HeadEdits: Sendable {
             && target?.utf8.allSatisfy(ASCII.isTarget) != false && authority?.utf8.allSatisfy(ASCII.isTarget) != false
     }
 
-    /// Writes the edited fields, and the blank line.
+    /// Writes the header fields of `head` with these edits applied, followed by the blank line that ends a head.
     func write(_ head: some MessageHead, to out: inout ByteBuffer, keeps: (FieldKind) -> Bool) {
         head.bytes.withUnsafeReadableBytes { bytes in
             for field in head.fields where field.kind != .connection && !field.isNominated(in: bytes) {

@@ -20,7 +20,7 @@ struct Response {
         }
     }
 
-    /// The end-to-end fields, with names in lower case, without those that frame the body.
+    /// The header fields, with names in lower case. Hop-by-hop and framing fields such as `Content-Length` are omitted.
     var fields: [(name: String, value: String)] {
         head.fields.filter(\.kind.isEditable).map { (head.text($0.name).lowercased(), head.text($0.value)) }
     }

@@ -48,8 +48,8 @@ extension Request {
         }
     }
 
-    /// Whether the `X-Forwarded-*` headers in `head` can be trusted and forwarded. That is always so after an edit
-    /// (`received` is then set), because editing removes the untrusted ones.
+    /// Whether the `X-Forwarded-*` headers in `head` can be trusted and forwarded. This is always true once the head
+    /// has been edited (`received` is not nil), because `edit` removes these headers if the peer is untrusted.
     var trustsForwarded: Bool { received != nil || isFromTrustedProxy }
 
     private func rewritten(by edits: HeadEdits) -> ByteBuffer {

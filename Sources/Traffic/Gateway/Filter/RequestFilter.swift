@@ -9,12 +9,13 @@ enum Verdict {
     /// Continues with the next filter, or forwards to the service.
     case pass
     case reply(LocalReply)
-    /// The filter must call `Request.resume` within `stallTimeout`. The body is buffered until then.
+    /// Defers the decision. The filter must call `Request.resume` within `stallTimeout`, and the request body is
+    /// buffered until then.
     case later
 }
 
-/// Follows one request, and may change its response. A response passes the observers in the reverse of the order in
-/// which they were added.
+/// Receives the events of one request, and may change its response. Observers see a response in reverse order, so the
+/// observer that was added last sees it first.
 protocol ExchangeObserver: AnyObject {
     /// Whether a forwarded request must continue if its client disconnects now.
     var outlivesClient: Bool { get }

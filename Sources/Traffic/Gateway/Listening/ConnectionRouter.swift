@@ -38,11 +38,11 @@ final class ConnectionRouter {
         if listeners.isEmpty, challenges == nil { return nil }
     }
 
-    /// Returns whether `assign` has anything to decide for the connections of a listener.
+    /// Returns whether the listener has TCP routes or other rules that `assign` must apply to each new connection.
     func routes(_ listener: GatewayListener) -> Bool { listeners[listener.name] != nil }
 
-    /// Returns whether routing needs the server name from the TLS ClientHello. The gateway waits for it only if so,
-    /// because in protocols where the server speaks first, the client would never send anything.
+    /// Returns whether routing needs the server name from the TLS ClientHello. The gateway must not wait for a
+    /// ClientHello needlessly: in a protocol where the server speaks first, both sides would wait for each other.
     func needsServerName(on listener: GatewayListener) -> Bool {
         listener.tls != nil || listeners[listener.name]?.table.rules.contains { $0.host != .any } == true
     }

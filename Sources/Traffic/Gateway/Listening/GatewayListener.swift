@@ -14,7 +14,7 @@ public struct GatewayListener: Sendable, Hashable {
     public var expectsProxyProtocol = false
     /// The load balancers that may send the PROXY protocol; connections of other peers are closed. Empty allows all.
     public var proxyProtocolSources: [IPNetwork] = []
-    /// Whether a request over TLS gets 421 unless its host is the connection's server name (SNI).
+    /// Whether the host of a request over TLS must equal the connection's server name (SNI). A mismatch gets 421.
     public var requiresMatchingServerName: Bool = false
     /// Whether TLS connections that no TCP route matches are served as HTTPS. False closes them. A plaintext listener
     /// with TCP routes never serves HTTP.

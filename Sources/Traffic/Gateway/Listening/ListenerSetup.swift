@@ -3,7 +3,6 @@ import ApusTraffic
 import Logging
 import NIOCore
 
-/// A listener with its loaded certificates, which sets up new connections.
 struct ListenerSetup: Sendable {
     let listener: GatewayListener
     /// The loaded TLS configuration; nil for a plaintext listener, and if loading failed (see `fault`).
@@ -11,7 +10,7 @@ struct ListenerSetup: Sendable {
     /// The reason why TLS could not be set up at all, such as a missing CA file for client certificates.
     private(set) var fault: String?
 
-    /// - Parameter waits: whether an error in the TLS files is only recorded, instead of thrown.
+    /// - Parameter waits: if true, an error in the TLS files is recorded in `faults` instead of being thrown.
     init(_ listener: GatewayListener, waits: Bool, logger: Logger) throws {
         self.listener = listener
         do {
@@ -27,7 +26,8 @@ struct ListenerSetup: Sendable {
         fault.map { [$0] } ?? tls?.certificates.compactMap { $0.isAutomatic ? nil : $0.fault } ?? []
     }
 
-    /// Returns whether to open the port, which needs plaintext, a usable or ACME certificate, or a passthrough route.
+    /// Returns whether the port can be opened. A plaintext listener can always open. A TLS listener needs a usable
+    /// certificate, a certificate that ACME will obtain, or a route that passes TLS through.
     func canOpen(under policy: GatewayPolicy) -> Bool {
         listener.tls == nil || tls?.certificates.contains { $0.isAutomatic || $0.fault == nil } == true
             || policy.serverNames[listener.name]?.rules.contains {

@@ -14,14 +14,15 @@ import NIOPosix
 final class ParkedConnections {
     /// How long a connection is idle before it is parked.
     static let delay = TimeAmount.seconds(1)
-    /// The idle time before a connection is parked again. It is longer, because restoring a channel is expensive.
+    /// Replaces `delay` for a connection that was parked before. It is longer because restoring a channel is expensive.
     static let laterDelay = TimeAmount.seconds(15)
     /// The most connections that are parked in one iteration of the event loop.
     private static let batch = 64
     /// Free memory is returned to the system after this many connections have been parked.
     private static let releaseEvery = 256
 
-    /// A parked connection. It copies the fields of `Peer`, since keeping those objects would pin many heap pages.
+    /// A parked connection. It copies the fields of `Peer`, since live `Peer` objects would keep many heap pages from
+    /// being returned to the system.
     private struct Entry {
         let address: String
         let listener: String
@@ -54,7 +55,6 @@ final class ParkedConnections {
 
     var count: Int { entries.count }
 
-    /// Closes expired connections, and parks those that have been idle long enough.
     func tidy(at now: NIODeadline) {
         close { $0.due <= now }
         guard candidates.isEmpty, worker.isCrowded else { return }
@@ -113,7 +113,8 @@ final class ParkedConnections {
         forget(socket)
         var byte: UInt8 = 0
         let count = recv(socket, &byte, 1, CInt(MSG_PEEK))
-        // Close the socket on EOF or an error. EAGAIN is no error: the event was for an earlier use of the descriptor.
+        // Close the socket on EOF or an error. EAGAIN only means that the event was stale: it belonged to an earlier
+        // socket with the same descriptor number.
         guard count > 0 || count < 0 && errno == EAGAIN else {
             release(socket)
             return worker.core.connectionClosed(of: peer)

@@ -57,7 +57,8 @@ enum ProxyHeader: Equatable {
     }
 }
 
-/// Reads and strips the PROXY protocol header. An invalid header closes the connection, as does `headerTimeout`.
+/// Reads and strips the PROXY protocol header. The connection is closed if the header is invalid or does not arrive
+/// within `headerTimeout`.
 final class ProxyHeaderReader: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
 

@@ -40,7 +40,7 @@
         static func releaseFreePages() { apus_release_free_pages() }
     }
 #else
-    /// Without epoll, connections are not parked.
+    /// A stub for platforms without epoll. Its initializer always fails, so idle connections keep their NIO channels.
     final class SocketWatch {
         init?(report: @escaping @Sendable (CInt) -> Void) { nil }
 

@@ -5,7 +5,7 @@ import ApusTraffic
 import NIOCore
 
 extension Request {
-    /// Creates the gateway's span. Returns nil if the client's trace context is passed on unchanged.
+    /// Creates the gateway's span. Returns nil if the request already has a `traceparent` and telemetry is off.
     func makeSpan() -> NewTrace? {
         guard head.hasTraceparent else { return NewTrace(using: &worker.random) }
         guard TelemetryRecorder.isOn else { return nil }
@@ -16,7 +16,7 @@ extension Request {
     /// Ends the request's span, and returns it if it is recorded.
     func endSpan(took: TimeAmount) -> TraceContext? {
         guard TelemetryRecorder.isOn, let forwarding, var span = (exchange?.newTrace ?? makeSpan())?.context,
-            // Skip a stream unless it is sampled or has failed, or its long duration would get it recorded as slow.
+            // Record a stream only if it is sampled or has failed. Streams last long, so all would be recorded as slow.
             !isStream || span.isSampled || callStatus >= 500
         else { return nil }
         span.origin = worker.core.origin

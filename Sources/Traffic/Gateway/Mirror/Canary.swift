@@ -7,7 +7,8 @@ import Logging
 final class Canary: Sendable {
     private struct State {
         var judge: CanaryJudge
-        /// Whether the stored state is loaded. Until then the canary gets no traffic, since it may have been stopped.
+        /// Whether the stored state is loaded. Until then the canary gets no traffic, since that state may say that the
+        /// canary was stopped.
         var isLoaded: Bool = false
     }
 
@@ -39,7 +40,6 @@ final class Canary: Sendable {
         log(changed, to: core.logger)
     }
 
-    /// Adopts a stored state if it supersedes the current one.
     func adopt(_ stored: CanaryProgress, logger: Logger) {
         if let changed = state.withLock({ $0.judge.adopt(stored) ? $0.judge : nil }) { log(changed, to: logger) }
     }

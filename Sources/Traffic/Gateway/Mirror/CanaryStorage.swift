@@ -10,10 +10,10 @@ import NIOPosix
 
 /// Keeps the progress of canaries in the state directory and in the coordination store.
 ///
-/// Each synchronization adopts the most advanced state from memory, disk and store, and writes it where it is missing.
-/// If another gateway overwrites that state with an older one, the next synchronization therefore restores it.
+/// Each synchronization adopts the most advanced state from memory, disk and store, and writes it over older copies. So
+/// if another gateway overwrites the stored state with an older one, the next synchronization repairs it.
 final class CanaryStorage: Sendable {
-    /// How often the stored state is read, and so how long it can take to notice that another gateway changed a canary.
+    /// How often the stored state is read. A change made by another gateway can take this long to be noticed.
     static let pollInterval: Duration = .seconds(1)
     static let storeTimeout: Duration = .seconds(2)
     private static let keyPrefix: String = "apus/gateway/canaries/v1/"
@@ -74,8 +74,8 @@ final class CanaryStorage: Sendable {
                 if own.supersedes(stored) { try await write(JSONCoding.encode(own)) }
             } catch {
                 failure = "\(canary.id): \(error)"
-                // A failed read keeps the canary from getting traffic. "Permission denied" is the exception, because
-                // this gateway cannot have saved any state in a store that it may not use.
+                // After a failed read, do not mark the canary as loaded, so it stays without traffic. "Permission
+                // denied" is the exception: this gateway cannot have saved any state in a store that it may not use.
                 if !hasRead, (error as? CoordinationError)?.code.rawValue != "permission denied" { isRead = false }
             }
         }

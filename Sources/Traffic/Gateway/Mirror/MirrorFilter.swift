@@ -2,7 +2,8 @@ import ApusHTTP
 import ApusTraffic
 import NIOCore
 
-/// Sends marked copies of requests to a mirror service, and compares the responses. No client waits for the mirror.
+/// Sends copies of requests to a mirror service, and compares the mirror's responses with the real ones. Each copy has
+/// the `apus-mirror` header. No client waits for the mirror.
 final class MirrorFilter: RequestFilter {
     static let header = "apus-mirror"
     /// The maximum number of copies in flight per rule and event loop. Further requests are not mirrored.
@@ -43,11 +44,12 @@ final class MirrorFilter: RequestFilter {
     }
 }
 
-/// Compares the response to a request with the response to its copy. It lives until both have ended.
+/// Compares the response to a request with the response to its mirrored copy. It lives until both requests have ended.
 private final class MirroredExchange: ExchangeObserver {
     private let filter: MirrorFilter
     private let request: Request
-    /// The request's heads, saved before the real destination's filters can add credentials meant only for it.
+    /// The edited and the original head. They are saved early, because later filters may add credentials that are meant
+    /// only for the real destination.
     private let heads: (current: RequestHead, received: RequestHead?)
     private let title: String
     private var body: ByteBuffer? = ByteBuffer()
@@ -102,7 +104,7 @@ private final class MirroredExchange: ExchangeObserver {
         var sample = mirrored.sample
         sample.difference = mirrored.difference(from: real, by: filter.record.rule.body).map { "\(title): \($0)" }
         filter.record.record(real: real.sample, mirrored: sample)
-        // If either response failed, do not report a difference to the canary, which compares failure rates separately.
+        // The canary compares failure rates separately, so do not also report a failed response to it as a difference.
         if sample.isFailure || real.sample.isFailure { sample.difference = nil }
         filter.canary?.record(sample, at: filter.now(), core: request.worker.core)
     }

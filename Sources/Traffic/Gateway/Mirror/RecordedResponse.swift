@@ -16,7 +16,7 @@ struct RecordedResponse {
     var isBroken = false
     /// Whether the client disconnected before the response ended.
     var isAbandoned = false
-    /// Whether the service declined to execute a mirrored write.
+    /// Whether the service rejected the request because it is a mirrored copy of a write.
     var isRejectedCopy = false
 
     var sample: ResponseSample {

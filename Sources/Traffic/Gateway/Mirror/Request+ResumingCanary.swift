@@ -4,7 +4,7 @@ import ApusText
 extension Request {
     /// Handles `POST /traffic/resume?route=NAME` on the admin listener, which starts a stopped canary again.
     func resumeCanary(among routing: Routing) -> LocalReply {
-        // Allow only local clients, as the admin listener has no authentication and is often reachable for its metrics.
+        // Allow only local clients. The admin listener has no authentication, and is often exposed to serve metrics.
         guard peer.loopbackPort != nil, peer.address.hasPrefix("127.") || peer.address == "::1" else {
             return LocalReply(.forbidden("A canary can be resumed only from the gateway's own machine."))
         }

@@ -1,7 +1,6 @@
 import ApusPrimitives
 import ApusTraffic
 
-/// The state of a route's canary and mirrors.
 struct RolloutState: Sendable {
     let name: String
     private(set) var canary: Canary?
@@ -22,7 +21,7 @@ struct RolloutState: Sendable {
     var report: [String] { ["route \(name)"] + ((canary?.report ?? []) + mirrors.flatMap(\.report)).map { "  " + $0 } }
 }
 
-/// How the responses of a mirror compare with the real ones.
+/// Statistics that compare the responses of a mirror service with the real responses.
 final class MirrorRecord: Sendable {
     private struct Tally {
         var real = SampleWindow()

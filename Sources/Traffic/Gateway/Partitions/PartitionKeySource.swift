@@ -1,9 +1,10 @@
 import ApusJSON
 import ApusText
 
-/// The part of a request that has its partition key.
+/// The part of a request that contains its partition key.
 ///
-/// The key only chooses an instance. The service must find the key itself, and check that the caller may use it.
+/// The gateway uses the key only to choose an instance. The service must still read the key from the request, and check
+/// that the caller may use that key.
 public struct PartitionKeySource: Sendable, Hashable, CustomStringConvertible {
     private struct Claims: Decodable {
         let sub: String
@@ -14,7 +15,7 @@ public struct PartitionKeySource: Sendable, Hashable, CustomStringConvertible {
     /// The name of the header; nil uses the subject of the token.
     private let header: String?
 
-    /// The user that the route's access policy has verified, or else the unverified `sub` claim of the bearer token.
+    /// Uses the user that the route's access policy has verified, or else the bearer token's unverified `sub` claim.
     public static let tokenSubject: PartitionKeySource = PartitionKeySource(header: nil)
 
     /// Takes the key from the first header with this name (case-insensitive), after the route's header changes.
@@ -36,7 +37,7 @@ public struct PartitionKeySource: Sendable, Hashable, CustomStringConvertible {
     private static func subject(of field: String) -> String? {
         let parts: [ArraySlice<UInt8>] = Array(field.utf8).split(separator: UInt8(ascii: "."), maxSplits: 2)
         guard parts.count == 3, let claims = Base64.url.decode(parts[1]) else { return nil }
-        // Fast path without a JSON parser: if there are no escapes or nested objects, `"sub":"` must start the claim.
+        // Fast path without a JSON parser. With no escapes or nested objects, `"sub":"` can only be the top-level key.
         if !claims.dropFirst().contains(where: { $0 == UInt8(ascii: "\\") || $0 == UInt8(ascii: "{") }),
             let start = claims.indices.first(where: { claims[$0...].starts(with: subjectStart) })
         {

@@ -4,8 +4,8 @@ import ApusPrimitives
 import ApusTraffic
 import NIOCore
 
-/// The partitions of a registered service on one event loop. Each has its own pool, and with it its own limits, retry
-/// budget and outlier detection.
+/// The connection pools of a partitioned service on one event loop. Each partition has its own pool, and therefore its
+/// own limits, retry budget and outlier detection.
 final class PartitionPools {
     private let service: String
     private let plan: UpstreamCluster

@@ -7,8 +7,8 @@ extension Request {
     private static let noOwner: LocalReply = LocalReply(
         .unavailable("The partition of this request has no owner.", policy: "partition", retryAfter: .seconds(1)))
 
-    /// Returns the connection pool of the request's partition. If no instance owns the partition, this returns nil, and
-    /// either schedules another try or responds with 503.
+    /// Returns the connection pool of the request's partition, or nil if no instance owns the partition. In that case
+    /// it schedules another lookup, or responds with 503 if the request cannot wait any longer.
     func pool(among partitions: PartitionPools, by forwarding: Forwarding) -> UpstreamPool? {
         if !headers(ServicePartitions.forwardedHeader).isEmpty {
             edit(HeadEdits(remove: [ServicePartitions.forwardedHeader]))
@@ -40,7 +40,8 @@ extension Request {
 }
 
 extension Exchange {
-    /// Delays the next attempt until the request's partition may have a new owner. Returns false if it is not delayed.
+    /// Schedules the next attempt for later, when the request's partition may have a new owner. Returns false if the
+    /// request is not for a partition or cannot wait any longer.
     func waitsForOwner(at now: NIODeadline) -> Bool {
         guard pool !== forwarding.pool, let next = request.nextOwnerPoll(after: now) else { return false }
         forwarding.pool?.partitions?.refresh(at: now)

@@ -2,7 +2,7 @@ import ApusJSON
 import ApusTraffic
 import NIOCore
 
-/// Delays a share of the requests. The route's timeout starts afterwards.
+/// Delays a fraction of the requests, for fault injection. The route's timeout starts after the delay.
 struct DelayFilter: RequestFilter {
     private final class Wait: ExchangeObserver {
         var timer: Scheduled<Void>?

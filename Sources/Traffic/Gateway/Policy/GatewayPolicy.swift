@@ -1,6 +1,6 @@
 package import ApusTraffic
 
-/// The routes of a gateway, and the rules that lead to them.
+/// The routes of a gateway, and the matching rules that select a route for each request or connection.
 package struct GatewayPolicy: Sendable {
     package struct Route: Sendable {
         package var traffic: TrafficRoute
@@ -20,7 +20,7 @@ package struct GatewayPolicy: Sendable {
     package var tables: [String: RuleTable] = [:]
     /// The SNI rules, by listener name. Only listeners with TCP routes or with several TLS servers have any.
     package var serverNames: [String: ServerNameTable] = [:]
-    /// The HTTP rules for listeners that are not in `tables`. Only those serve `/livez`, `/readyz` and `/metrics`.
+    /// The HTTP rules for listeners not in `tables`. Only such listeners serve `/livez`, `/readyz` and `/metrics`.
     package var sharedTable = RuleTable([:])
     package var listenerPolicies: ListenerPolicies = ListenerPolicies()
 

@@ -26,7 +26,7 @@ struct HeaderVariables {
         start = Date().addingTimeInterval(-Double((NIODeadline.now() - request.started).nanoseconds) / 1e9)
     }
 
-    /// Returns the edits with all variables replaced. A header that is left empty is removed instead of set.
+    /// Returns the edits with all variables expanded. A header whose value expands to nothing is removed, not set.
     func resolve(_ edits: HeadEdits, from changes: HeaderChanges) -> HeadEdits {
         func rendered(_ headers: [HeaderChanges.Header]) -> [(name: String, value: String)] {
             headers.compactMap { header -> (name: String, value: String)? in

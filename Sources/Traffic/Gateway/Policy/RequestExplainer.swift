@@ -2,8 +2,7 @@ package import ApusCoordination
 import ApusHTTP
 import ApusTraffic
 
-/// Says what a gateway would do with a request, and why. It uses the gateway's own parser and route table, and sends
-/// nothing.
+/// Explains what a gateway would do with a request, using the gateway's own parser and route table. Nothing is sent.
 package struct RequestExplainer {
     private let policy: GatewayPolicy
     private let settings: GatewaySettings

@@ -1,7 +1,6 @@
 import ApusTraffic
 import NIOHTTP1
 
-/// Changes the path and the headers of requests.
 struct RewriteFilter: RequestFilter {
     let edits: HeadEdits
     var path: (rewrite: PathRewrite, match: TextMatch, hidden: HiddenPaths)?

@@ -1,4 +1,4 @@
-/// The options of a route that do not affect routing. An option that is nil falls back to `GatewaySettings`.
+/// The options of a route that do not affect routing. Unset `limits`, `access` and `cors` come from `GatewaySettings`.
 package struct RouteOptions: Sendable {
     package var limits: RouteLimits = RouteLimits()
     package var access: AccessPolicy?

@@ -52,7 +52,8 @@ extension Worker {
         copy.send(body, by: forwarding, observer: observer)
     }
 
-    /// Returns a copy of `original` without a client, or nil at `DetachedRequest.maxCount`. The caller must `send` it.
+    /// Returns a copy of `original` that has no client, or nil if the worker already has `DetachedRequest.maxCount`
+    /// such requests. The caller must `send` the copy.
     func copy(of original: Request, heads: (current: RequestHead, received: RequestHead?)) -> Request? {
         guard let copy = detachedRequest(from: original.peer, isHTTP2: original.isHTTP2) else { return nil }
         (copy.head, copy.received, copy.routingKey) = (heads.current, heads.received, original.routingKey)
@@ -63,7 +64,8 @@ extension Worker {
         return copy
     }
 
-    /// Returns an empty request without a client, or nil at `DetachedRequest.maxCount`. The caller must `send` it.
+    /// Returns an empty request that has no client, or nil if the worker already has `DetachedRequest.maxCount` such
+    /// requests. The caller must `send` the request.
     func detachedRequest(from peer: Peer, isHTTP2: Bool) -> Request? {
         guard let client = makeDetached() else { return nil }
         client.request = Request(from: peer, to: client, isHTTP2: isHTTP2, worker: self, at: .now())

@@ -1,7 +1,7 @@
 import ApusHTTP
 import NIOCore
 
-/// Where the response to one request goes: an HTTP/1.1 connection, an HTTP/2 stream, or nowhere.
+/// The receiver of one response: an HTTP/1.1 connection, an HTTP/2 stream, or a `DetachedRequest`, which discards it.
 protocol Downstream: AnyObject {
     /// Whether more of the response can be sent. `Request.clientTakesMoreAgain` is called when it becomes true.
     var isWritable: Bool { get }
@@ -16,6 +16,7 @@ protocol Downstream: AnyObject {
 
     /// Called when `Request.holdsBody` may have become false, so that reading the body can resume.
     func requestTakesMore()
-    /// Called when `Request.due` may have moved earlier. A later deadline is picked up when the current timer fires.
+    /// Called when the deadline `Request.due` may have moved earlier. A postponed deadline needs no call, because the
+    /// deadline is read again when the current timer fires.
     func dueChanged(_ due: NIODeadline)
 }

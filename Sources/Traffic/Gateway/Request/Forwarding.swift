@@ -16,7 +16,7 @@ final class Forwarding {
     var timeout: TimeAmount?
     var limits: RouteLimits.Resolved
     var retries = RetryPlan()
-    /// Whether the configuration seems to name a nonexistent service. Without endpoints, requests get 500, not 503.
+    /// Whether the route seems to name a nonexistent service. If so, having no endpoints causes 500 instead of 503.
     var isUndefined: Bool = false
     var cors: CORSPolicy?
     var partitionKey: PartitionKeySource?

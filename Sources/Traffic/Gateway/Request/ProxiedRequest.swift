@@ -4,7 +4,7 @@ import ApusPrimitives
 import NIOCore
 
 /// One request of any protocol, from its head to the end of its response. After routing and filtering, the gateway
-/// either responds itself or forwards it through an `Exchange`. It is used only on its event loop.
+/// either responds itself or forwards the request through an `Exchange`. Use a `Request` only on its event loop.
 final class Request {
     let worker: Worker
     let peer: Peer
@@ -22,21 +22,19 @@ final class Request {
     var forwarded: ForwardedClient?
     /// The request ID, which is generated when a header variable first needs it.
     var id: String?
-    /// The access filters of other routes that a service could take this request to match, for example because its path
-    /// is ambiguous. They run before the filters of the request's own route.
+    /// The access filters of other routes, which run before the filters of the request's own route. They are needed if
+    /// a service could interpret the request as matching those routes, for example because its path is ambiguous.
     var otherGuards: [any RequestFilter] = []
     /// Builds the header that tells the service which paths this request may not reach; nil in a sidecar.
     var exposure: RouteExposure?
     /// The OAuth scopes of the token or API key with which the request was authenticated.
     var scopes: [String] = []
     var editFault: RequestFault?
-    /// The authenticated user, for the access log.
     var user: String?
-    /// Whether an external authorization service was asked about the request.
     var isAuthorizedExternally: Bool = false
     /// The key for consistent hashing.
     var routingKey: Bytes?
-    /// The time that filters spend waiting on purpose, which is added to their time limit of `stallTimeout`.
+    /// Extra time that filters may take beyond `stallTimeout`, such as for an injected delay or external authorization.
     var injectedDelay = TimeAmount.zero
     /// The CORS policy for the response; nil if the gateway adds no CORS headers.
     private(set) var cors: CORSPolicy?
@@ -58,13 +56,13 @@ final class Request {
     var grpcStatus: Int?
     var hasResponseBody = false
     var responseBytes = 0
-    /// Whether the connection must close after the response, because further input may not be a new request.
+    /// Whether the connection must close after the response, because unread input might not be the start of a request.
     var endsConnection = false
 
     var nextFilter = 0
     /// The body that arrives while a filter is pending.
     private(set) var heldBody: ByteBuffer?
-    /// How many body bytes a filter is waiting for, or 0. The filter resumes once more have arrived or the body ends.
+    /// If not 0, a filter is suspended until the body ends or more than this many bytes of it have arrived.
     var awaitedBodyBytes: Int = 0
     private var trailerSection: ByteBuffer?
     private(set) var isComplete = false
@@ -128,7 +126,7 @@ final class Request {
         follow(.pass)
     }
 
-    /// Continues after `Verdict.later`; ignored if the request has ended.
+    /// Continues filtering after a filter has returned `Verdict.later`. Does nothing if the request has ended.
     func resume(_ verdict: Verdict) {
         follow(verdict)
         exchange?.flushToUpstream()

@@ -24,7 +24,7 @@ extension Request {
         return HostPort.split(clientAuthority[...]).port.flatMap { Int($0) } ?? defaultPort
     }
 
-    /// The value of `X-Forwarded-For` for the service, as one line, since many frameworks read only one.
+    /// The `X-Forwarded-For` value for the service. It is one header line, since many frameworks read only one line.
     var forwardedFor: String {
         let kept = trustsForwarded ? headers("x-forwarded-for").filter { !$0.isEmpty } : []
         // If the route sets the header, send exactly that value, without appending the peer.

@@ -3,7 +3,7 @@ import ApusJSON
 
 extension Request {
     /// Returns a 403 reply if `CrossSiteGuard` rejects the request as cross-site or as DNS rebinding, and otherwise
-    /// nil. Services rely on this check, because they skip their own for requests that have a `Via` header.
+    /// nil. Services rely on this check: they skip their own check if a request has `Via`, which the gateway adds.
     func crossSiteRejection(_ decision: Router.Decision?) -> LocalReply? {
         // The check concerns only browsers, which never present a mesh certificate or send gRPC or CONNECT to a server.
         guard peer.mutual?.identity == nil, !isGRPC, head.method != .connect else { return nil }
@@ -20,15 +20,15 @@ extension Request {
             guard peer.listener == GatewayPolicy.adminListener else { return nil }
             checksHost = true
         case nil:
-            // A gateway's routes are normally public, so other sites may send requests to them. Check only writes and
-            // upgrades from a browser on this machine, as those could reach services that are not public.
+            // A gateway's routes are normally public, so other sites may call them. Check only writes and upgrades from
+            // a browser on this machine, because such a browser can also reach a gateway that is not public.
             let changes = head.wantsUpgrade || !isRead && head.method != .options
             guard changes, head.withValue(of: "origin", { $0 != nil }), isDirect else { return nil }
             checksHost = worker.router?.namesHost(of: self) != true
         case .inbound: checksHost = true
         case .upstream(let service): checksHost = authority?.hasPrefix(service) != true || isDirect
         case .proxy:
-            // A proxy request has an absolute URL or is inside a CONNECT. Web pages can send neither, so allow those.
+            // Allow a request that has an absolute URL or arrives inside a CONNECT, since web pages can send neither.
             guard head.authority == nil, peer.destination == nil else { return nil }
             checksHost = isDirect
         case .inboundTCP, .redirected: return nil

@@ -21,7 +21,7 @@ struct HiddenPaths: Sendable {
 
     func contains(anyOf paths: [[UInt8]]) -> Bool { paths.contains { $0.withUnsafeBytes { contains($0) } } }
 
-    /// Returns false if a rewritten path is hidden or has a `.` or `..` segment. Doubled slashes are allowed.
+    /// Returns false if a rewritten path is hidden or has a `.` or `..` segment. Consecutive slashes are allowed.
     func allows(rewritten path: String) -> Bool {
         let raw = Array(path.utf8.prefix { $0 != UInt8(ascii: "?") })
         guard let readings = raw.withUnsafeBytes(PathReadings.init) else { return !contains(anyOf: [raw]) }

@@ -5,7 +5,7 @@ import NIOCore
 extension RequestHead {
     private static let root: StaticString = "/"
 
-    /// Calls `body` with a view of the request, whose path is not decoded. A `destination` replaces the authority.
+    /// Calls `body` with a view of the request. The path is not decoded. `destination`, if set, replaces the authority.
     @inline(__always)
     func withView<Result>(
         isTLS: Bool = false, from clientAddress: String = "", to destination: String? = nil,

@@ -29,8 +29,8 @@ extension RouteTable {
         func strictly(_ view: RequestView, needsRoute: Bool = true) {
             if case .rule(let other) = rules.match(view) { note(other) } else if needsRoute { isUnrouted = true }
         }
-        // Checks a looser spelling of the path, such as one without the final slash. Only a rule that precedes the
-        // matched rule counts, so that a protected catch-all which matches `/docs` does not block a public `/docs/`.
+        // Checks a variant of the path, such as one without the final slash. Only rules that precede the matched rule
+        // count. Otherwise a protected catch-all would match the variant `/docs` and block a public `/docs/`.
         func leniently(_ view: RequestView) {
             if case .rule(let other)? = guardedRules?.match(view), other < index { note(other) }
             guard guardedRules != nil, view.path.contains(where: { ASCII.lowercase($0) != $0 }) else { return }
@@ -62,7 +62,8 @@ extension RouteTable {
                 paths($0)
             }
         }
-        // Some servers strip `;parameters`. If the rule's own path has one, the stripped path need not match any route.
+        // Some servers strip `;parameters`, so the path was also checked without them. If the rule's own path contains
+        // `;`, the stripped path is allowed to match no route.
         if isUnrouted, own.match.path.bytes.contains(UInt8(ascii: ";")), overrides.isEmpty { isUnrouted = false }
         guard !isUnrouted, !others.contains(where: { guards[$0].rejectsAll }) else {
             return .reply(.forbiddenReading, route: own.route)
@@ -70,8 +71,8 @@ extension RouteTable {
         return others.isEmpty ? resolution : .ambiguous(rule: index, routes: others)
     }
 
-    /// Returns the other rules for the same service that match the path after `own` has rewritten it. A rule that
-    /// matches the rewrite's configured target is left out, since the operator evidently intends that access.
+    /// Returns the rules for the same service that match the request's path after the rule `own` has rewritten it. A
+    /// rule is left out if it also matches the target path configured in the rewrite, since that access is intended.
     private func rulesReached(byRewriting head: RequestHead, _ view: RequestView, of own: RuleTable.Rule) -> [Int] {
         guard let guardedRules, case let rewrites = traffic[own.route].pathRewrites, !rewrites.isEmpty else {
             return []

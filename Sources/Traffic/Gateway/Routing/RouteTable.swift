@@ -3,7 +3,7 @@ import ApusJSON
 import ApusPatterns
 import ApusTraffic
 
-/// Resolves the requests of one listener. Both `Router` and `RequestExplainer` use it.
+/// Matches the requests of one listener against its routing rules. Both `Router` and `RequestExplainer` use it.
 final class RouteTable: Sendable {
     enum LocalPage { case liveness, readiness, metrics, traffic, resume }
 
@@ -43,8 +43,8 @@ final class RouteTable: Sendable {
         defaultCORS = settings.cors
     }
 
-    /// Returns what a route's condition on `header` is tested against if the peer is not a trusted proxy and could
-    /// forge the header. For example, `X-Forwarded-Proto` is replaced by the connection's real scheme.
+    /// Returns the value to match in place of `header` when the peer is untrusted and could have forged the header. For
+    /// example, a route's condition on `X-Forwarded-Proto` is tested against the connection's real scheme.
     private static func asForwarded(_ header: String) -> RequestCondition.Subject {
         switch FieldKind(header) {
         case .forwardedProto: .scheme
@@ -56,7 +56,7 @@ final class RouteTable: Sendable {
 
     func cors(of route: Int?) -> CORSPolicy? { route.flatMap { routeCORS[$0] } ?? defaultCORS }
 
-    /// Returns whether there are rules for `destination` or, if that is nil, for the request's host.
+    /// Returns whether there are rules for the request's host. `destination`, if set, replaces that host.
     func hasHost(of head: RequestHead, to destination: String?) -> Bool {
         !rules.hosts.isEmpty && head.withView(to: destination) { rules.host(of: $0) != nil }
     }
@@ -87,8 +87,8 @@ final class RouteTable: Sendable {
         }
     }
 
-    /// Returns the path to route by. That is the normalized path, unless a rule of higher precedence matches the path
-    /// with its slashes as they were sent, such as `//` or `%2F`.
+    /// Returns the path to route by, which is usually the normalized path. A form that keeps the request's `//` or
+    /// `%2F` is returned instead if that form matches a rule of higher precedence.
     func spelling(of path: RoutingPath, in view: RequestView) -> [UInt8] {
         guard path.isIrregular else { return path.bytes }
         func rank(_ spelling: [UInt8]) -> Int {

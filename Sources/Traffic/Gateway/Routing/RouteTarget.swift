@@ -52,7 +52,8 @@ final class RouteTarget {
     }
 
     /// Returns the route's filters in the order in which requests pass them. Responses pass them in reverse.
-    /// - Parameter cacheScope: a cache key prefix per destination, so that cache hits do not distort a traffic split.
+    /// - Parameter cacheScope: a cache key prefix that differs for each destination. With shared entries, one
+    ///   destination's responses would be served for another, which would distort a traffic split.
     private func filters(_ worker: Worker, cacheScope: String) -> [any RequestFilter] {
         let (traffic, fault) = (route.traffic, route.traffic.fault)
         var filters: [any RequestFilter] = []

@@ -17,7 +17,7 @@ final class Router {
         /// The variant of `table` for requests from trusted proxies, whose `X-Forwarded-*` headers can be matched.
         let proxied: RouteTable
         let targets: [RouteTarget]
-        /// The `RouteExposure` of each rule in `table`, followed by that of each rule in `proxied`, built on first use.
+        /// A lazily filled cache with one entry for each rule of `table`, followed by one for each rule of `proxied`.
         private var exposures: [RouteExposure?]
 
         init(name: String, table: RouteTable, proxied: RouteTable, targets: [RouteTarget]) {
@@ -93,7 +93,7 @@ final class Router {
             return forward(request, by: rule, of: table, on: listener)
         case .rejected(let fault): throw fault
         case .reply(let response, let route):
-            // If the host has routes only for other ports, a sidecar forwards the request as if it had no routes.
+            // If the host has routes only for other ports, a sidecar forwards the request as if the host had no routes.
             if let outbound, peer.role != nil,
                 !table.hasPort(of: request.head, isTLS: request.isSecure, to: peer.destination)
             {
@@ -134,7 +134,7 @@ final class Router {
         return listeners.contains { $0.name == request.peer.listener && $0.table.hasPort(of: request.head, to: nil) }
     }
 
-    /// Returns whether a route of the request's listener names its host, other than by a catch-all.
+    /// Returns whether the listener has a rule for the request's host. A catch-all rule for any host does not count.
     func namesHost(of request: Request) -> Bool {
         let rules = listeners.first { $0.name == request.peer.listener }?.table.rules
         return request.head.withView(to: nil) { rules?.host(of: $0)?.pattern ?? .any } != .any
