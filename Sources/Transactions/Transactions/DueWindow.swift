@@ -1,8 +1,8 @@
-/// Narrows the range of due times that `SagaStore.claim` searches during a backlog, when it is called frequently.
+/// Narrows the range of due times that `SagaStore.claim` searches during a backlog, when claims are frequent.
 ///
-/// While another PostgreSQL session holds a snapshot, the index keeps the entries of every saga that has ended since,
-/// and a search of all due times scans them all. So only one claim per second searches all due times. That search finds
-/// the sagas that the narrow searches miss, whose due time was already old when they were committed.
+/// While another PostgreSQL session holds a snapshot, the index keeps a dead entry for every saga that has ended since,
+/// and a search of all due times has to scan those entries. So only one claim per second does that full search. It
+/// finds the sagas that the narrow searches miss: those whose due time was already old when they were committed.
 struct DueWindow: Sendable {
     static let all: ClosedRange<Int64> = Int64.min...(SagaStore.never - 1)
     /// The interval between searches of all due times, and also the margin added to each end of a narrowed range.

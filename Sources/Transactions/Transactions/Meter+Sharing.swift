@@ -1,7 +1,7 @@
 import Metrics
 
 extension Meter {
-    /// Adds `change` to the gauge. Several coordinators or workers may share it, so `set` would erase their counts.
+    /// Adds `change` to the gauge. Unlike `set`, this keeps the counts of other coordinators or workers that share it.
     func add(_ change: Int) {
         if change < 0 { decrement(by: Double(-change)) } else { increment(by: Double(change)) }
     }

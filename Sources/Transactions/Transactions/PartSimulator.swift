@@ -6,7 +6,7 @@ package protocol PartSimulator: AnyObject, Sendable {
     /// Runs `body`, which is the code of the step, handler or job that was declared under the name `part`.
     ///
     /// - Parameter subject: identifies the saga, event or run that `body` works on; nil for the handler of a call.
-    /// - Throws: the error of `body`; `SagaAbort` for a step that may be cancelled.
+    /// - Throws: the error of `body`, or `SagaAbort` if the simulation cancels the saga at a `cancellableStep`.
     func run<Value>(_ part: String, as role: PartRole, for subject: String?, _ body: () async throws -> Value)
         async throws -> Value
 }

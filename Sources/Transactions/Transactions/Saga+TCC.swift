@@ -16,13 +16,14 @@ extension Saga {
 }
 
 extension SagaStep {
-    /// Returns a TCC branch. In a saga with other steps, it is tried in order, and confirmed once all have succeeded.
+    /// Returns a try-confirm-cancel (TCC) branch. In a saga with other steps, the try runs at the branch's position,
+    /// and the confirm runs after all steps have succeeded.
     ///
     /// - Parameters:
-    ///   - retry: the number of attempts of the try, and the delays.
-    ///   - timeout: for each attempt of the try, the confirm or the cancel.
+    ///   - retry: the maximum number of attempts of the try, and the backoff between them.
+    ///   - timeout: the time limit for each attempt of the try, the confirm or the cancel.
     ///   - deadline: how long after its first attempt the try may still be retried. Then the transaction is cancelled.
-    ///   - endRetry: the delays of the confirm and the cancel, which are retried forever; `maxAttempts` is ignored.
+    ///   - endRetry: the backoff of the confirm and the cancel, which are retried forever; `maxAttempts` is ignored.
     ///   - classify: decides whether the try is retried after an error.
     ///   - confirmStep: the confirm's name in the status; by default `<name>/confirm`. It is stored with each saga.
     ///   - reserve: reserves everything that the confirm will need, or throws `SagaAbort`.

@@ -2,8 +2,8 @@ public import ApusResilience
 
 /// A transaction over several services: a sequence of steps, each with a compensation.
 ///
-/// Sagas: Garcia-Molina and Salem, "Sagas", SIGMOD 1987. Either all steps complete, or all steps that took effect, or
-/// may have, are compensated in reverse order. The intermediate states are visible to others.
+/// Either all steps complete, or all steps that took effect, or may have, are compensated in reverse order. Other
+/// transactions can see the intermediate states. See Garcia-Molina and Salem, "Sagas", SIGMOD 1987.
 public struct Saga<State: Codable & Sendable>: Sendable {
     /// The name is stored with each saga, so do not change it while stored sagas use it.
     public let name: String
@@ -12,15 +12,14 @@ public struct Saga<State: Codable & Sendable>: Sendable {
     let stages: [[SagaStep<State>]]
     /// The stored form of each step before it has run. Every new saga starts with a copy of this array.
     let records: [SagaStepRecord]
-    /// Set it if the steps only read the state. The state is then encoded only once, and any change to it is lost.
+    /// Whether the steps only read the state. If true, the state is encoded only once, and any change to it is lost.
     public var hasFixedState = false
-    /// Replaces `JSONEncoder` for the state of a new saga with `hasFixedState`. It must return JSON for `State`.
+    /// Replaces `JSONEncoder` for a new saga's state. Use it with `hasFixedState`. It must return JSON for `State`.
     public var encodeFixedState: (@Sendable (State) -> [UInt8])?
     /// When progress is saved. `.decisions` requires `hasFixedState`; `SagaCoordinator.register` traps otherwise.
     public var checkpoints = SagaCheckpoints.everyStep
 
-    /// - Parameter steps: at least one, with distinct names. A stored saga keeps the list of steps with which it
-    ///   started.
+    /// - Parameter steps: at least one, with distinct names. A stored saga keeps the step list that it started with.
     public init(_ name: String, steps: [SagaStep<State>]) {
         self.init(name, stages: steps.map { [$0] })
     }
@@ -30,7 +29,7 @@ public struct Saga<State: Codable & Sendable>: Sendable {
     /// Each branch works on a copy of the state, and the properties that it changed are merged when it returns. If
     /// another branch has changed one of those properties meanwhile, the later branch runs again on the merged state.
     ///
-    /// - Parameter stages: with at least one step; all names are distinct.
+    /// - Parameter stages: must contain at least one step in total, and all steps must have distinct names.
     public init(_ name: String, stages: [[SagaStep<State>]]) {
         self.name = name
         steps = stages.flatMap(\.self)
@@ -52,23 +51,24 @@ public struct Saga<State: Codable & Sendable>: Sendable {
 public struct SagaCheckpoints: Hashable, Sendable {
     private let name: String
 
-    /// Each attempt is saved before it begins.
+    /// Saves the progress before each attempt of a step begins.
     public static let everyStep = SagaCheckpoints(name: "everyStep")
 
-    /// Saves once for several steps. That save marks them all as "may have run", up to but excluding the first step
-    /// that cannot be undone: a TCC confirm, or a step without a compensation.
+    /// Saves once for several steps. The save marks all coming steps as "may have run", up to but excluding the first
+    /// step that cannot be undone: a TCC confirm, or a step without a compensation.
     ///
-    /// The saga saves again before such a step, after a failure or a wait, after a step with `SagaContext.atCommit`, at
-    /// its end, and when it is slow (`SagaCoordinator.Settings.maxUnsavedTime`). After a crash it repeats all steps
-    /// since the last save, even those that had succeeded. If it then fails, it compensates every marked step.
+    /// The saga saves again before a step that cannot be undone, after a failure or a wait, after a step that calls
+    /// `SagaContext.atCommit`, at its end, and when it is slow (`SagaCoordinator.Settings.maxUnsavedTime`). After a
+    /// crash it repeats all steps since the last save, even those that had succeeded. If the saga fails after a crash,
+    /// it compensates every marked step.
     public static let decisions = SagaCheckpoints(name: "decisions")
 }
 
 /// One step of a saga: an action in another service, and its compensation.
 ///
-/// Both can run several times (after a lost response or a crash), and must be idempotent by
-/// `SagaContext.idempotencyKey`. A compensation may run for an action that never took effect; it must then succeed
-/// without doing anything.
+/// The action and the compensation can each run several times (after a lost response or a crash), so they must be
+/// idempotent: use `SagaContext.idempotencyKey` to detect repeats. A compensation may run for an action that never took
+/// effect; it must then succeed without doing anything.
 public struct SagaStep<State: Codable & Sendable>: Sendable {
     /// The code of an action or a compensation. Its changes to the state are saved only if it does not throw.
     public typealias Body = @Sendable (inout State, SagaContext) async throws -> Void
@@ -94,15 +94,15 @@ public struct SagaStep<State: Codable & Sendable>: Sendable {
     var signalType: (any (Codable & Sendable).Type)?
 
     /// - Parameters:
-    ///   - retry: the number of attempts of the action (three by default), and the delays. An attempt that a restart
-    ///     interrupts does not count. An attempt whose call could not be sent (no instance, connection refused, open
-    ///     breaker) does not count either, until `deadline`, or for 60 s if `deadline` is nil. It does count if
-    ///     `classify` returns `.stop` for its error.
-    ///   - timeout: for each attempt of the action or the compensation; sets their `Deadline.current`.
-    ///   - deadline: no attempt of the action is scheduled later than this after the first; the saga is compensated
-    ///     instead. An attempt that was already scheduled still runs, however late, if no coordinator was running. nil:
-    ///     no deadline.
-    ///   - compensationRetry: the delays of the compensation, which is retried forever; `maxAttempts` is ignored.
+    ///   - retry: the maximum number of attempts of the action (three by default), and the backoff. An attempt that a
+    ///     restart interrupts does not count. Attempts whose call could not be sent (no instance, connection refused,
+    ///     open breaker) do not count either: they are repeated until `deadline`. If `deadline` is nil, they start to
+    ///     count after 60 s. Such an attempt always counts if `classify` returns `.stop` for its error.
+    ///   - timeout: the time limit for each attempt of the action or the compensation; it sets `Deadline.current`.
+    ///   - deadline: how long after its first attempt the action may still be retried; nil for no limit. If a retry
+    ///     would be due later, the saga is compensated instead. A retry that was scheduled in time still runs, even if
+    ///     it is late because no coordinator was running.
+    ///   - compensationRetry: the backoff of the compensation, which is retried forever; `maxAttempts` is ignored.
     ///   - classify: decides whether the action is retried after an error. `SagaAbort` is never retried.
     ///   - action: throws `SagaAbort` for a business failure (declined, out of stock).
     ///   - compensation: nil when there is nothing to undo.
@@ -129,10 +129,10 @@ extension RetryPolicy {
         maxAttempts: .max, baseDelay: .seconds(1), multiplier: 2, maxDelay: .seconds(60), jitter: .full)
 }
 
-/// A business failure, thrown by the action of a step: nothing was done. There is no retry; the completed steps are
-/// compensated.
+/// A business failure, which the action of a step throws to report that it has had no effect. The action is not
+/// retried, and the completed steps are compensated.
 public struct SagaAbort: Error, Hashable, Sendable, CustomStringConvertible {
-    /// Human-readable; stored in the saga's status.
+    /// A human-readable explanation, which is stored in the saga's status.
     public let reason: String
     /// Whether the called service would also reject a late duplicate of the call. If false, the aborted step is itself
     /// compensated, so that a duplicate cannot take effect. Nil means true for an action, and false for a TCC try.
@@ -149,12 +149,12 @@ public struct SagaAbort: Error, Hashable, Sendable, CustomStringConvertible {
     public var description: String { reason }
 }
 
-/// Thrown by a step that has to wait for something, such as its position in a queue. It runs again after `pause`.
+/// Thrown by a step that has to wait for something, such as its turn in a queue. The step runs again after `pause`.
 ///
 /// Waiting is not a failure: it uses no retry budget, and attempts count from 1 again. The step's `deadline` still
 /// applies. If the step fails after waiting, its compensation runs, for example to give up its position in the queue.
 public struct SagaWait: Error, Hashable, Sendable {
-    /// Human-readable; shown in the step's status meanwhile.
+    /// A human-readable explanation, which the step's status shows during the wait.
     public let reason: String
     public let pause: Duration
 

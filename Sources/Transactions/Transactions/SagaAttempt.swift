@@ -59,7 +59,8 @@ final class SagaAttempt: Sendable {
         self.context = context
     }
 
-    /// Whether the saga has run in memory since its creation, so that no other program version added state fields.
+    /// Whether the saga has run in this process since its creation. If so, no other program version can have added
+    /// fields to its state.
     var hasOwnState: Bool { saga.begun != nil }
 
     /// Returns the state that the attempt starts from.
@@ -131,8 +132,8 @@ final class SagaAttempt: Sendable {
         try await CrashScope.within(crashScope) { try await operation.body(self) }
     }
 
-    /// Runs a step that waits for a signal. If the wait times out, the signal is closed so that later senders are
-    /// rejected. If the signal turns out to have arrived just before that, the step runs again to receive it.
+    /// Runs a step that waits for a signal. If the wait times out, `store.close` makes later sends of the signal fail.
+    /// If the signal turns out to have arrived just before the close, the step runs again to receive it.
     @inline(never)
     private func receiveSignal() async throws -> SagaMachine.Outcome {
         do {

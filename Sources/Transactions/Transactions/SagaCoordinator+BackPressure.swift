@@ -8,8 +8,9 @@ extension SagaCoordinator {
     ///         try await coordinator.start(saga, id: id, state: state)
     ///     }
     ///
-    /// A saga that queues costs two more transactions and is read back from the database, so waiting here in overload
-    /// leaves more database time for the running sagas. Limit the number of waiting callers, as a bulkhead does.
+    /// A saga that queues costs two more transactions and is read back from the database. Under overload, waiting here
+    /// therefore leaves more database time for running sagas. The caller must limit how many tasks wait, for example
+    /// with a bulkhead.
     ///
     /// - Parameter maxWait: after this time `body` runs anyway, and its saga queues. Zero or less does not wait.
     /// - Throws: what `body` throws, or `CancellationError` if the task is cancelled while it waits.

@@ -2,7 +2,7 @@ import ApusPrimitives
 public import ApusSQL
 import Logging
 
-/// Signals and operator actions. They work through any coordinator of the database, even one that is not running.
+/// Signals and operator actions. These methods work on any coordinator of the database, even one that is not running.
 extension SagaCoordinator {
     /// The largest payload of a signal, in bytes of JSON.
     public static let maxSignalBytes = 64 * 1024
@@ -25,8 +25,9 @@ extension SagaCoordinator {
         return isNew
     }
 
-    /// Calls `observer` when this coordinator finds a compensation, cancel or confirm past `Settings.overdueAfter`.
-    /// The observer is called at most once per step, after the step is saved as overdue, and must not block.
+    /// Calls `observer` when this coordinator finds a compensation, cancel or confirm overdue
+    /// (`Settings.overdueAfter`). The observer is called at most once per step, after the step is saved as overdue, and
+    /// must not block.
     public func onOverdue(_ observer: @escaping @Sendable (SagaStatus, SagaStepStatus) -> Void) {
         observers.withLock { $0.append(Observer(overdue: observer)) }
     }
@@ -49,13 +50,13 @@ extension SagaCoordinator {
         try await intervene(.retried, step: step, of: id, by: person, reason: reason) { _ in }
     }
 
-    /// Records that an operator has done by hand what a compensation, cancel or confirm could not do. It is not
-    /// attempted again, and the saga continues. An attempt in flight may still take effect.
+    /// Records that an operator has done by hand what a compensation, cancel or confirm could not do. The operation is
+    /// not attempted again, and the saga continues. An attempt in flight may still take effect.
     ///
     /// - Parameters:
-    ///   - step: the same as for `retry`, as are `person` and `reason`.
+    ///   - step: the name of the step, as the status shows it. `person` and `reason` each have 1 to 500 characters.
     ///   - body: the caller's own writes, in the same transaction.
-    /// - Throws: as `retry`, or what `body` throws.
+    /// - Throws: the errors of `retry(step:of:by:reason:)`, or the error of `body`.
     public func resolve(
         step: String, of id: String, by person: String, reason: String,
         with body: @escaping @Sendable (any SQLConnection) throws -> Void = { _ in }

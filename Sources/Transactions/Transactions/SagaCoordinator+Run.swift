@@ -35,7 +35,8 @@ extension SagaCoordinator {
             self.changeCapacity { $0.stoppingSince = $0.stoppingSince ?? now }
             self.wake()
         }
-        // The claims are released in a new task, which works even if `run` was cancelled, so they need not expire.
+        // Release the claims so that no other coordinator has to wait for them to expire. This runs in a new task,
+        // because the current one may have been cancelled.
         await Task { await self.releaseClaims() }.value
     }
 
@@ -44,9 +45,9 @@ extension SagaCoordinator {
 
     var isStopping: Bool { active.withLock { $0.isStopping } }
 
-    /// The time until which a graceful shutdown keeps claiming and running sagas; nil before the shutdown. It is a
-    /// third of `shutdownTimeout`. By default that is long enough for a step's retries, and too short for the claims of
-    /// other coordinators to expire, which would give this one more sagas to finish.
+    /// The time until which a graceful shutdown keeps claiming and running sagas: a third of `shutdownTimeout` after
+    /// the shutdown began, or nil before then. By default that is long enough for a step's retries. It is also too
+    /// short for other coordinators' recent claims to expire, so this coordinator does not get their sagas to finish.
     private var finishingEnd: MonotonicTime? {
         active.withLock { $0.stoppingSince }.map { $0 + settings.shutdownTimeout / 3 }
     }
@@ -54,7 +55,7 @@ extension SagaCoordinator {
     /// Whether the shutdown has passed `finishingEnd`, so that each saga must stop as soon as its progress is saved.
     var mustLeave: Bool { finishingEnd.map { time.now() >= $0 } ?? false }
 
-    /// Takes back the earlier claims of `owner`, then runs sagas until the coordinator stops or loses its claims.
+    /// Takes back the claims that `owner` held earlier, then runs sagas until a shutdown or until the claims expire.
     private func session() async throws {
         let taken = try await store.takeOver(names, at: clock.now())
         if taken.claims > 0 || taken.stuck > 0 {
@@ -118,7 +119,7 @@ extension SagaCoordinator {
                 return active.room > 0
             }
             execute(found.sagas, in: &group)
-            // More sagas are due. If no slot is free, querying can wait: a saga that frees its slot triggers a query.
+            // With a backlog, query again now if a slot is free. Otherwise the next saga to free one triggers a query.
             if hasBacklog { return hasRoom ? time.now() : later }
             return min(later, nextDue ?? later)
         } catch {
@@ -130,8 +131,8 @@ extension SagaCoordinator {
         }
     }
 
-    /// Saves the sagas whose progress has been unsaved for `maxUnsavedTime`. It is called once per poll interval, which
-    /// avoids a timer for each step, and limits the number of extra saves when overload makes every saga slow.
+    /// Saves the sagas whose progress has been unsaved for `maxUnsavedTime`. It is called once per poll interval, so no
+    /// step needs its own timer, and the number of extra saves stays limited when overload makes every saga slow.
     private func saveSlowSagas(in group: inout ThrowingDiscardingTaskGroup<any Error>) {
         let limit = clock.now() - settings.maxUnsavedTime.milliseconds
         for progress in active.withLock({ Array($0.sagas.values) }) {

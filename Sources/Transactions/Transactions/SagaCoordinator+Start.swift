@@ -10,7 +10,7 @@ extension SagaCoordinator {
         _ saga: Saga<State>, id: String, state: State, in connection: any SQLConnection
     ) throws {
         let row = try store.newRow(record(of: saga, id: id, state: state), isClaimed: false)
-        // Unlike `insert`, this runs the statement now, because the caller expects a duplicate ID to throw here.
+        // `insert` may defer its statement. This one runs now, because the caller expects a duplicate ID to throw here.
         try connection.execute(store.insertion(of: row, due: row.createdAt))
         traces.remember(id, startedIn: SagaTraces.active)
     }
@@ -28,7 +28,7 @@ extension SagaCoordinator {
 
     /// Creates a saga. Concurrent calls are batched into one statement.
     ///
-    /// - Throws: as `enqueue`.
+    /// - Throws: `SQLError.Code.uniqueViolation` if a saga with this ID exists, or the error from encoding the state.
     public func start<State>(_ saga: Saga<State>, id: String, state: State) async throws {
         _ = try await create(saga, id: id, state: state) { row -> Never? in
             try await starts(row)
@@ -36,12 +36,12 @@ extension SagaCoordinator {
         }
     }
 
-    /// Runs `body` and creates a saga in one transaction. If the saga need not queue, the same commit claims it and
-    /// begins its first step, which saves two more commits.
+    /// Runs `body` and creates a saga in one transaction. If the saga can run without queuing, the same commit also
+    /// claims it and records its first step as begun, which avoids two further commits.
     ///
     /// - Parameter body: the caller's own writes. It returns nil, or a reason to commit them without a saga.
     /// - Returns: what `body` returned.
-    /// - Throws: as `enqueue`, or what `body` throws.
+    /// - Throws: the errors of `enqueue`, or the error of `body`.
     public func start<State, Reason: Sendable>(
         _ saga: Saga<State>, id: String, state: State,
         unless body: @escaping @Sendable (any SQLConnection) throws -> Reason?

@@ -9,16 +9,16 @@ public import ServiceLifecycle
 
 /// Runs sagas to completion, and resumes them after a crash.
 ///
-/// A saga is a row in the service's own database, written in the transaction that requires it. By default each change
-/// is committed before the next side effect begins, so after a crash the interrupted step is known, and runs again with
-/// the same idempotency key.
+/// A saga is a row in the service's own database, inserted in the same transaction as the writes that trigger it. By
+/// default each change is committed before the next side effect begins, so after a crash the interrupted step is known,
+/// and runs again with the same idempotency key.
 ///
-/// Several coordinators, in one or several processes, can share a database: one of them at a time holds the claim on a
-/// saga, and renews it before it expires. Each claim has a higher fencing token than the last, every write is
-/// conditional on it, and a coordinator that lost a claim drops the saga immediately.
+/// Several coordinators, in one or several processes, can share a database. One of them at a time holds the claim (a
+/// lease) on a saga, and renews it before it expires. Each claim has a higher fencing token than the last, and every
+/// write is conditional on that token. A coordinator that has lost a claim stops running the saga immediately.
 public final class SagaCoordinator: Service {
     public struct Settings: Sendable {
-        /// The maximum number of sagas that run concurrently. One that waits for its next attempt does not count.
+        /// The maximum number of sagas that run concurrently. A saga that waits for its next attempt does not count.
         public var maxConcurrent = 64
         /// How long a claim lasts without renewal; then another coordinator takes the saga over.
         public var claimTTL: Duration = .seconds(10)
@@ -31,9 +31,9 @@ public final class SagaCoordinator: Service {
         public var retention: Duration = .seconds(7 * 86_400)
         /// The maximum number of ended sagas that one transaction deletes; at least 1.
         public var purgeBatch = 500
-        /// The retry budget that each step, and separately each compensation, has across all sagas; nil is unlimited.
-        /// Only successful attempts add to it. So while a service is down, its step is retried `floorPerSecond` times a
-        /// second, however many sagas wait. Once it is up, each success allows `share` more retries.
+        /// The retry budget of each step, shared by all sagas; nil is unlimited. Each compensation has its own budget.
+        /// Only successful attempts add to a budget. So while a service is down, its step is retried `floorPerSecond`
+        /// times a second, however many sagas wait. Once the service is up, each success allows `share` more retries.
         public var retryBudget: RetryBudget.Configuration? = RetryBudget.Configuration(share: 2, floorPerSecond: 10)
         /// A compensation, cancel or confirm that is still being retried this long after its first attempt is overdue:
         /// it is reported, and listed for an operator. The retries continue.
@@ -48,10 +48,10 @@ public final class SagaCoordinator: Service {
     /// Creates the saga tables. Apply them with `SQLDatabase.migrate` first. They form a separate migration group.
     public static let migrations: [SQLMigration] = SagaStore.migrations
 
-    /// An optional migration, after `migrations`, that stores progress compactly and needs fewer index entries.
+    /// An optional migration that stores progress compactly and needs fewer index entries. It follows `migrations`.
     ///
-    /// Apply it to a new database, or once every program that uses the database includes it: older programs can neither
-    /// migrate the database nor read such sagas. It rebuilds an index, and blocks writes meanwhile.
+    /// Apply it to a new database, or once every program that uses the database knows this migration. Older programs
+    /// can then neither migrate the database nor read compact sagas. It rebuilds an index, and blocks writes meanwhile.
     public static let compactMigration: SQLMigration = SagaStore.compactMigration
 
     public let owner: String
@@ -80,9 +80,9 @@ public final class SagaCoordinator: Service {
 
     /// - Parameters:
     ///   - database: stores the sagas; `migrations` must have been applied before `run`.
-    ///   - owner: the name of this instance, the same after each restart ("order-1"). At its start it immediately takes
-    ///     over the claims of its earlier run. Two instances must not use one name at the same time; if they do, the
-    ///     second fences off the first, and only one writes a saga.
+    ///   - owner: the name of this instance, such as "order-1". Keep it the same across restarts, so that a restarted
+    ///     coordinator can take over its earlier claims immediately. Two instances must not use one name at the same
+    ///     time; if they do, the second fences off the first, so that only one of them writes to a saga.
     ///   - wallClock: milliseconds since 1970. The clocks of all coordinators of a database must agree to within a
     ///     fraction of `claimTTL`.
     public init(
@@ -117,8 +117,8 @@ public final class SagaCoordinator: Service {
 
     /// Registers `saga`. Call it before `run`, on every coordinator of the database.
     ///
-    /// A coordinator leaves a stored saga to other coordinators if it lacks the saga's definition or one of the steps,
-    /// or cannot decode the state. A saga that nobody has claimed after 30 s is shown as `stuck` until it is claimed.
+    /// A coordinator skips a stored saga if it lacks the saga's definition or one of the steps, or cannot decode the
+    /// state. If no other coordinator has claimed the saga after 30 s, it is shown as `stuck` until one does.
     public func register<State>(_ saga: Saga<State>) {
         monitor.requireRun()
         let definition = SagaDefinition(saga)

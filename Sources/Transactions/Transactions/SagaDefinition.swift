@@ -34,7 +34,7 @@ final class SagaDefinition: Sendable {
     let actions: [String: Operation]
     let compensations: [String: Operation]
     let skipping: SagaMachine.Skipping
-    /// Decodes a state that no step changes, once for all steps. Returns nil without `hasFixedState`, or on an error.
+    /// Decodes the state once, for all steps to share. Returns nil without `Saga.hasFixedState`, or if decoding fails.
     let fixedState: @Sendable ([UInt8]) -> (any Sendable)?
     private let checkState: @Sendable ([UInt8]) throws -> Void
 
@@ -64,7 +64,7 @@ final class SagaDefinition: Sendable {
             let hasCompensation: Bool = step.compensation != nil
             simulator.declare(part)
             return Operation(step, of: saga.name) { attempt in
-                // A step without a compensation can be cancelled only before its first attempt, which may take effect.
+                // Any attempt may take effect, so a step with no compensation is cancellable only before the first.
                 let isCancellable: Bool = canCancel && (hasCompensation || attempt.work.attempt == 1)
                 let role: PartRole = isCancellable ? .cancellableStep(hasCompensation: hasCompensation) : .work
                 return try await simulator.run(part, as: role, for: attempt.context.sagaID) { try await coded(attempt) }
@@ -81,8 +81,8 @@ final class SagaDefinition: Sendable {
         checkState = { _ = try SagaState.decode($0) as State }
     }
 
-    /// Returns why this version of the program cannot continue the stored saga, or nil if it can. A state that is not
-    /// valid JSON also gives nil, because that is damage which no other version could read either.
+    /// Returns why this version of the program cannot continue the stored saga, or nil if it can. It also returns nil
+    /// for a state that is not valid JSON, because such a state is corrupt, and no other version could read it either.
     func obstacle(for record: SagaRecord) -> String? {
         if let mismatch = record.mismatch(with: plans) { return mismatch }
         do {
@@ -116,8 +116,8 @@ final class SagaDefinition: Sendable {
     {
         { attempt in
             var state: State = try attempt.state()
-            // The step's changes are found by comparing JSON. The baseline is encoded anew rather than taken from the
-            // stored bytes, where a `Set` may have another order that would look like a change.
+            // The step's changes are found by comparing the JSON before and after it. `before` is encoded anew, because
+            // the stored bytes may list a `Set`'s elements in another order, which would look like a change.
             let before = merges || !attempt.hasOwnState ? try SagaState.encode(state) : nil
             try await body(&state, attempt.context)
             let changed = try SagaState.encode(state)

@@ -10,11 +10,11 @@ extension ClaimedSaga {
 }
 
 extension SagaExecution {
-    /// Returns the process crashes that this saga has caused. The log is queried only if a step was interrupted.
+    /// Returns the process crashes that this saga has caused. The crash log is read only if a step was interrupted.
     func readCrashes() async -> CrashLog.History {
         let (log, steps): (CrashLog, [SagaStepRecord]) = (coordinator.store.crashes, saga.record.steps)
         if steps.contains(where: \.isUnderWay) { return await log.history(of: saga.crashName) }
-        // The saga was made stuck for repeated crashes, and an operator has since resumed it, so its count is reset.
+        // Such an error means that an operator resumed the saga after repeated crashes, so its crash count is reset.
         if steps.contains(where: { $0.error.map(CrashLog.isParkingReason) == true }) {
             await log.forget(saga.crashName)
         }

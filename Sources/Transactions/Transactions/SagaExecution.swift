@@ -44,7 +44,7 @@ final class SagaExecution {
     let definition: SagaDefinition
     let coordinator: SagaCoordinator
     let fixedState: (any Sendable)?
-    /// The writes that running attempts have registered with `SagaContext.atCommit`. Each takes its own when it ends.
+    /// The writes that running attempts have registered with `SagaContext.atCommit`, kept until each attempt ends.
     let writes = Locked<[SagaWrite]>([])
     private(set) var crashes = CrashLog.History()
     private var machine: SagaMachine
@@ -67,7 +67,7 @@ final class SagaExecution {
 
     private var logger: Logger { coordinator.logger(for: saga) }
 
-    /// Runs until the saga ends, waits or loses its claim, or until cancelled, which is treated like a crash.
+    /// Runs the saga until it ends, waits or loses its claim. Cancelling the task stops it as a crash would.
     ///
     /// - Returns: whether the saga ended.
     func run() async -> Bool {
@@ -103,7 +103,8 @@ final class SagaExecution {
         }
     }
 
-    /// Runs the saga and sets `hasEnded`. If a step's timeout cancels `task`, call it again in a new task.
+    /// Runs the saga and sets `hasEnded`. If a step's timeout cancels `task`, `hasEnded` stays nil, and the caller must
+    /// call this method again in a new task.
     private func drive(in task: DeadlineTask) async {
         hasEnded = await withThrowingTaskGroup(of: Report.self) { group in
             defer { if !group.isEmpty { group.cancelAll() } }
@@ -192,7 +193,7 @@ final class SagaExecution {
         }
     }
 
-    /// Returns the current time, and asks the machine to stop if a shutdown leaves no time to finish.
+    /// Returns the current time. It also asks the state machine to stop if a shutdown has no time left to run sagas.
     private func checkTime() -> Int64 {
         let now = coordinator.clock.now()
         if coordinator.mustLeave { feed(.stopRequested, at: now) }
@@ -251,7 +252,7 @@ final class SagaExecution {
     private func makeSave(_ claim: SagaMachine.Claim) throws -> SagaStore.Save {
         saga.progress.beginSave()
         var record = machine.recordToSave
-        // The saga's clock may be `lead` ahead of the wall clock. The end time is no due time, so it uses wall time.
+        // `coordinator.clock` is `lead` milliseconds ahead of the wall clock, but the end time is stored as wall time.
         record.endedAt = record.endedAt.map { $0 - coordinator.clock.lead }
         return try SagaStore.Save(
             record, token: saga.fencingToken, claim: claim, writesState: record.state != storedState,
@@ -305,7 +306,7 @@ final class SagaExecution {
             coordinator.metrics.ended(record)
             let status = SagaStatus(record, fencingToken: saga.fencingToken)
             for observer in coordinator.observers.withLock({ $0 }) { observer.ended?(status) }
-            // A failed saga uses `notice`, since lower levels may be hidden and nothing else logs a `SagaAbort`.
+            // A failed saga is logged at `notice`: lower levels may be hidden, and nothing else logs a `SagaAbort`.
             let level: Logger.Level = record.phase == .succeeded ? .debug : .notice
             guard coordinator.logger.logLevel <= level else { return }
             logger.log(

@@ -2,19 +2,19 @@ public import ApusSQL
 
 /// Reads and retries the sagas of a database without running them, for tools that do not have their definitions.
 ///
-/// A `SagaCoordinator` reports a saga as stuck if it lacks the definition. An inspector reports the stored phase.
+/// An inspector reports the stored phase, whereas a `SagaCoordinator` reports a saga as stuck if it is not registered.
 public struct SagaInspector: Sendable {
     private let store: SagaStore
     private var known: Set<String>?
 
-    /// - Parameter database: has `SagaCoordinator.migrations`; otherwise every method throws `SQLError`.
+    /// - Parameter database: must have `SagaCoordinator.migrations` applied; otherwise every method throws `SQLError`.
     public init(database: any SQLDatabase) {
         let clock = SteadyClock(SagaCoordinator.systemMilliseconds, table: SagaStore.clockTable)
         // An inspector claims no sagas, so `owner` and `run` can be empty.
         store = SagaStore(database: database, owner: "", run: "", clock: clock)
     }
 
-    /// Creates an inspector that shows the same status as `coordinator`: a saga that it has not registered is stuck.
+    /// Creates an inspector that, like `coordinator`, reports a saga as stuck if `coordinator` lacks its definition.
     package init(_ coordinator: SagaCoordinator) {
         store = coordinator.store
         known = Set(coordinator.names)
@@ -34,7 +34,7 @@ public struct SagaInspector: Sendable {
         try await store.status(of: id, known: known, at: store.clock.now())
     }
 
-    /// Makes every retry that a saga is waiting for due now, regardless of its backoff and the retry budget.
+    /// Makes all pending retries of a saga due now, regardless of their backoff and the retry budget.
     ///
     /// A coordinator makes the attempts at its next poll. Timers and waits for signals are not shortened.
     ///

@@ -6,7 +6,7 @@ extension SagaMachine {
         let hasCompensation: Bool
         let retry: RetryPolicy
         let compensationRetry: RetryPolicy
-        /// The time after the action's first attempt beyond which no further attempt is scheduled.
+        /// How long after its first attempt the action may still be retried; nil for no limit.
         var deadline: Duration?
         var role: SagaStepRole?
         /// The name of the step that confirms this one; nil unless this step is the try of a TCC branch.
@@ -39,7 +39,7 @@ extension SagaMachine {
         case notSent(message: String, decision: RetryDecision)
         /// The step asks to be run again after `pause`.
         case waits(reason: String, pause: Duration)
-        /// The stored state does not decode; nothing was tried.
+        /// The stored state or the payload of a signal cannot be decoded, so the step's code did not run.
         case unreadable(message: String)
     }
 
@@ -51,7 +51,7 @@ extension SagaMachine {
         case parked(reason: String)
         /// The time that an `Action.wake` asked for has come.
         case woke(postponed: [Int: Duration] = [:])
-        /// The record of the `save` with this revision is on disk.
+        /// The `Action.save` with this revision has been committed.
         case saved(revision: Int)
         case finished(ticket: Int, Outcome)
         /// The coordinator is shutting down: begin no further attempt, and stop once the progress is saved.
@@ -87,10 +87,10 @@ extension SagaMachine {
         case claimLost
     }
 
-    /// Determines when the save after a successful step is omitted. Omitting it requires `Saga.hasFixedState`.
+    /// Determines when the save after a successful step is skipped. Skipping a save requires `Saga.hasFixedState`.
     enum Skipping: Sendable {
         case nothing
-        /// Skips the save after a parallel step if no new step begins, because other steps of its stage still run.
+        /// Skips the save after a parallel step if other steps of its stage are still running, so no new step begins.
         case branches
         /// Like `branches`, and also skips the save if an earlier save has marked the next steps as "may have run".
         case steps

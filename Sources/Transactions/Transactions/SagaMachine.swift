@@ -3,16 +3,16 @@ import ApusResilience
 
 /// The state machine of a saga: a value that turns events into actions.
 ///
-/// For events in any order, it guarantees that a step is saved as begun, or as "may have run", before it runs. Only the
-/// steps of one stage run at a time, and no compensation runs while an action does. A late, duplicate or outdated event
-/// changes nothing.
+/// Whatever the order of events, it guarantees that a step is saved as begun, or as "may have run", before it runs.
+/// Only one group of parallel steps runs at a time, and no compensation runs while a step's action does. A late,
+/// duplicate or outdated event changes nothing.
 struct SagaMachine: Sendable {
     private enum Stage: Hashable, Sendable {
-        /// The initial stage. The event `claimed` changes it to `saving`.
+        /// The initial stage. The event `claimed` leads to `saving`, or to `left` if the saga has ended or is stuck.
         case idle
-        /// A save is in progress. The event `saved` starts the `next` actions, and changes it to `working` or `left`.
+        /// A save is in progress. The event `saved` starts the `next` actions, and leads to `working` or `left`.
         case saving(revision: Int, next: [Action])
-        /// Attempts are running. The events `woke` and `finished` change it to `saving`, unless the save is skipped.
+        /// Attempts are running. The events `woke` and `finished` lead to `saving`, unless the save is skipped.
         case working
         case left
     }
@@ -26,7 +26,7 @@ struct SagaMachine: Sendable {
     private let overdueAfter: Duration
     private var stage = Stage.idle
     private var running: [Work] = []
-    /// Outcomes that arrived during a save. They are applied afterwards, so that the record does not change meanwhile.
+    /// Outcomes that arrived during a save. They are applied after it, so that `record` does not change while saving.
     private var pendingOutcomes: [(work: Work, outcome: Outcome)] = []
     private var isStopping = false
     private var isSaveRequested = false
@@ -42,7 +42,7 @@ struct SagaMachine: Sendable {
     }
 
     /// The record to store: a copy of `record` whose pending steps before index `markedSteps` are marked as "may have
-    /// run". Only the copy has the marks, so that without a crash, a step that never began is not compensated.
+    /// run". `record` itself has no marks, so this execution never compensates a step that it knows has not begun.
     var recordToSave: SagaRecord { record.marking(first: markedSteps) }
 
     /// - Parameter now: milliseconds since 1970.
@@ -106,8 +106,8 @@ struct SagaMachine: Sendable {
         return nil
     }
 
-    /// Begins the attempts that are due, except those in `postponed`, which the retry budget has denied. Those wait for
-    /// the given time plus a random jitter, so that sagas do not retry together, and they use up no attempt.
+    /// Begins the attempts that are due, except those in `postponed`, which the retry budget has denied. A postponed
+    /// step uses up no attempt. It waits for the given time plus a random jitter, so that sagas do not retry together.
     private mutating func retry(
         unless postponed: [Int: Duration], at now: Int64, using random: inout some RandomNumberGenerator
     ) -> [Action] {
@@ -325,8 +325,8 @@ struct SagaMachine: Sendable {
         return save(.released(due: .max), then: [.leave(.ended)])
     }
 
-    /// Makes a saga stuck that keeps crashing a process. Its interrupted steps get a `retryAt`, so that they are not
-    /// taken for newly interrupted by a crash when an operator resumes the saga.
+    /// Marks the saga as stuck because it keeps crashing a process. Its interrupted steps get a `retryAt`. Without one,
+    /// they would look interrupted by yet another crash when an operator resumes the saga.
     private mutating func park(_ reason: String, at now: Int64) -> [Action] {
         for index in record.steps.indices where record.steps[index].isUnderWay {
             if record.steps[index].phase == .running { record.steps[index].isUncertain = true }

@@ -87,7 +87,7 @@ struct SagaMetrics: Sendable {
         gaugeLabels.withLock { $0 = [("partition", String(partition))] }
     }
 
-    /// Removes this coordinator's share from the gauges, because another coordinator reports these sagas from now on.
+    /// Subtracts this coordinator's counts from the gauges, because another coordinator reports its sagas from now on.
     func stopped() {
         counted(overdue: 0)
         counted(stuck: 0)

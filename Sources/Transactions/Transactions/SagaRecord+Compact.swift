@@ -3,8 +3,8 @@ import ApusSQL
 /// The compact text of a saga's steps: a base time, and for each step
 /// `;name,flags,attempts,compensationAttempts,startedAt,endedAt,mustEndSince`.
 ///
-/// Times are relative to the base time, and a nil time is empty. The format cannot hold errors, retries or operator
-/// actions. The steps of a saga that has any are stored as JSON instead, which is recognized by its leading `[`.
+/// Times are relative to the base time, and a nil time is an empty field. The format cannot hold errors, retries or
+/// operator actions. If any step has those, all steps are stored as JSON instead, which is recognized by a leading `[`.
 extension [SagaStepRecord] {
     /// Decodes the steps from the compact text or from JSON.
     init(stored text: String) throws {

@@ -18,7 +18,7 @@ extension SagaRecord {
         return start..<(steps[(index + 1)...].firstIndex { $0.isParallel != true } ?? steps.count)
     }
 
-    /// The number of steps before the first pending step that cannot be undone, or of all steps if there is none.
+    /// The index of the first pending step that has no compensation, or `steps.count` if there is no such step.
     var stepsBeforeDecision: Int {
         steps.firstIndex { $0.phase == .pending && !$0.hasCompensation } ?? steps.count
     }
@@ -33,10 +33,10 @@ extension SagaRecord {
         return record
     }
 
-    /// The earliest time at which a still unfinished compensation, cancel or confirm became overdue; nil if none is.
+    /// The earliest time at which a still unfinished compensation, cancel or confirm became overdue; nil if none has.
     var overdueAt: Int64? { steps.lazy.filter(\.mustEnd).compactMap(\.overdueAt).min() }
 
-    /// - Throws: `notFound` or `wrongPhase`.
+    /// Retries or resolves the step `name` for an operator. Throws `notFound` or `wrongPhase` if that is impossible.
     mutating func apply(_ intervention: SagaStepRecord.Intervention, to name: String) throws(SagaError) {
         guard let index = steps.firstIndex(where: { $0.name == name }) else {
             let names = steps.map(\.name).joined(separator: ", ")
@@ -95,15 +95,15 @@ extension SagaStepRecord {
 
     /// Whether the step was saved in advance as "may have run", so that it can begin without a save of its own.
     ///
-    /// The mark is stored as a failure with an unknown outcome and no attempt. In that form, older releases that do not
-    /// know the mark also handle it correctly: they run the step in order, and compensate it if the saga fails.
+    /// The mark is stored as a failed step with `isUncertain` set and no attempts. Older releases that do not know the
+    /// mark handle such a step correctly too: they run it in order, and compensate it if the saga fails.
     var isMarked: Bool { phase == .failed && attempts == 0 && startedAt == nil }
 
     /// Whether the step has checked for its signal and found none.
     var awaitsSignal: Bool { role == .signal && phase == .running && retryAt != nil && attempts == 0 }
 
-    /// Whether the next attempt needs retry budget. It does not if it is the first, or follows a `SagaWait`, or was
-    /// requested by an operator.
+    /// Whether the next attempt is charged to the retry budget. A first attempt, an attempt after a `SagaWait`, and a
+    /// retry that an operator has requested are free.
     var needsBudget: Bool {
         (phase == .compensating ? compensationAttempts : attempts) > 0 && intervention?.at != retryAt
     }

@@ -11,7 +11,7 @@ struct SagaRecord: Hashable, Sendable {
     var error: String?
     let createdAt: Int64
     var endedAt: Int64?
-    /// Whether a process that could not run the saga has left it to another program version (see `SkipMark`).
+    /// Whether the row has a `SkipMark`: a process could not run the saga, and left it for another program version.
     var isSkipped: Bool = false
 }
 
@@ -39,7 +39,7 @@ struct SagaStepRecord: Hashable, Sendable, Codable {
     var role: SagaStepRole?
     /// True if this step runs in parallel with the previous step.
     var isParallel: Bool?
-    /// When its compensation, cancel or confirm first began.
+    /// The time of the first attempt of the step's compensation, cancel or confirm.
     var mustEndSince: Int64?
     /// When the compensation, cancel or confirm was found to be overdue.
     var overdueAt: Int64?

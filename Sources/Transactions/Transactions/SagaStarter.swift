@@ -48,10 +48,10 @@ public struct SagaStarter<State: Codable & Sendable, Input: Sendable, Reason: Se
     let saga: Saga<State>
     let batch: SQLBatch<Call, Reason?>
 
-    /// Runs the body for `input` and creates a saga, in one transaction.
+    /// Runs the `body` that was passed to `batchedStart` for `input`, and creates a saga in the same transaction.
     ///
     /// - Returns: nil if the saga was created, else the reason that the body returned.
-    /// - Throws: as `SagaCoordinator.enqueue`, or what the body throws for this input.
+    /// - Throws: the errors of `SagaCoordinator.enqueue`, or the error that the body throws for this input.
     public func callAsFunction(id: String, state: State, _ input: Input) async throws -> Reason? {
         try await coordinator.create(saga, id: id, state: state) { try await batch(Call(input: input, row: $0)) }
     }

@@ -7,15 +7,15 @@ extension SagaState {
     ///
     /// - Parameters:
     ///   - before: `stored`, decoded as `State` and encoded again.
-    ///   - after: the same value, encoded after the code has changed it.
+    ///   - after: the decoded `State`, encoded after the step has changed it.
     static func preserving<State: Codable>(_ stored: [UInt8], before: [UInt8], after: [UInt8], as type: State.Type)
         -> [UInt8]
     {
         if stored == before { return after }
         let merged: [UInt8] = applying(after, from: before, to: stored)
-        // Keeping an unknown field can undo the change, if the decoder still reads it, as with a renamed property. So
-        // `merged` is used only if it decodes to the same value as `after`. The values are compared by their sorted
-        // JSON bytes, because equal `Set`s can be encoded in different orders.
+        // A field that `State` does not encode may still be read by its decoder, as with the old name of a renamed
+        // property. Keeping such a field could undo the step's change, so `merged` is used only if it decodes to the
+        // same value as `after`. The JSON bytes are sorted for the comparison, as a `Set` has no fixed order.
         func value(of json: [UInt8]) -> [UInt8]? { try? encode(decode(json) as State).sorted() }
         return merged == after || value(of: merged) == value(of: after) ? merged : after
     }
@@ -32,7 +32,7 @@ extension SagaCoordinator {
     ///
     /// - Parameters:
     ///   - json: `state`, as the caller encodes it: with sorted members, and without escaped slashes.
-    ///   - isOriginal: gets a JSON text, formatted like `json`, and returns whether the saga was started with it.
+    ///   - isOriginal: takes JSON formatted like `json`, and returns whether the saga was started with that state.
     package func wasStartedByOtherVersion<State>(
         _ saga: Saga<State>, id: String, state: State, json: [UInt8], isOriginal: (String) -> Bool
     ) async throws -> Bool {
@@ -45,9 +45,9 @@ extension SagaCoordinator {
             let completed: String = SagaStore.text(SagaState.applying(json, from: known, to: record.state))
             if isOriginal(completed.replacing("\\/", with: "/")) { return true }
         }
-        // The comparison below ignores fields that the new state has and the stored one lacks, because the version that
-        // started the saga may not have had them. Only different step names prove that it was another version. The
-        // same version omits a field only if it is nil, so there a missing field is a real difference.
+        // The comparison below ignores fields that the new state has and the stored one lacks, because an older version
+        // may not have had them. That is safe only if different step names prove that another version started the saga.
+        // Within one version, a missing field means that the value was nil, which is a real difference.
         guard record.steps.map(\.name) != saga.records.map(\.name) else { return false }
         let stored = JSONFragment(accepted: record.state[...])
         return isOriginal(JSONFragment(accepted: json[...]).restricted(toMembersOf: stored).source)
@@ -75,10 +75,11 @@ extension JSONFragment {
         return .object(sorted.map { (name: $0.key, value: $0.value) })
     }
 
-    /// Applies an array's change to this stored array. Only unchanged elements keep members that `before` lacks.
+    /// Applies the change from `before` to `after` to this stored array. An unchanged element keeps its stored object
+    /// members that `before` lacks; a changed element loses them.
     private func changedArray(from before: JSONFragment, to after: JSONFragment) -> JSONFragment {
         var originals: [ArraySlice<UInt8>: ArraySlice<JSONFragment>] = [:]
-        // `before` may order the elements of a `Set` differently, so each pair is checked to be the same element.
+        // `before` may order a `Set` differently, so check that the two elements at each index really are the same one.
         for (stored, known) in zip(elements, before.elements) where stored.includes(known) {
             originals[known.bytes, default: []].append(stored)
         }

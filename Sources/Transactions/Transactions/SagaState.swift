@@ -26,8 +26,8 @@ enum SagaState {
     /// Returns the prefix of the error message for a saga that is stuck because the signal `name` does not decode.
     static func unreadableSignal(_ name: String) -> String { "cannot decode the signal \(name):" }
 
-    /// Returns the error message for a state that does not decode. Invalid JSON gets a different wording, because
-    /// `SagaStore.isStuckByVersion` must match only errors that another version of the program could fix.
+    /// Returns the error message for a state that does not decode. `SagaStore.isStuckByVersion` uses the message to
+    /// find sagas that another program version could run. No version reads invalid JSON, so that has its own wording.
     static func unreadableState(_ state: [UInt8], of saga: String, error: any Error) -> String {
         "cannot decode the stored state\(isJSON(state) ? " of the saga \(saga)" : ", which is not JSON"): \(message(of: error))"
     }
@@ -45,7 +45,8 @@ enum SagaState {
 
     /// Applies the differences between `base` and `changed` to `current`, field by field. All three come from `encode`.
     ///
-    /// - Returns: nil if both changed the same field, even to the same value, since two increments would count as one.
+    /// - Returns: nil if `changed` and `current` both differ from `base` in the same field. Even equal new values are a
+    ///   conflict, because merging two increments of a counter would lose one of them.
     static func merge(_ changed: [UInt8], from base: [UInt8], into current: [UInt8]) -> [UInt8]? {
         if current == base { return changed }
         if changed == base { return current }
@@ -59,7 +60,8 @@ enum SagaState {
         return [UInt8(ascii: "{")] + Array(sorted.joined(separator: [UInt8(ascii: ",")])) + [UInt8(ascii: "}")]
     }
 
-    /// Splits a JSON object into raw `"name"` and `:value` bytes, so numbers keep all digits. Nil for a non-object.
+    /// Maps the raw `"name"` bytes of each member of a JSON object to its raw `:value` bytes, or returns nil if `json`
+    /// is not an object. The values are not parsed, so numbers keep all their digits.
     private static func members(of json: [UInt8]) -> [ArraySlice<UInt8>: ArraySlice<UInt8>]? {
         guard json.first == UInt8(ascii: "{") else { return nil }
         var members: [ArraySlice<UInt8>: ArraySlice<UInt8>] = [:]

@@ -1,9 +1,9 @@
 import ApusPrimitives
 public import ApusSQL
 
-/// The table behind `SQLConnection.barrier(_:)`: one row for each branch, with its first and its last operation.
-///
-/// The idea is DTM's sub-transaction barrier.
+/// Manages the table that `SQLConnection.barrier(_:)` uses to detect duplicate and out-of-order calls. The table has
+/// one row for each saga step or TCC branch, with its first and last operation. The idea is DTM's sub-transaction
+/// barrier.
 public enum Barrier {
     /// Creates the table `apus_barrier` in a participant's database. These migrations form a separate migration group.
     public static let migrations = [
@@ -19,11 +19,11 @@ public enum Barrier {
             ])
     ]
 
-    /// Deletes the rows of branches whose last operation is at least `age` old, except tries that still wait for their
-    /// confirm or cancel.
+    /// Deletes the rows of branches whose last operation is at least `age` old. The row of a TCC try is kept as long as
+    /// its confirm or cancel has not arrived.
     ///
-    /// - Parameter age: must exceed the longest life of a saga, including stuck ones. Without its row, an action can
-    ///   run again, and its compensation is skipped.
+    /// - Parameter age: must exceed the longest life of a saga, including stuck ones. Once a branch's row is deleted, a
+    ///   duplicate of its action would run again, and its compensation would be skipped.
     /// - Returns: the number of deleted rows.
     /// - Throws: `SQLError`; `misuse` for a negative age.
     @discardableResult

@@ -1,4 +1,4 @@
-/// The reason why the barrier rejected a call. Let it roll back the transaction; a retry cannot help.
+/// The reason why the barrier rejected a call. Let this error roll back the transaction; a retry cannot help.
 public struct BarrierError: Error, Hashable, Sendable, CustomStringConvertible {
     /// The kind of error. Later versions may add codes.
     public struct Code: RawRepresentable, Hashable, Sendable {
@@ -10,8 +10,8 @@ public struct BarrierError: Error, Hashable, Sendable, CustomStringConvertible {
 
         /// The action arrived after its compensation, or the try after its cancel. Nobody awaits its result any more.
         public static let late = Code(rawValue: "late")
-        /// A sequence that no coordinator sends: a confirm without a try, both a confirm and a cancel, or a saga's
-        /// operation for a branch of a TCC. Either two transactions share an ID, or the barrier's row was lost.
+        /// The calls of a branch form a sequence that no coordinator sends: a confirm without a try, both a confirm and
+        /// a cancel, or a mix of saga and TCC operations. Two transactions share an ID, or the barrier's row was lost.
         public static let contradiction = Code(rawValue: "contradiction")
         /// An ID or the operation is missing or malformed.
         public static let invalidCall = Code(rawValue: "invalidCall")

@@ -9,8 +9,8 @@ package protocol SagaGate: Sendable {
     var isMoving: Bool { get }
     /// Returns the partition key of a saga, which must never change.
     func key(of id: String, state: [UInt8]) -> String?
-    /// Keeps the sagas with this partition key in this database until the returned `SagaPass` ends. Returns nil if they
-    /// belong to another partition, or are being moved to one.
+    /// Prevents a resharding from moving the sagas with the partition key `key` until the returned `SagaPass` ends.
+    /// Returns nil if those sagas belong to another partition, or are being moved to one.
     func enter(_ key: String?) -> (any SagaPass)?
     /// Notifies `coordinator` whenever the set of sagas that it may run changes, until the task is cancelled.
     func watch(for coordinator: SagaCoordinator) async
@@ -25,7 +25,7 @@ extension SagaCoordinator {
     /// Restricts this coordinator to the sagas that `gate` admits. Call it before `run` and before starting a saga.
     package func use(_ gate: any SagaGate) { store.gating.withLock { $0.gate = gate } }
 
-    /// Makes the sagas that a resharding has moved here due, by releasing the claims of their previous coordinator.
+    /// Releases the previous coordinator's claims on the sagas that a resharding has moved here, so they are due now.
     package func adoptArrivals() async {
         do {
             let now = clock.now()
@@ -38,8 +38,8 @@ extension SagaCoordinator {
         }
     }
 
-    /// Advances `clock` to the time stored in the database from which a resharding moves sagas here, because the due
-    /// times of those sagas were computed from that time.
+    /// Advances `clock` to the time stored in the source database of a resharding, which `connection` is connected to.
+    /// The due times of the sagas that move here were computed from the source's clock.
     package func followClock(of connection: any SQLConnection, tables: some Sequence<String>) throws {
         if tables.contains(SagaStore.clockTable) { try clock.synchronize(in: connection, isNeeded: false) }
     }

@@ -15,7 +15,7 @@ extension SagaStore {
 
     /// Returns the first `limit` due sagas that `gate` admits, however many rejected sagas are due before them.
     ///
-    /// - Parameter due: returns the IDs of the oldest due sagas: at least the given number, if that many are due.
+    /// - Parameter due: takes a count, and returns the IDs of at least that many due sagas (or of all), oldest first.
     func admit(_ limit: Int, by gate: any SagaGate, in connection: any SQLConnection, due: (Int) throws -> [String])
         throws -> [(id: String, pass: (any SagaPass)?)]
     {
@@ -70,7 +70,7 @@ extension SagaStore {
 }
 
 extension SagaGate {
-    /// Returns a saga's partition key. A damaged state counts as empty, so that other sagas can still be claimed.
+    /// Returns a saga's partition key. An unreadable state counts as empty, so one bad row cannot fail a whole claim.
     func key(of row: SQLRow) throws -> String? {
         let state: String = (try? row.decode("state", as: String.self)) ?? ""
         return key(of: try row.decode("id"), state: Array(state.utf8))

@@ -1,11 +1,11 @@
 /// Consecutive attempts of a step that have failed with the same error. Times are in milliseconds since 1970.
 package struct FailedAttempts: Hashable, Sendable, Codable {
-    /// The maximum number of `FailedAttempts` kept for a step. Beyond it, the oldest but one is dropped.
+    /// The maximum number of entries kept for a step. Beyond it, the second oldest is dropped, so the first one stays.
     static let maxKept: Int = 8
 
     package let isCompensation: Bool
     package let error: String
-    /// The number of the first attempt, counted from 1.
+    /// The number of the first attempt in this series. A step's attempts are numbered from 1.
     package let first: Int
     package var last: Int
     package let firstAt: Int64

@@ -18,7 +18,7 @@ package struct RunDetail: Sendable, Codable {
     package let summary: RunSummary
     /// The instance that is executing the run.
     package let owner: String?
-    /// The ID of the workflow run that has started this one.
+    /// The ID of the parent workflow run; nil unless this run is a child workflow.
     package var parent: String?
     /// The error that made a saga start compensating, or made it stuck.
     package var cause: String?

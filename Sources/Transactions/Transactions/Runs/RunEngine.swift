@@ -1,4 +1,4 @@
-/// The sagas or the workflows of one database, as an operator sees them. A run is one saga, or one run of a workflow.
+/// Lets an operator inspect and control the runs in one database. A run is one saga, or one execution of a workflow.
 package protocol RunEngine: AnyObject, Sendable {
     var runKind: RunKind { get }
 
@@ -25,7 +25,7 @@ package enum RunAPI {
     package static let detailPath: String = "/internal/apus/runs/detail"
     /// Takes a `RunRequest` and returns no content.
     package static let actionPath: String = "/internal/apus/runs/action"
-    /// The header that carries the operator's token. A host would check an `Authorization` header as a user's token.
+    /// The header that carries the operator's token. It is not `Authorization`, which a host checks for a user's token.
     package static let tokenHeader: String = "apus-operator-token"
     /// The control-plane key of a component's operator token is this prefix followed by the component's name.
     package static let componentPrefix: String = "apus/runs/components/"

@@ -6,13 +6,13 @@ package struct RunListing: Sendable, Codable {
     package var exactMatches: [RunSummary] = []
     /// The matching runs, newest first.
     package var runs: [RunSummary] = []
-    /// The position at which the search has stopped; nil if there are no older runs.
+    /// The cursor to pass as `RunQuery.before` for the next page; nil if there are no older runs.
     package var next: RunPosition?
 }
 
 extension RunListing {
-    /// Merges one page from each of several databases. Runs older than the newest `next` position are left for a later
-    /// page, because the database that stopped there may have more runs that belong before them.
+    /// Merges one page from each of several databases. Runs older than the newest of the pages' `next` cursors are left
+    /// for a later page, because the database with that cursor may have unread runs that sort before them.
     package init(merging pages: [RunListing], for query: RunQuery) {
         self.init(names: Set(pages.flatMap(\.names)).sorted(), exactMatches: pages.flatMap(\.exactMatches))
         let end: RunPosition? = pages.compactMap(\.next).max()

@@ -25,7 +25,7 @@ package struct RunQuery: Sendable, Codable {
 
     var wantsUnfinished: Bool { isUnfinishedOnly || status?.isUnfinished == true }
 
-    /// Searches the table of sagas or that of workflows, which have the same names for the columns used here.
+    /// Runs this query on `table`, which is the saga or the workflow table. Both have the columns that are used here.
     ///
     /// - Parameters:
     ///   - condition: a filter that matches every row with the requested `status`, and may match more rows.

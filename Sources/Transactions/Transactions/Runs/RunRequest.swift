@@ -26,7 +26,7 @@ package struct RunAction: Hashable, Sendable, Codable {
 package struct RunRequest: Sendable, Codable {
     static let maxRequestIDBytes: Int = 128
 
-    /// A request that is repeated with the same ID has no further effect.
+    /// The idempotency key: repeating a request with the same ID has no further effect.
     package let requestID: String
     package let run: RunReference
     package let action: RunAction
@@ -34,7 +34,7 @@ package struct RunRequest: Sendable, Codable {
     package let payload: String
     package let by: String
     package let reason: String
-    /// If true, the request is rejected unless the run is still stuck. Bulk actions set it, as their list may be stale.
+    /// Whether to reject the request unless the run is still stuck. Bulk actions set it, as they may use a stale list.
     package var requiresStuck: Bool?
 
     package init(requestID: String, run: RunReference, action: RunAction, payload: String, by: String, reason: String) {
@@ -48,7 +48,6 @@ package struct RunRequest: Sendable, Codable {
 
     var key: String { RunIntervention.keyPrefix + requestID }
 
-    /// - Throws: `invalidArgument`.
     func validate(maxPayloadBytes: Int) throws(SagaError) {
         try SagaStepRecord.Intervention.validate(person: by, reason: reason)
         guard (1...Self.maxRequestIDBytes).contains(requestID.utf8.count) else {
@@ -72,8 +71,8 @@ package struct RunRequest: Sendable, Codable {
 
 /// The record of an operator's action.
 ///
-/// It is stored as a row in the signals table, under a name for which no step waits. It is therefore moved and purged
-/// with its saga or workflow run, needs no migration, and is not overwritten by the instance that executes the run.
+/// It is stored as a row in the signals table, under a name for which no step waits. Like any signal, the row is moved
+/// and purged with its run, and the instance that executes the run never overwrites it. It also needs no migration.
 package struct RunIntervention: Hashable, Sendable, Codable {
     static let keyPrefix: String = "apus.intervention/"
     /// The maximum number of records for each run. Beyond it, the oldest is deleted.
@@ -82,6 +81,6 @@ package struct RunIntervention: Hashable, Sendable, Codable {
     package let action: RunAction
     package let by: String
     package let reason: String
-    /// In milliseconds since 1970.
+    /// The time of the action, in milliseconds since 1970.
     package let at: Int64
 }

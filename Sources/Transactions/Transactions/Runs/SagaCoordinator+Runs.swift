@@ -100,11 +100,11 @@ extension SagaCoordinator: RunEngine {
         case .cancel:
             if let obstacle = definition?.obstacle(for: record) { throw record.needsOtherVersion(obstacle) }
             if definition == nil {
-                // With no definition, a cancel is accepted only if nothing needs undoing, so the saga ends right here.
+                // Without a definition, `record.apply` accepts a cancel only if nothing needs undoing, so end the saga.
                 record.phase = .compensated
                 record.endedAt = clock.wall()
             }
-            // If a coordinator holds the claim, an attempt may be in flight, so compensation waits until it expires.
+            // A claimed saga may have an attempt in flight, so its compensation is due only when the claim expires.
             let expiry: Int64? = try connection.queryValue(
                 "SELECT due_at_ms FROM apus_sagas WHERE id = \(id) AND owner IS NOT NULL")
             try SagaStore.forceSave(record, at: expiry ?? intervention.at, in: connection)
@@ -136,7 +136,7 @@ extension SagaCoordinator: RunEngine {
         return all.sorted { $0.record.at < $1.record.at }
     }
 
-    /// Returns whether a resharding is copying this saga, and another partition has the original.
+    /// Returns whether `row` is only a copy made by a running resharding, and the saga belongs to another partition.
     private func isCopy(_ row: SQLRow) throws -> Bool {
         guard let gate = store.gate, gate.isMoving else { return false }
         let pass: (any SagaPass)? = gate.enter(try gate.key(of: row))

@@ -1,7 +1,7 @@
 import ApusResilience
 
 extension SagaRecord {
-    /// The error of a cancelled saga. Users may see it, so it names neither the operator nor the reason.
+    /// The error of a cancelled saga. End users may see it, so it names neither the operator nor the operator's reason.
     private static let cancellation: String = "cancelled by an operator"
 
     /// Applies an operator's action to the record. A signal is only validated here, and the caller stores it.
@@ -14,8 +14,8 @@ extension SagaRecord {
         case .retry where phase == .stuck:
             try requireResumption()
         case .retry where isSkipped:
-            // A process has left this saga to another version. The retry helps even if no step is waiting, because
-            // saving the record removes the `SkipMark`, so that every process examines the saga again.
+            // A process could not run this saga and set a `SkipMark` on it. The retry is accepted even if no step is
+            // waiting, because saving the record removes the mark, and every process then examines the saga again.
             try? retryWaitingSteps(.init(kind: .retried, by: request.by, reason: request.reason, at: request.at))
         case .retry:
             try retryWaitingSteps(.init(kind: .retried, by: request.by, reason: request.reason, at: request.at))
@@ -64,7 +64,7 @@ extension SagaRecord {
         let open: [Int] = openSteps
         for (index, step) in steps.enumerated() where step.phase == .succeeded || open.contains(index) {
             if plans[step.name] == nil, step.phase == .succeeded, step.role == nil {
-                // This version lacks the step, which may need to be undone, or may be impossible to undo.
+                // This program version does not define the step, so it can neither undo it nor tell if that is allowed.
                 throw needsOtherVersion("this one lacks the step \(step.name)")
             }
             guard step.role != .confirm, plans[step.name]?.isPointOfNoReturn != true else {
@@ -76,10 +76,11 @@ extension SagaRecord {
             }
         }
         for index in open where steps[index].phase == .running || steps[index].hasCompensation {
-            // The step counts as possibly done, and so is undone, unless it is pending and this version lacks its code.
+            // Mark the step as possibly done, so that it is compensated. The exception is a pending step that this
+            // program version does not define.
             steps[index].isUncertain = steps[index].phase != .pending || plans[steps[index].name] != nil
             steps[index].end(.failed, at: now)
-            // A stuck step keeps its error, by which `readCrashes` knows that it must reset the saga's crash count.
+            // The step of a stuck saga keeps its error, because `readCrashes` checks it to reset the crash count.
             if mayBeInFlight || steps[index].error == nil { steps[index].error = Self.cancellation }
         }
         phase = .compensating
@@ -98,7 +99,7 @@ extension SagaRecord {
 }
 
 extension SagaMachine.Plan {
-    /// Whether the saga cannot be cancelled once this step has begun: it is retried forever, and cannot be undone.
+    /// Whether starting this step rules out cancelling the saga, because the step is retried forever and has no undo.
     var isPointOfNoReturn: Bool {
         role == .confirm || role == nil && !hasCompensation && retry.maxAttempts == .max && deadline == nil
     }
@@ -120,7 +121,7 @@ extension SagaStepRecord {
         }
     }
 
-    /// Adds a failed attempt to the history. Other outcomes leave the record as it is.
+    /// Adds the attempt to `failedAttempts` if it failed or was aborted. Other outcomes change nothing.
     mutating func note(_ outcome: SagaMachine.Outcome, of work: SagaMachine.Work, at now: Int64) {
         switch outcome {
         case .failed(let message, _), .notSent(let message, _), .aborted(let message, _):
@@ -138,7 +139,7 @@ extension RunDetail.Step {
             name: step.name, role: step.role?.rawValue, status: status, attempts: step.attempts,
             compensationAttempts: step.compensationAttempts, startedAt: step.startedAt,
             endedAt: status.isUnfinished ? nil : step.endedAt,
-            // A step that awaits a signal has a `retryAt` even without a timeout, so that time is not shown.
+            // While a step awaits a signal, `retryAt` is set even if the wait has no timeout, so it is not shown.
             dueAt: step.awaitsSignal ? nil : step.retryAt,
             error: [.running, .waiting].contains(status) ? nil : step.error, failedAttempts: step.failedAttempts ?? [])
     }

@@ -4,7 +4,7 @@ import ApusPrimitives
 package struct WorkflowOutline {
     package let name: String
     package let input: (any Decodable.Type)?
-    /// Nil for a workflow without a result.
+    /// The type of the workflow's result; nil if it has none.
     package let output: (any Decodable.Type)?
 }
 

@@ -2,7 +2,8 @@ import ApusSQL
 
 /// Stores notes for operators on a workflow run: its failed attempts, and the operators' actions. Replay ignores them.
 ///
-/// A note is a row in the signals table with an empty name. It counts as consumed, and is kept until the run is purged.
+/// A note is a row in the signals table with an empty name. Its `taken_at_ms` is `WorkflowStore.never`, so it does not
+/// count as a waiting signal, and the purge of old signals skips it. It is purged together with the run.
 extension WorkflowRow {
     private static let attemptsPrefix: String = "apus.attempts/"
 

@@ -115,7 +115,7 @@ extension WorkflowWorker: RunEngine {
         return nil
     }
 
-    /// Validates a signal's payload by a trial replay, because one that does not decode would leave the run stuck.
+    /// Validates a signal's payload by replaying the run with it. An undecodable payload would leave the run stuck.
     private func checkPayload(of request: RunRequest) async throws {
         let history: WorkflowHistory? = try await store.database.read { [self] connection in
             let row: WorkflowRow = row(request.run.id, connection)
