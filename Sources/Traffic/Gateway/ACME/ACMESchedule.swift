@@ -1,6 +1,6 @@
 import ApusResilience
 
-/// Decides when the certificate of one name is ordered. Times are seconds since 1970.
+/// Decides when to order the certificate for one host name. Times are seconds since 1970.
 struct ACMESchedule: Codable, Sendable {
     private enum CodingKeys: String, CodingKey { case failures, notBefore, renewAfter, replaceAfter }
 
@@ -9,7 +9,7 @@ struct ACMESchedule: Codable, Sendable {
     static let backoff: Backoff = Backoff(from: .seconds(5), to: .seconds(day), multiplier: 4)
     /// The longest `Retry-After` that is obeyed. Authorities usually apply their rate limits over at most a week.
     static let maxRetryAfter: Duration = .seconds(7 * day)
-    /// The longest wait between attempts to store an issued certificate, which do not involve the authority.
+    /// The longest wait between attempts to save an issued certificate to disk. Saving does not contact the authority.
     static let maxStoreBackoff: Duration = .seconds(60)
 
     /// The validity of the stored certificate; nil if there is no usable one.
@@ -20,9 +20,9 @@ struct ACMESchedule: Codable, Sendable {
     /// The earliest time for the next renewal. If the local clock is ahead, every new certificate looks due for
     /// renewal, and without this delay the gateway would exhaust the authority's rate limits.
     private var renewAfter: Int64 = 0
-    /// The earliest time to replace a certificate whose file is missing. It is the previous value of `renewAfter`,
-    /// which has normally passed, so the first loss is repaired immediately. If the file keeps being deleted, further
-    /// orders are delayed, so that they do not exhaust the authority's rate limits.
+    /// The earliest time to replace a certificate whose file is missing. `issued` sets it to the previous `renewAfter`,
+    /// which has normally passed, so a file that is lost once is replaced immediately. If the file keeps being deleted,
+    /// further orders are delayed, so that they do not exhaust the authority's rate limits.
     private var replaceAfter: Int64 = 0
 
     /// Returns true if the certificate is missing, is in the last third of its lifetime, or starts over a day from now.
@@ -39,7 +39,7 @@ struct ACMESchedule: Codable, Sendable {
             && !waits(until: validity == nil ? replaceAfter : renewAfter, atMost: Self.day)
     }
 
-    /// - Parameter time: when the certificate was ordered.
+    /// Records a newly issued certificate and resets the backoff. `time` is when the certificate was ordered.
     mutating func issued(_ validity: ClosedRange<Int64>, at time: Int64) {
         self.validity = validity
         failures = 0

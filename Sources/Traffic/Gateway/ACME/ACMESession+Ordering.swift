@@ -30,7 +30,7 @@ extension ACMESession {
     /// The maximum length of a common name (RFC 5280).
     private static let maxCommonName: Int = 64
 
-    /// Creates the key's account, or finds the existing one, and returns its URL.
+    /// Creates an account for `key`, or finds the existing one, and returns the account's URL.
     mutating func register(email: String?, externalAccount: (keyID: String, macKey: [UInt8])?) async throws -> String {
         let url = directory.newAccount
         let binding = try externalAccount.map { try key.binding(keyID: $0.keyID, macKey: $0.macKey, url: url) }
@@ -50,7 +50,7 @@ extension ACMESession {
         return ACMEOrder(url: url, key: P256.Signing.PrivateKey().pemRepresentation, createdAt: now)
     }
 
-    /// Completes a stored order, and returns the key and the chain in PEM. Returns nil if a new order is needed.
+    /// Completes a stored order. Returns the private key and certificate chain in PEM, or nil if a new order is needed.
     mutating func resume(_ order: ACMEOrder, for host: String, at now: Int64) async throws -> String? {
         let isOverdue: Bool = abs(now - order.createdAt) > ACMEOrder.maxAgeSeconds
         let state: Resource
@@ -67,7 +67,7 @@ extension ACMESession {
 
     /// Finalizes an order if necessary, and downloads its certificate. The caller must apply a timeout.
     ///
-    /// - Returns: the key and the chain, in PEM.
+    /// - Returns: the private key and the certificate chain, in PEM.
     mutating func complete(_ order: ACMEOrder, for host: String) async throws -> String {
         let certificateKey = try P256.Signing.PrivateKey(pemRepresentation: order.key)
         var state: Resource = try await post(to: order.url).decoded()

@@ -5,7 +5,7 @@ import Foundation
 import NIOCore
 import NIOHTTP1
 
-/// A sequence of signed requests to an ACME server, each of which uses the nonce of the response before.
+/// A sequence of signed requests to an ACME server. Each request uses the nonce from the previous response.
 struct ACMESession {
     struct Directory: Decodable {
         let newNonce: String
@@ -48,7 +48,7 @@ struct ACMESession {
         }
     }
 
-    /// The maximum number of times that one request is sent again after `badNonce`.
+    /// The maximum number of times that one request is resent after the server rejects it with a `badNonce` error.
     static let maxNonceRetries: Int = 15
     private static let maxResponseBytes: Int = 1 << 20
     private static let timeout: Duration = .seconds(30)
@@ -65,7 +65,7 @@ struct ACMESession {
         directory = try await Self.send(HTTPClientRequest(url: directoryURL), by: client).checked().decoded()
     }
 
-    /// - Parameter payload: empty to read the resource ("POST-as-GET").
+    /// Sends a signed POST request. An empty `payload` only reads the resource ("POST-as-GET" in RFC 8555).
     mutating func post(_ payload: Data = Data(), to url: String) async throws -> Reply {
         var retries = 0
         while true {

@@ -10,7 +10,7 @@ import NIOSSL
 extension ACMESettings {
     private static let maxKeyBytes: Int = 4096
 
-    /// Returns the account's key, which is created at the first call.
+    /// Loads the ACME account's key from disk, and first generates the key if its file does not exist.
     func accountKey() throws -> ACMEAccountKey {
         let path = "\(authorityDirectory)/account.key"
         try createDirectories()
@@ -43,13 +43,13 @@ extension ACMESettings {
         try ClientTLS(authorityFile: trustRootsFile, certificateFile: nil, keyFile: nil).load()
     }
 
-    /// Returns when the stored certificate of a host is valid, in seconds since 1970.
+    /// Returns the validity period of a host's stored certificate, in seconds since 1970.
     ///
     /// - Throws: an error that says why the certificate cannot be used.
     func validity(of host: String) throws -> ClosedRange<Int64> {
         let path: String = certificate(for: host).chainFile
         do {
-            // Load the file as listeners do, to find the errors that they would hit.
+            // Load the file the way a TLS listener does, to detect a file that the listener would fail to load.
             _ = try CertificateFiles(certificate: path, key: path)
         } catch is NIOSSLError {
             throw ACMEError("the key in '\(path)' belongs to another certificate")
@@ -77,7 +77,7 @@ extension ACMESettings {
 
     func scheduleFile(of host: String) -> String { "\(authorityDirectory)/schedules/\(host).json" }
 
-    /// Returns the order that has not been completed; nil if there is none, or its file is damaged.
+    /// Returns the host's pending order from disk; nil if there is none, or if its file is damaged.
     func order(of host: String) throws -> ACMEOrder? {
         guard let order: ACMEOrder = try Self.read(orderFile(of: host)), (0..<1 << 40).contains(order.createdAt),
             (try? P256.Signing.PrivateKey(pemRepresentation: order.key)) != nil

@@ -25,7 +25,7 @@ public struct ACMESettings: Sendable, Hashable {
     public var stateDirectory: String
     /// The `https` URL of the authority's ACME directory. The default is that of Let's Encrypt.
     public var directoryURL: String = "https://acme-v02.api.letsencrypt.org/directory"
-    /// The contact address of a new account.
+    /// The contact email address that is sent to the authority when the ACME account is created.
     public var email: String?
     /// A PEM file with the root certificates for HTTPS to the authority. Nil uses the system's root certificates.
     public var trustRootsFile: String?
@@ -39,7 +39,7 @@ public struct ACMESettings: Sendable, Hashable {
 
     /// Returns a certificate for `ServerTLS` that a gateway with these settings obtains and renews.
     ///
-    /// - Parameter host: a DNS name. For a wildcard or an IP address, the gateway throws a `GatewayError`.
+    /// - Parameter host: a DNS name. A gateway rejects a wildcard or an IP address with a `GatewayError`.
     public func certificate(for host: String) -> ServerTLS.Certificate {
         let name = host.lowercased()
         // The key and the chain share one file, so that a renewal replaces both atomically with one rename.

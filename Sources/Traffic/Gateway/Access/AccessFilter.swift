@@ -4,7 +4,7 @@ import ApusPrimitives
 /// Enforces an `AccessPolicy`.
 ///
 /// Rate limits per address are checked before the credentials, which limits how fast a client can guess credentials.
-/// Rate limits that all clients share are checked last, so that requests which other checks reject do not use them up.
+/// Rate limits that all clients share are checked last, so that rejected requests do not count against those limits.
 struct AccessFilter: RequestFilter, Sendable {
     typealias Limit = (limit: RateLimit, counter: RequestCounter)
 
@@ -76,7 +76,7 @@ struct AccessFilter: RequestFilter, Sendable {
 }
 
 extension Request {
-    /// Returns a header's values as the client sent them, before any edits. Editing the head drops untrusted
-    /// `X-Forwarded-*` headers, so reading the edited head would let a client hide a header by provoking an edit.
+    /// Returns a header's values as the client sent them. Access checks use this instead of the edited `head`: any edit
+    /// drops untrusted `X-Forwarded-*` headers, so a client could hide such a header from a check by provoking an edit.
     func receivedHeaders(_ name: String) -> [String] { (received ?? head).values(of: name) }
 }

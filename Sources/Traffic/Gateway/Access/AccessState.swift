@@ -13,9 +13,8 @@ struct AccessState: Sendable {
 
     init(time: TimeSource = .continuous) { self.time = time }
 
-    /// Returns the access filters, which run before a route's other filters. A gateway without access rules has none.
-    ///
-    /// - Parameter listenerFilters: the filters of `ListenerPolicies`.
+    /// Returns a route's access filters, which run before its other filters; empty if the gateway has no access rules.
+    /// - Parameter listenerFilters: the filters that enforce Istio authorization policies (see `ListenerPolicies`).
     func filters(for policy: AccessPolicy?, on worker: Worker, listenerFilters: [any RequestFilter] = [])
         -> [any RequestFilter]
     {

@@ -6,12 +6,12 @@ public struct AddressRules: Hashable, Sendable {
     public var allow: [IPNetwork]?
     /// The denied networks, which take precedence over `allow`.
     public var deny: [IPNetwork] = []
-    /// The proxies whose `X-Forwarded-For` or `Forwarded` names the client.
+    /// The proxies that are trusted to report the client's address in `X-Forwarded-For` or `Forwarded`.
     public var trustedProxies: [IPNetwork] = []
 
     public init() {}
 
-    /// Returns the address of the nearest hop that is not a trusted proxy, or nil if that hop has no valid IP address.
+    /// Returns the client's address: that of the nearest hop that is not a trusted proxy. Nil if it is not a valid IP.
     func client(of request: Request) -> IPAddress? {
         let peer = IPAddress(request.peer.address)
         var forwarded = request.isFromTrustedProxy ? request.forwarded : nil

@@ -13,7 +13,7 @@ public struct CredentialRules: Hashable, Sendable {
         /// - Parameters:
         ///   - name: the `iss` claim of the issuer's tokens.
         ///   - audiences: the accepted values of the `aud` claim. A token must have one of them.
-        ///   - keys: the location of the signing keys; nil finds it through the issuer's metadata.
+        ///   - keys: the location of the signing keys. If nil, the location is read from the issuer's metadata.
         public init(
             _ name: String, audiences: [String], keys: KeySetLocation? = nil,
             algorithms: [SignatureAlgorithm] = SignatureAlgorithm.allCases
@@ -36,8 +36,8 @@ public struct CredentialRules: Hashable, Sendable {
         let scopes: [String]
 
         /// - Parameters:
-        ///   - name: the key's owner. Two keys may share a name while one replaces the other.
-        ///   - sha256: 64 hexadecimal digits.
+        ///   - name: the key's owner. Two keys may have the same name, for example during a key rotation.
+        ///   - sha256: the SHA-256 digest of the key, as 64 hexadecimal digits.
         public init(_ name: String, sha256: String, scopes: [String] = []) throws(GatewayError) {
             guard !name.isEmpty, Principal.isForwardable(name) else {
                 throw .invalid("an API key needs a printable name")

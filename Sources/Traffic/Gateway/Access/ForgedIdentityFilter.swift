@@ -31,7 +31,8 @@ struct ForgedIdentityFilter: RequestFilter {
         }
     }
 
-    /// Lowercases a byte of a header name and maps `_` and `.` to `-`, as CGI servers read `Apus_User` as `apus-user`.
+    /// Normalizes a byte of a header name for comparison: lowercases it, and maps `_` and `.` to `-`. This is needed
+    /// because CGI servers treat `Apus_User` and `apus-user` as the same header.
     static func fold(_ byte: UInt8) -> UInt8 {
         byte == UInt8(ascii: "_") || byte == UInt8(ascii: ".") ? UInt8(ascii: "-") : byte | 0x20
     }

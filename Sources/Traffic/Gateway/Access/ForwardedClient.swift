@@ -1,7 +1,7 @@
 import ApusHTTP
 import ApusPrimitives
 
-/// The client as trusted proxies describe it, in `X-Forwarded-*` or in `Forwarded` (RFC 7239).
+/// The original client of a request, as trusted proxies report it in `X-Forwarded-*` or `Forwarded` (RFC 7239).
 ///
 /// Each proxy appends to these headers, so they are read from the end, for as long as the hops are trusted proxies.
 /// A client can forge every entry to the left of those that trusted proxies added.
@@ -15,10 +15,10 @@ final class ForwardedClient {
     private(set) var isSecure: Bool?
     private(set) var authority: String?
     private(set) var port: Int?
-    /// Whether the peer is trusted because `trustedProxies` lists it. False if every peer is trusted.
+    /// True if the peer is trusted because `trustedProxies` lists it; false if no such list is configured.
     let isListed: Bool
 
-    /// Returns nil if the headers say nothing about a client.
+    /// Parses the forwarding headers in `head`. Returns nil if they say nothing about a client.
     ///
     /// - Parameters:
     ///   - proxies: the proxies that are trusted besides the peer.

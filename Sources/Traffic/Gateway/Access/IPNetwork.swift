@@ -5,9 +5,9 @@ public struct IPNetwork: Hashable, Sendable, CustomStringConvertible {
     public let description: String
     private let block: AddressBlock
 
-    /// - Parameter text: such as `10.0.0.0/8`, `2001:db8::/32`, or a single address.
+    /// Parses a network in CIDR notation, such as `10.0.0.0/8` or `2001:db8::/32`, or a single address.
     public init(_ text: String) throws(GatewayError) {
-        // Reject an IPv6 zone: it would be ignored, and the rule would apply on every interface.
+        // Reject an IPv6 zone such as `%eth0`. Matching ignores zones, so the rule would apply on every interface.
         guard !text.contains("%"), let block = AddressBlock(text) else {
             throw .invalid("'\(text)' is not an IP address, or a network like 10.0.0.0/8")
         }

@@ -3,7 +3,7 @@ import ApusSecurity
 
 /// The caller that a token or an API key identifies.
 struct Principal: Sendable {
-    /// The headers that pass the name, the issuer and the scopes to a service.
+    /// The request headers that carry the caller's name, issuer and scopes to the upstream service.
     static let headers = ["apus-user", "apus-issuer", "apus-scopes"]
 
     let name: String

@@ -2,7 +2,7 @@ import ApusHTTP
 import ApusPrimitives
 import NIOCore
 
-/// Decides which peers may send the headers in which a proxy describes its client.
+/// Decides which peers are trusted to send proxy headers such as `X-Forwarded-For`.
 struct ProxyTrust {
     private static let starts: [StaticString] = ["x-fo", "x-re", "x-or", "apus", "clie"]
     private static let identityHeaders = Principal.headers + ["x-original-url", "x-rewrite-url"]
@@ -17,10 +17,11 @@ struct ProxyTrust {
         proxies = Array(Set(policies.flatMap { $0?.addresses.trustedProxies ?? [] }))
     }
 
-    /// Whether any route has `trustedProxies`. Otherwise trust is the same on all routes.
+    /// Whether any access policy has `trustedProxies`. If none has, every route trusts the same peers.
     var listsProxies: Bool { !proxies.isEmpty }
 
-    /// - Parameter access: the policy of the route, whose own `trustedProxies` take precedence.
+    /// Returns whether `peer` is a trusted proxy. If the route's `access` lists `trustedProxies`, only that list is
+    /// used instead of the combined list of all routes.
     func trusts(_ peer: Peer, on access: AccessPolicy? = nil) -> Bool {
         if peer.mutual?.identity != nil { return true }
         guard isEnabled, !proxies.isEmpty else { return isEnabled }
@@ -32,8 +33,8 @@ struct ProxyTrust {
     /// Sets `request.forwarded` from a trusted proxy's headers. Call it before routing, and again once the route's
     /// `access` policy is known, since that policy may trust other proxies.
     func identifyClient(of request: Request, on access: AccessPolicy? = nil) {
-        // Do nothing in a sidecar (`role` is set). There the mesh's policy decides which proxies are trusted, and
-        // `X-Forwarded-*` headers from the local service describe a request that it received, not this one.
+        // Do nothing in a sidecar (`role` is set), where the mesh's policy decides which proxies are trusted. Also, any
+        // `X-Forwarded-*` headers from the local service describe a request that the service received, not this one.
         guard request.peer.role == nil else { return }
         let own = access?.addresses.trustedProxies ?? []
         let peer = IPAddress(request.peer.address)
@@ -55,7 +56,7 @@ struct ProxyTrust {
         ]
     }
 
-    /// Returns whether only a trusted proxy may send this header, for headers that `FieldKind` does not recognize.
+    /// Returns whether only a trusted proxy may send the header `name`. It covers names that `FieldKind` does not know.
     /// Spellings such as `X_Real_IP` count too, because CGI-style servers read them as `X-Real-IP`.
     static func reserves(_ name: UnsafeRawBufferPointer) -> Bool {
         guard name.count >= 9,

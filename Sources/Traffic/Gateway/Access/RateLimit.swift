@@ -3,11 +3,11 @@ import ApusPrimitives
 
 /// A limit on the request rate. Routes whose limits have the same name share one counter.
 public struct RateLimit: Hashable, Sendable {
-    /// The property by which requests are counted separately.
+    /// The request property that splits a limit into separate counters, one for each value.
     public enum Key: Hashable, Sendable {
         /// Counts each client address separately. All IPv6 addresses in one /64 network count together.
         case address
-        /// Counts each token subject or API key name separately; on a route without credentials, each address.
+        /// Counts each token subject or API key name separately. A route without credentials counts by client address.
         case user
         /// Counts each value of this header separately. Requests without the header count together.
         case header(String)
@@ -25,10 +25,10 @@ public struct RateLimit: Hashable, Sendable {
     package let isShared: Bool
 
     /// - Parameters:
-    ///   - requests: 1 to 1,000,000,000. The same range applies to `burst`.
-    ///   - per: 1 ms to 366 days; at most 8 hours for a shared limit.
-    ///   - burst: how many requests may arrive together; nil for `requests`.
-    ///   - key: nil counts all requests together.
+    ///   - requests: the number of requests allowed per period, 1 to 1,000,000,000. `burst` has the same range.
+    ///   - per: the period, 1 ms to 366 days; at most 8 hours for a shared limit.
+    ///   - burst: how many requests may arrive together. If nil, it equals `requests`.
+    ///   - key: the property by which requests are counted separately. If nil, all requests count together.
     ///   - isShared: whether the limit applies to the total of all gateways that share `GatewaySettings.quotaStore`.
     public init(
         _ name: String, requests: Int, per: Duration = .seconds(1), burst: Int? = nil, by key: Key? = nil,

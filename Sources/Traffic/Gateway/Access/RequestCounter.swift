@@ -5,7 +5,7 @@ import ApusResilience
 import Logging
 import ServiceLifecycle
 
-/// The state of one rate limit, for all event loops and across reloads.
+/// Counts the requests for one rate limit. It is shared by all event loops, and survives configuration reloads.
 final class RequestCounter: Sendable {
     enum Bucket: Hashable {
         case address(UInt128?)
@@ -20,7 +20,7 @@ final class RequestCounter: Sendable {
         var sharing: (group: ServiceGroup, task: Task<Void, any Error>)?
     }
 
-    /// The maximum number of buckets. Beyond it, new keys share one bucket until an old bucket has refilled.
+    /// The maximum number of token buckets. Beyond it, new keys share one bucket until an old bucket is full again.
     static let maxBuckets = 100_000
 
     let quota: SharedQuota?
@@ -72,7 +72,7 @@ final class RequestCounter: Sendable {
             state.limit = limit
             guard let quota, state.sharing == nil else { return }
             let group = ServiceGroup(services: [quota], logger: logger)
-            // Detach the task, as it must outlive this reload and keep running during a shutdown. `retire` ends it.
+            // The task is detached so that it outlives this reload and keeps running during shutdown, until `retire`.
             state.sharing = (group, Task.detached { try await group.run() })
         }
     }

@@ -29,7 +29,7 @@ final class RouteExposure {
     private var entries: [Entry] = []
     /// The precomputed header value; nil if the value depends on the request.
     private var fixed: String?
-    /// Whether the entries exceed the header's size limits, in which case the service denies every RPC call.
+    /// Whether the entries exceed the header's size limits. If so, the header tells the service to deny every RPC call.
     private(set) var isTooLong = false
 
     init(rule index: Int, of table: RouteTable, _ policy: GatewayPolicy) {
@@ -56,8 +56,8 @@ final class RouteExposure {
             let (route, isOpen) = (policy.routes[other.route].traffic, own.covers(table.guards[other.route]))
             let path = route.pathAtService(other.match.path) ?? other.match.path
             let isRewritten = route.pathRewrite != nil
-            // A rule that rewrites paths for a different service usually says nothing about this service's paths. Keep
-            // it only if it has stricter access rules and its rewritten path is a specific one.
+            // Skip `other` if it rewrites paths and forwards to a different service, as its paths are usually unrelated
+            // to this service. Keep it only if it has stricter access rules and rewrites to a specific path.
             if isRewritten, isOpen || !path.isSpecific, !route.clusters.contains(where: traffic.clusters.contains) {
                 continue
             }
@@ -181,7 +181,7 @@ extension GatewayPolicy {
 }
 
 extension UpstreamCluster {
-    /// The hosts of the cluster's endpoints, without ports, or the name of its registered service.
+    /// The hosts of the cluster's endpoints, without ports. For a cluster from the registry, it is the service's name.
     fileprivate var hosts: [String] {
         if case .registry(let service, _) = source { return [service] }
         return instances(registered: { _ in [] }).map(\.host)

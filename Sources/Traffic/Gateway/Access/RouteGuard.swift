@@ -30,7 +30,7 @@ struct RouteGuard: Sendable {
 
     private var scopes: [String] { access.credentials?.scopes ?? [] }
 
-    /// Returns whether passing this guard implies passing `other`, leaving scopes and address rules to the caller.
+    /// Returns whether passing this guard implies passing `other`. Scopes and address rules are not compared here.
     private func isComparable(to other: RouteGuard) -> Bool {
         if rejectsAll || other.rejectsAll { return rejectsAll }
         guard other.access.rateLimits.allSatisfy(access.rateLimits.contains) else { return false }

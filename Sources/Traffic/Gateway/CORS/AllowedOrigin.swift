@@ -1,11 +1,11 @@
 import ApusHTTP
 import ApusPrimitives
 
-/// One entry of a CORS policy, in the form in which browsers write origins.
+/// An origin that a CORS policy allows, normalized to the form that browsers send in the `Origin` header.
 struct AllowedOrigin: Hashable, Sendable {
     /// The whole origin or, if it has a wildcard, the part before the `*`.
     private let start: [UInt8]
-    /// The part after the `*`, including the dot.
+    /// The part after the `*`, such as `.shop.example`; nil if the origin has no wildcard.
     private let end: [UInt8]?
 
     init(_ text: String) throws(GatewayError) {

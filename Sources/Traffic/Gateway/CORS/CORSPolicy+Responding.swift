@@ -12,7 +12,7 @@ extension CORSPolicy {
     ///
     /// - Parameters:
     ///   - origin: the request's origin; nil if it has none, or several.
-    ///   - isVaried: whether the response's `Vary` already covers the origin.
+    ///   - isVaried: whether the response's `Vary` header already covers `Origin`.
     func write(to out: inout ByteBuffer, origin: UnsafeRawBufferPointer?, isVaried: Bool) {
         if origins == nil {
             // Any origin is allowed, so the response is the same for all origins and needs no `Vary: Origin`.
@@ -29,7 +29,8 @@ extension CORSPolicy {
         if !isVaried { out.writeStaticString("vary: origin\r\n") }
     }
 
-    /// Returns the preflight response without the headers that `write` adds; nil forwards the preflight to the service.
+    /// Returns the preflight response, without the headers that `write` adds. Returns nil if the preflight must be
+    /// forwarded to the service.
     func preflight(_ head: RequestHead) -> LocalReply? {
         head.withValue(of: "origin") { origin in
             guard let origin else { return nil }
@@ -49,7 +50,8 @@ extension CORSPolicy {
     private func consent(to head: RequestHead) -> LocalReply {
         var response = emptyReply
         for (name, asked, list) in [("methods", "method", methods), ("headers", "headers", headers)] {
-            // Browsers take `*` literally with credentials, so an imported policy echoes what the preflight asked for.
+            // Browsers do not treat `*` as a wildcard in requests with credentials. An Istio or Gateway API policy may
+            // combine the two, so it echoes the method or headers that the preflight asked for.
             let value = isImported && list == "*" ? head.joinedValues(of: "access-control-request-" + asked) : list
             if let value, !value.isEmpty { response.headers.append(("access-control-allow-" + name, value)) }
         }

@@ -2,8 +2,8 @@ import ApusHTTP
 import ApusPrimitives
 import ApusTraffic
 
-/// The CORS policy of a route (WHATWG Fetch, section 3.3), enforced by the gateway. It replaces the CORS headers of the
-/// service.
+/// The CORS policy of a route (WHATWG Fetch, section 3.3), enforced by the gateway. The gateway replaces any CORS
+/// headers in the service's responses with those of this policy.
 public struct CORSPolicy: Sendable, Hashable {
     /// Allows no cross-origin requests. Use it for a route to which `GatewaySettings.cors` must not apply.
     public static let nobody = CORSPolicy()
@@ -14,7 +14,7 @@ public struct CORSPolicy: Sendable, Hashable {
     var patterns: [TextMatch] = []
     var otherPreflights = OtherPreflights.refused
     let allowsPrivateNetwork: Bool
-    /// The headers that accompany `Access-Control-Allow-Origin` on every response, as lines.
+    /// The serialized header lines that are written after `Access-Control-Allow-Origin` in every response that has it.
     var responseFields: [UInt8]
     /// The value of `Access-Control-Allow-Methods` in a preflight response.
     let methods: String
@@ -22,17 +22,17 @@ public struct CORSPolicy: Sendable, Hashable {
     let maxAgeSeconds: Int64
 
     /// - Parameters:
-    ///   - origins: like `https://shop.example`, `http://localhost:3000`, `https://*.shop.example` for all subdomains,
-    ///     `*` for any origin, or `null`, which is the origin of local files and sandboxed frames.
+    ///   - origins: the allowed origins, such as `https://shop.example`, `http://localhost:3000`,
+    ///     `https://*.shop.example` for all subdomains, `*` for any, or `null` for local files and sandboxed frames.
     ///   - methods: the methods that pages can use. They are case-sensitive.
     ///   - headers: the request headers that pages can set, besides those that the standard always allows; `*` for all
     ///     except `Authorization`.
     ///   - exposedHeaders: the response headers that pages can read, besides those that the standard always allows.
-    ///   - allowsCredentials: whether browsers may send cookies and show pages the response. Cannot be combined with a
-    ///     `*` in any list, nor with `null`, which any page can obtain.
+    ///   - allowsCredentials: whether pages may send cookies and read the response. It cannot be combined with a `*` in
+    ///     any list, nor with the origin `null`, because any page can give itself that origin.
     ///   - maxAge: how long browsers may cache a preflight response, in whole seconds. Browsers cap this time.
-    ///   - allowsPrivateNetwork: whether pages from the internet can access the gateway's private network, which
-    ///     browsers ask with `Access-Control-Request-Private-Network`.
+    ///   - allowsPrivateNetwork: whether pages from the internet can access the gateway's private network. Browsers ask
+    ///     for this permission with `Access-Control-Request-Private-Network`.
     /// - Throws: `GatewayError` that names the invalid value.
     public init(
         origins: [String], methods: [String] = ["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE"],

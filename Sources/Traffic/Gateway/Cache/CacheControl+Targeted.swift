@@ -5,10 +5,9 @@ extension CacheControl {
     /// The header in which a service sets the lifetime for nginx's cache. It is not passed on to clients.
     static let accelExpires: String = "x-accel-expires"
 
-    /// Returns the directives that replace `Cache-Control` and `Expires`, or nil if no targeted header is valid.
-    ///
-    /// A header that forbids storing wins. Otherwise the order is `CDN-Cache-Control`, `Surrogate-Control`,
-    /// `X-Accel-Expires`.
+    /// Returns the directives that override `Cache-Control` and `Expires`, taken from the first valid header among
+    /// `CDN-Cache-Control`, `Surrogate-Control` and `X-Accel-Expires`; nil if none is valid. If any of these headers
+    /// forbids storing, that header is used regardless of the order.
     /// - Parameter date: the `Date` of the response, in seconds since 1970.
     static func targeted(in response: StoredResponse, general: CacheControl, date: Int64) -> CacheControl? {
         let all = [
@@ -28,7 +27,7 @@ extension CacheControl {
             guard name.first?.isLetter == true, name.utf8.allSatisfy(ASCII.isToken),
                 isString || !argument.contains(" "), !member.hasSuffix("=")
             else { return nil }
-            // `?0` means false, so that directive is dropped. A quoted number keeps its quotes, and is later read as 0.
+            // `?0` means false, so that directive is dropped. A quoted number keeps its quotes, so `seconds` returns 0.
             control.directives[String(name)] = argument == "?0" ? nil : String(argument)
         }
         return control.directives.isEmpty ? nil : control
@@ -42,8 +41,8 @@ extension CacheControl {
         return control.forbidsStoring || control.has("max-age") || control.has("no-cache") ? control : nil
     }
 
-    /// Parses `X-Accel-Expires`: seconds, or `@` and a time since 1970. As in nginx, `Cache-Control` still says when
-    /// stale responses may be served.
+    /// Parses `X-Accel-Expires`, which is a lifetime in seconds, or `@` followed by a Unix time. As in nginx, the
+    /// directives for serving stale responses still come from `Cache-Control`, which is passed as `general`.
     private static func accel(_ value: String, general: CacheControl, date: Int64) -> CacheControl? {
         guard let number = UInt32(value.trimmingPrefix("@")) else { return nil }
         let lifetime = Int64(number) - (value.hasPrefix("@") ? date : 0)

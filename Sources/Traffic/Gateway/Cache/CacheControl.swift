@@ -8,7 +8,7 @@ struct CacheControl: Sendable {
     init(_ value: String?) {
         for element in Self.elements(of: value?.lowercased()) {
             let name = String(element.prefix { $0 != "=" })
-            // If a directive is repeated, the first one applies (section 4.2.1).
+            // If a directive is repeated, the first one applies (RFC 9111, section 4.2.1).
             if directives[name] == nil { directives[name] = element.dropFirst(name.count + 1).filter { $0 != "\"" } }
         }
     }

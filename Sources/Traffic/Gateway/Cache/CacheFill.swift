@@ -7,7 +7,7 @@ import ApusResilience
 /// Waiters do not get the response directly. Each repeats its cache lookup, which checks that it may see the response.
 final class CacheFill: Sendable {
     enum Outcome: Sendable {
-        /// A response was stored, or the request was cancelled. The waiters repeat their lookup.
+        /// A response was stored, or the fetching request was cancelled. The waiters repeat their cache lookup.
         case repeatLookup
         case uncacheable
         /// The service could not be reached, or responded with a 5xx status.

@@ -9,7 +9,7 @@ struct CacheFills {
     /// How long requests for a key go straight to the service after its response was uncacheable, instead of waiting
     /// for each other. A cacheable response ends this period early.
     static let bypassSeconds: Int64 = 120
-    /// The number of slots in `bypassed`. A hash collision evicts a key, whose requests then wait for a fill once more.
+    /// The number of slots in `bypassed`. If a hash collision evicts a key, its requests wait for each other again.
     private static let bypassSlots: Int = 4096
 
     /// The fetches in progress, by cache key. It needs no size limit, since each entry belongs to an active request.
@@ -29,14 +29,14 @@ struct CacheFills {
         return running[key]
     }
 
-    /// Records whether the latest response for `key` could be reused. If not, requests for `key` bypass waiting.
+    /// Records whether the latest response for `key` was reusable. If not, requests for `key` stop waiting for a fill.
     mutating func note(_ key: String, isReusable: Bool, now: Int64) {
         let hash = key.hashValue
         bypassed[hash & (Self.bypassSlots - 1)] = isReusable ? nil : (hash, now + Self.bypassSeconds)
     }
 
     /// Removes and returns the `CacheFill` that is in progress for `key`.
-    /// - Parameter expected: the only fill that may be removed; nil removes any fill.
+    /// - Parameter expected: if not nil, the fill is removed only if it is this same object.
     mutating func remove(_ key: String, expected: CacheFill?) -> CacheFill? {
         expected == nil || running[key] === expected ? running.removeValue(forKey: key) : nil
     }

@@ -2,7 +2,7 @@ import ApusHTTP
 import ApusJSON
 import NIOCore
 
-/// Responds from a `ResponseCache`, collapses concurrent misses, and stores the responses of the service.
+/// Serves requests from a `ResponseCache` and stores the service's responses. Concurrent misses share one fetch.
 struct CacheFilter: RequestFilter {
     let cache: ResponseCache
     /// A part of the cache key that names the route and destination, since one URL can match different routes.
@@ -41,7 +41,7 @@ struct CacheFilter: RequestFilter {
 
     /// - Parameters:
     ///   - waits: how often the request has already waited for a `CacheFill`.
-    ///   - deadline: the time after which the request waits for no `CacheFill`.
+    ///   - deadline: the time at which the request stops waiting for other requests' fetches.
     private func serve(
         _ request: Request, _ control: CacheControl, scope: String, waits: Int, until deadline: NIODeadline
     )
@@ -101,7 +101,7 @@ struct CacheFilter: RequestFilter {
         return .pass
     }
 
-    /// Refreshes `stored` in the background with a copy of the request, unless another request is fetching it.
+    /// Refreshes `stored` in the background with a copy of the request, unless a fetch for `key` is already running.
     private func revalidate(_ stored: StoredResponse, for request: Request, key: String, scope: String) {
         guard let forwarding = request.forwarding, let fill = cache.withFills({ $0.begin(key) }) else { return }
         guard let copy = request.worker.copy(of: request, heads: (request.head, request.received)) else {

@@ -7,7 +7,7 @@ final class CacheLookup: ExchangeObserver {
     /// The statuses that count as an error for `stale-if-error` (RFC 5861, section 4).
     private static let errors: Set<Int> = [500, 502, 503, 504]
 
-    /// The matching response, which may be stale.
+    /// The cached response that matches the request, if there is one. It may be stale.
     private(set) var stored: StoredResponse?
     /// The `CacheFill` that other requests wait on while this request fetches the response; nil if there is none.
     var fill: CacheFill?
@@ -20,7 +20,7 @@ final class CacheLookup: ExchangeObserver {
     private let version: Int
     /// The header names in the `Vary` of the most recently stored response for this URL.
     private let varies: [String]
-    /// The head as the client sent it, with its own conditional headers.
+    /// The request head at the time of the lookup, before `CacheFilter` replaces the client's conditional headers.
     private let head: RequestHead
     private let hasCredentials: Bool
     private let requestTime: Int64
@@ -44,13 +44,13 @@ final class CacheLookup: ExchangeObserver {
         stored = found.variants.first(where: selects)
     }
 
-    /// The key for request collapsing. It is equal for requests that are expected to get the same response.
+    /// The key under which concurrent misses share one fetch. It is equal for requests that expect the same response.
     lazy var key: String = ([scope, url, "\(hasCredentials)"] + varies.map { head.joinedValues(of: $0) ?? "" })
         .joined(separator: "\r")
 
     var outlivesClient: Bool { fill?.hasWaiters == true }
 
-    /// - Parameter note: the parameters of the `Cache-Status` header (RFC 9211), such as `hit`.
+    /// Builds a reply from a cached response. `note` goes into the `Cache-Status` header (RFC 9211), for example `hit`.
     func reply(_ stored: StoredResponse, note: String) -> LocalReply {
         let now = cache.now()
         let isKnown = stored.isKnown(
@@ -132,7 +132,7 @@ final class CacheLookup: ExchangeObserver {
     private func giveUp(isUncacheable: Bool = true) {
         releaseBody()
         if isUncacheable { cache.endFill(of: key, isReusable: false) }
-        // A request without a client runs only to fill the cache, so end it. Its response might stream forever.
+        // A `DetachedRequest` has no client and runs only to fill the cache. End it, as its response might never end.
         guard let detached = request.downstream as? DetachedRequest else { return }
         request.loop.assumeIsolated().execute { detached.end() }
     }
@@ -155,7 +155,7 @@ final class CacheLookup: ExchangeObserver {
         for name in response.varies { response.selectors.updateValue(head.joinedValues(of: name), forKey: name) }
         cache.store(response, as: url, version: version)
         let (none, now) = (CacheControl(nil), cache.now())
-        // Mark a response that is stale on arrival as not reusable: each waiter would have to revalidate it anyway.
+        // A response that is stale on arrival counts as not reusable, since every waiter would have to revalidate it.
         cache.endFill(
             of: key,
             isReusable: response.isFresh(for: none, now: now) || response.servesWhileRevalidating(for: none, now: now))

@@ -1,12 +1,12 @@
 import ApusObservability
 import ApusPrimitives
 
-/// A shared cache in memory (RFC 9111), for responses that say how long they may be kept. Routes may share one.
+/// An in-memory shared HTTP cache (RFC 9111) for responses with an explicit lifetime. Routes may use the same instance.
 public final class ResponseCache: Sendable {
     private struct State {
         var table: CacheTable
         var fills: CacheFills = CacheFills()
-        /// The size of the bodies that are still arriving.
+        /// The total size of the response bodies that are still being received, and are not yet in `table`.
         var arrivingBytes = 0
         /// The number of invalidations, indexed by a hash of the URL. A response is not stored if its URL's count
         /// changed while it was being fetched, because it may predate the write that caused the invalidation.
@@ -26,16 +26,17 @@ public final class ResponseCache: Sendable {
     private let state: Locked<State>
 
     /// - Parameters:
-    ///   - maxBytes: the total size, 64 MiB by default. Bodies that are still arriving may take as much again.
-    ///   - maxEntryBytes: a longer body is passed on and not stored; 256 KiB by default.
+    ///   - maxBytes: the cache's size limit, 64 MiB by default. Bodies that are still being received have a separate
+    ///     limit of the same size.
+    ///   - maxEntryBytes: the largest body that is stored, 256 KiB by default. Larger bodies are only forwarded.
     public convenience init(maxBytes: Int = defaultBytes, maxEntryBytes: Int = defaultEntryBytes) {
         self.init(maxBytes: maxBytes, maxEntryBytes: maxEntryBytes, lockTimeout: Self.defaultLockTimeout)
     }
 
     /// Creates a cache with a custom lock timeout. The default is 5 seconds.
     ///
-    /// - Parameter lockTimeout: how long a request waits for another one that is fetching the same response, before it
-    ///   goes to the service itself. Zero turns request collapsing off.
+    /// - Parameter lockTimeout: how long a request waits for another request that is fetching the same response. After
+    ///   that time, the waiting request is forwarded to the service. With zero, requests never wait for each other.
     public convenience init(maxBytes: Int = defaultBytes, maxEntryBytes: Int = defaultEntryBytes, lockTimeout: Duration)
     {
         self.init(maxBytes: maxBytes, maxEntryBytes: maxEntryBytes, lockTimeout: lockTimeout) {
@@ -54,7 +55,8 @@ public final class ResponseCache: Sendable {
         state = Locked(State(table: CacheTable(maxBytes: maxBytes)))
     }
 
-    /// Returns the stored responses for a URL, and a `version` by which `store` detects an invalidation in between.
+    /// Returns the stored responses for a URL, and its invalidation count as `version`. Pass `version` to `store`,
+    /// which discards the new response if the URL has been invalidated since this lookup.
     func look(up url: String) -> (variants: [StoredResponse], version: Int) {
         state.withLock { ($0.table.variants(of: url), $0.writes[Self.counter(url)]) }
     }
@@ -77,7 +79,7 @@ public final class ResponseCache: Sendable {
         withFills { $0.remove(key, expected: fill) }?.end(outcome)
     }
 
-    /// Wakes the requests that wait for `key`, whichever request is fetching it, and records `isReusable` for the key.
+    /// Ends the fill for `key`, no matter which request started it, and wakes its waiters. Also records `isReusable`.
     func endFill(of key: String, isReusable: Bool) {
         let now = now()
         let fill = withFills { fills in

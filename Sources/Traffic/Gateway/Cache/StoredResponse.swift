@@ -6,7 +6,8 @@ struct StoredResponse: Sendable {
 
     /// The statuses that are stored: no partial content and no server errors.
     private static let statuses: Set = [200, 203, 204, 300, 301, 302, 307, 308, 404, 405, 410]
-    /// The `Vary` values that prevent caching. The gateway adds these headers only after the lookup; `*` never matches.
+    /// The `Vary` values that prevent caching. `*` never matches a request, and the gateway adds the other two headers
+    /// only after the cache lookup, so the cache cannot compare their values.
     private static let unseen: Set = ["*", "x-forwarded-for", "client-cert"]
     /// The headers of the stored response that are included in a 304 response (RFC 9110, section 15.4.5).
     private static let repeated: Set = [
@@ -14,7 +15,7 @@ struct StoredResponse: Sendable {
         "vary",
     ]
 
-    /// How many seconds the wall clock may fall behind the monotonic clock before it is taken to have been set back.
+    /// If the wall clock lags the monotonic clock by more than this, `age` assumes that the wall clock was set back.
     private static let clockToleranceSeconds: Int64 = 30
 
     let status: Int
@@ -25,8 +26,8 @@ struct StoredResponse: Sendable {
     var scope = ""
     /// The fields that `Vary` names, with their values in the original request.
     var selectors: [String: String?] = [:]
-    /// Whether the response may also be served to requests with credentials (section 3.5). `must-revalidate` does not
-    /// count as permission, because personal pages have that directive too.
+    /// Whether the response may also be served to requests with credentials (RFC 9111, section 3.5). Unlike in the RFC,
+    /// `must-revalidate` does not allow this, because personalized pages use that directive too.
     private(set) var isPublic: Bool = false
     /// The cache directives in force: from a header such as `CDN-Cache-Control` if present, else from `Cache-Control`.
     private var control = CacheControl(nil)
@@ -36,7 +37,7 @@ struct StoredResponse: Sendable {
     private var ageAtArrival: Int64 = 0
     var arrival = ContinuousClock.now
 
-    /// - Parameter requestTime: the time at which the request was sent.
+    /// Creates a response without a body. `requestTime` is the time at which the request was sent.
     init(status: Int, fields: Fields, requestTime: Int64, now: Int64) {
         self.status = status
         self.fields = fields
@@ -46,7 +47,7 @@ struct StoredResponse: Sendable {
         let targeted = CacheControl.targeted(in: self, general: general, date: date)
         control = targeted ?? general
         isPublic = [control, general].contains { !$0.forbidsStoring && ($0.has("public") || $0.has("s-maxage")) }
-        // An invalid `Expires` means that the response has already expired (section 5.3).
+        // An invalid `Expires` means that the response has already expired (RFC 9111, section 5.3).
         let expires = targeted == nil && self["expires"] != nil ? (time("expires", now: now) ?? date) - date : nil
         lifetime = control.has("no-cache") ? 0 : control.seconds("s-maxage") ?? control.seconds("max-age") ?? expires
         let age = CacheControl.elements(of: self["age"]).first.map(CacheControl.seconds(in:)) ?? 0
@@ -104,14 +105,14 @@ struct StoredResponse: Sendable {
         return timeToLive(now: now) + seconds > 0
     }
 
-    /// The conditional headers that revalidate the response (section 4.3.1).
+    /// The conditional request headers with which the cache revalidates this response (RFC 9111, section 4.3.1).
     var conditions: Fields {
         [("if-none-match", "etag"), ("if-modified-since", "last-modified")].compactMap { name, source in
             self[source].map { (name, $0) }
         }
     }
 
-    /// Returns the response with its fields updated from those of a 304 (section 3.2).
+    /// Returns a copy of the response, updated with the header fields of a 304 response (RFC 9111, section 3.2).
     func refreshed(by updates: Fields, requestTime: Int64, now: Int64) -> StoredResponse {
         let updates = updates.filter { $0.name != "content-encoding" }
         let kept = fields.filter { old in old.name != "date" && !updates.contains { $0.name == old.name } }
@@ -120,7 +121,7 @@ struct StoredResponse: Sendable {
         return fresh
     }
 
-    /// Returns whether the client's copy is current, so that a 304 is enough (section 4.3.2).
+    /// Returns whether the client's copy is current, so that a 304 is enough (RFC 9111, section 4.3.2).
     func isKnown(noneMatch: String?, modifiedSince: String?, now: Int64) -> Bool {
         guard status == 200 else { return false }
         if let noneMatch {
@@ -140,7 +141,7 @@ struct StoredResponse: Sendable {
         ]
     }
 
-    /// Returns the age in seconds. If the wall clock was set back, the monotonic clock measures it.
+    /// Returns the response's age in seconds. It uses the monotonic clock if the wall clock was set back.
     private func age(at now: Int64) -> Int64 {
         let measured = ageAtArrival + (ContinuousClock.now - arrival).components.seconds
         return now - born < measured - Self.clockToleranceSeconds ? measured : max(0, now - born)

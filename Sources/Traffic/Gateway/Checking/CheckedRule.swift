@@ -53,8 +53,8 @@ struct CheckedRule {
             && path.includes(other.path, start: "/")
     }
 
-    /// Returns whether this rule takes some requests that seem to be meant for `other`. A rule with a narrower path
-    /// than `other` does not count, because it is presumably a deliberate exception.
+    /// Returns whether this rule matches some requests that seem to be meant for `other`. Returns false if this rule's
+    /// path is narrower than that of `other`, because such a rule is presumably a deliberate exception.
     func intrudes(on other: CheckedRule) -> Bool {
         if let methods, let others = other.methods, methods.isDisjoint(with: others) { return false }
         guard !conditions.contains(where: { other.conditions.contains(where: $0.contradicts) }) else { return false }

@@ -6,7 +6,7 @@ extension GatewayPolicy {
     /// A chain of this many redirects on one host is treated as a loop.
     private static let maxRedirects: Int = 8
 
-    /// Returns warnings about routes that never match, or that do not do what they appear to. Reads no file.
+    /// Returns warnings about routes that never match, or that look misconfigured. It does not read any files.
     ///
     /// - Parameter implicit: the indices of generated routes, which are not reported.
     package func routeWarnings(_ settings: GatewaySettings, except implicit: Set<Int>) -> [String] {

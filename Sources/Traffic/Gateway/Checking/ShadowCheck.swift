@@ -1,10 +1,10 @@
 import ApusTraffic
 
-/// Finds routing rules that no request reaches, and rules whose access checks an earlier rule lets requests bypass.
+/// Finds routing rules that no request reaches, and rules whose access checks can be bypassed through an earlier rule.
 struct ShadowCheck {
     /// The budget for comparing rules pairwise. Once `work` reaches it, the remaining rules are assumed reachable.
     static let maxWork: Int = 20_000_000
-    /// The cost of fully comparing two rules, where one call of `CheckedRule.mayOverlap` costs 1.
+    /// The amount of `work` that a full comparison of two rules costs. One call of `CheckedRule.mayOverlap` costs 1.
     private static let comparisonWork: Int = 100
 
     private let policy: GatewayPolicy

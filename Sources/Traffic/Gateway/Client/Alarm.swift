@@ -5,8 +5,8 @@ protocol AlarmTarget: AnyObject {
     func alarmRang(at now: NIODeadline)
 }
 
-/// A timer for a deadline that is often postponed. To avoid rescheduling each time, a later deadline is ignored: the
-/// alarm fires at the earlier time, and its target then sets it again.
+/// A timer for a deadline that is often postponed. To avoid rescheduling, `set` ignores a deadline that is later than
+/// the scheduled one. The alarm then fires early, and its `AlarmTarget` sets it again for the actual deadline.
 struct Alarm {
     private var task: Scheduled<Void>?
     private(set) var due = NIODeadline.distantFuture

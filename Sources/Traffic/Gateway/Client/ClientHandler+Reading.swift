@@ -12,7 +12,8 @@ extension ClientHandler {
         if inbound.readableBytes == 0 { inbound = ByteBuffer() }
         request?.exchange?.flushToUpstream()
         if state.phase == .waiting, inbound.readableBytes > worker.settings.maxPipelinedBytes + 2 * Worker.readBytes {
-            // The client has pipelined too much. Pausing reads cannot stop that after a half-close, so disconnect it.
+            // Disconnect a client that has pipelined too much. Pausing reads is not enough, because NIO reads all
+            // remaining input once the client has half-closed the connection.
             abort()
         }
         armTimer()
@@ -50,7 +51,7 @@ extension ClientHandler {
         return true
     }
 
-    /// - Returns: the length of the head, once it is complete.
+    /// Returns the length of the request head in `inbound`, or nil if the head is not complete yet.
     private func scanHead() throws(RequestFault) -> Int? {
         let result = inbound.withUnsafeReadableBytes { scanner.scan($0) }
         if case .bareLineFeed = result { throw scanner.firstLineEnd == nil ? .malformedRequestLine : .malformedField }

@@ -65,7 +65,7 @@ extension ClientHandler: Downstream {
     func sendEnd(_ trailers: Trailers?) {
         guard let context, let output = output.take() else { return }
         if responseIsChunked { output.appendLastChunk(trailers) }
-        // Flush before changing `state`. Flushing can call back into this handler, which would start the next request.
+        // Flush before changing `state`: a flush can re-enter this handler, which must not start the next request yet.
         output.flush(to: context, or: plaintextWriter)
         worker.giveBack(output)
         if !isWritable { worker.noteBuffered(context.channel, plus: 0) }

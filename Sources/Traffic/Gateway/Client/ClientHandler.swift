@@ -9,8 +9,8 @@ import NIOTLS
     import Foundation
 #endif
 
-/// A client's connection: reads HTTP/1.1 requests strictly one after the other, and writes their responses in that
-/// order. If the client begins with the preface of HTTP/2, it passes everything on to an `HTTP2ClientHandler`.
+/// Handles a client's connection: reads HTTP/1.1 requests one at a time, and writes their responses in order. If the
+/// client begins with the HTTP/2 connection preface, this handler passes all input on to an `HTTP2ClientHandler`.
 final class ClientHandler: ChannelDuplexHandler, AlarmTarget, BatchReader {
     typealias InboundIn = ByteBuffer
     typealias OutboundIn = ByteBuffer
@@ -18,9 +18,9 @@ final class ClientHandler: ChannelDuplexHandler, AlarmTarget, BatchReader {
 
     enum Origin {
         case accepted
-        /// The connection starts with a PROXY protocol header. `ProxyHeaderReader` calls `identified` after it.
+        /// The connection starts with a PROXY protocol header. `ProxyHeaderReader` reads it, then calls `identified()`.
         case proxied
-        /// The idle connection was restored from `ParkedConnections`, and already counts towards the limits.
+        /// The connection was idle and has been restored from `ParkedConnections`. Connection limits already count it.
         case parked
     }
 
@@ -48,7 +48,7 @@ final class ClientHandler: ChannelDuplexHandler, AlarmTarget, BatchReader {
     var output: Output?
     var writer: DirectSocket?
     var responseIsChunked = false
-    /// Whether closing the connection ends the body. If so, an incomplete body must end with a TCP reset instead.
+    /// Whether the response body is delimited by closing the connection. If so, only a TCP reset can signal truncation.
     var responseEndsWithClose: Bool = false
     var outputIsShut = false
     var unsentWatch = UnsentWatch()
@@ -119,8 +119,8 @@ final class ClientHandler: ChannelDuplexHandler, AlarmTarget, BatchReader {
 
     func channelReadComplete(context: ChannelHandlerContext) {
         if http2 != nil { context.fireChannelReadComplete() }
-        // Write the deferred output now. If the client has half-closed, NIO closes the channel before the deferred
-        // write would run, and the output would be lost.
+        // Write the output that `writer` has batched now, instead of waiting for the end of the batch. If the client
+        // has half-closed, NIO closes the channel before then, and the output would be lost.
         writer?.writeBatch()
     }
 
@@ -149,7 +149,7 @@ final class ClientHandler: ChannelDuplexHandler, AlarmTarget, BatchReader {
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
-        // Many clients close without TLS's `close_notify`. Ignore that, so that their data still reaches the service.
+        // Many clients close without TLS's `close_notify`. Do not abort then, so their data still reaches the service.
         if peer.isTCP, isBareTunnel, error as? NIOSSLError == .uncleanShutdown { return }
         abort()
     }

@@ -5,7 +5,7 @@ import NIOCore
 final class Peer {
     /// The client's IP address, taken from the PROXY protocol if that is used.
     var address = "unknown"
-    /// The client's connection as a PROXY protocol header describes it; nil if no such header has named a client.
+    /// The original connection, as reported in a PROXY protocol header; nil if no such header has named a client.
     var proxied: ProxiedConnection?
     /// The remote address of the socket, which is the load balancer's address if the PROXY protocol is used.
     var remoteSocket: SocketAddress?
@@ -13,10 +13,10 @@ final class Peer {
     let listener: String
     /// The port in the listener's settings.
     let port: Int
-    /// The port that the client connected to, if it came over the loopback.
+    /// The local port that the client connected to; nil unless the client connected to a loopback address.
     var loopbackPort: Int?
     let isTLS: Bool
-    /// The verified certificate of the client, DER in Base64.
+    /// The client's verified TLS certificate, as Base64-encoded DER.
     var certificate: String?
     /// Whether the connection counts towards `maxConnectionsPerSource`.
     var isCounted = false
@@ -57,7 +57,7 @@ final class Peer {
 }
 
 extension SocketAddress {
-    /// The IP address, in the same form whether an IPv4 client reached an IPv4 or a dual-stack socket.
+    /// The IP address as text, without the `::ffff:` prefix that a dual-stack socket adds to an IPv4 address.
     var sourceAddress: String? {
         ipAddress.map { $0.hasPrefix("::ffff:") && $0.utf8.contains(UInt8(ascii: ".")) ? String($0.dropFirst(7)) : $0 }
     }

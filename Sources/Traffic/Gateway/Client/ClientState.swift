@@ -119,12 +119,12 @@ struct ClientState: Hashable {
                 linger(at: now)
             }
         case .idle:
-            linger(at: now)  // A response without a request: the 503 for exceeding the connection limit.
+            linger(at: now)  // No request is open: this is the connection limit's 503, or `ClientHandler.drain`.
         case .discarding, .lingering, .closed: break
         }
     }
 
-    /// Extends the deadline of a client that is still sending, since it may not read the response before it finishes.
+    /// Extends the deadline for a client that is still sending, as it may read the response only when it is done.
     mutating func clientStillSends(at now: NIODeadline) {
         guard phase == .discarding || phase == .lingering, let deadline else { return }
         self.deadline = max(deadline, LingeringClose.deadline(afterInputAt: now, respondedAt: respondedAt))

@@ -1,7 +1,7 @@
 import ApusHTTP
 import NIOCore
 
-/// A client's HTTP/2 connection: a `Request` for each stream.
+/// Handles a client's HTTP/2 connection, and creates a `Request` for each stream.
 final class HTTP2ClientHandler: BatchingHTTP2Driver, AlarmTarget {
     let worker: Worker
     private let peer: Peer

@@ -1,7 +1,7 @@
 import ApusHTTP
 import NIOCore
 
-/// One request of a client that speaks HTTP/2.
+/// One stream of a client's HTTP/2 connection, which carries one request and its response.
 final class HTTP2ClientStream: Downstream {
     private let id: HTTP2Stream
     private let connection: HTTP2ClientHandler
@@ -14,7 +14,7 @@ final class HTTP2ClientStream: Downstream {
     private var restDue = NIODeadline.distantFuture
     /// The request's `stallTimeout`, saved when the request ends with part of its response still queued.
     private var restTimeout: TimeAmount?
-    /// The time of the next check whether a slow client is still reading the response.
+    /// The time at which to check again whether a slow client is still reading the response.
     private var nextCheck: NIODeadline = .distantPast
     private var unsentWatch: UnsentWatch = UnsentWatch()
     private(set) var isWritable = true
@@ -71,8 +71,8 @@ final class HTTP2ClientStream: Downstream {
         if let request { request.timerFired(at: now) } else { truncate(.cancel) }
     }
 
-    /// Returns whether the client is still reading the queued response, however slowly. If the stream's flow-control
-    /// window is open, the stream is only queued behind other streams, so progress on any of them counts.
+    /// Returns whether the client is still reading the queued response, however slowly. A stream with an open
+    /// flow-control window is only waiting behind other streams, so progress on the whole connection counts for it.
     private func outputMoves(at now: NIODeadline) -> Bool {
         guard request == nil || !isWritable else { return false }
         let limit = request?.stallTimeout ?? restTimeout ?? connection.worker.timeouts.stall

@@ -9,7 +9,7 @@ struct LocalReply: Sendable {
     var reason: String
     var headers: [(name: String, value: String)] = []
     var body: [UInt8]
-    /// Whether caches may store the reply. If not, it gets `Cache-Control: no-store`, unless `headers` have that field.
+    /// Whether caches may store the reply. If false, `Cache-Control: no-store` is added unless `headers` overrides it.
     var isStorable = false
 }
 
@@ -50,7 +50,7 @@ extension LocalReply {
 }
 
 extension Problem {
-    /// Creates the error for a request that failed upstream. It omits the service's name, which may be an address.
+    /// Creates the error for a request that failed upstream. The service's name is omitted, as it may be an address.
     ///
     /// - Parameter budgetError: the retry budget's error, if it denied a retry.
     init(_ failure: ExchangeState.Failure, budgetError: ResilienceError? = nil) {

@@ -28,7 +28,7 @@ final class Compressor: ExchangeObserver {
     }
 
     func responseBegan(_ response: inout Response) {
-        // A 304 has no content type to check, but is edited too: its `Vary` overwrites the one in the client's cache.
+        // A 304 has no content type to check. Edit it anyway, because its `Vary` replaces the client's cached `Vary`.
         guard response.status == 304 || isCovered(response) else { return }
         var edits = HeadEdits()
         let varies = CacheControl.elements(of: response.header("vary")?.lowercased())

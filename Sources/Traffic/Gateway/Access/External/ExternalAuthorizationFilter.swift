@@ -36,7 +36,8 @@ struct ExternalAuthorizationFilter: RequestFilter {
         guard let message = check.message(about: subject), let (head, body) = encode(message, for: request) else {
             return .reply(LocalReply(.badRequest("This request cannot be passed to the authorization service.")))
         }
-        // If too many checks are pending, reject even with `failsOpen`, or a client could skip the check by flooding.
+        // If too many checks are pending, reject the request even if `failsOpen` is set. Letting it pass would allow a
+        // client to bypass authorization by flooding the gateway.
         guard let sent = request.worker.detachedRequest(from: request.peer, isHTTP2: check.style == .envoyGRPC) else {
             return .reply(
                 LocalReply(.unavailable("Too many requests wait for authorization.", retryAfter: .seconds(1))))
@@ -60,13 +61,13 @@ struct ExternalAuthorizationFilter: RequestFilter {
         }
         var headers = fields(of: request.head, trustsForwarded: request.trustsForwarded)
         // `ForgedIdentityFilter` has removed the client's copies of the headers that the authorization service sets.
-        // That service may also need them as input, so include them in the request that is sent to it.
+        // The authorization service may need those copies as input, so add them back for the check only.
         if let received = request.received {
             headers += fields(of: received, trustsForwarded: false).filter {
                 check.reserves($0.name) && request.header($0.name) == nil
             }
         }
-        // Describe the request by the host it was routed by, not by `X-Forwarded-Host`, which a client may have forged.
+        // Report the host that was used for routing, not `X-Forwarded-Host`, which a client may have forged.
         var described = MeshRequest(request)
         described.sourceAddress = request.provenClientAddress
         return ExternalCheck.Subject(described, scheme: request.isSecure ? "https" : "http", headers: headers)
@@ -91,8 +92,8 @@ struct ExternalAuthorizationFilter: RequestFilter {
 }
 
 extension Request {
-    /// The client's address as reported by a proxy that is listed in `trustedProxies`. An address from any other peer
-    /// could be forged, so the address of the connection is used instead.
+    /// A client address that cannot be forged: the one that the peer reports if the peer is listed in `trustedProxies`,
+    /// and otherwise the address of the connection.
     var provenClientAddress: String { forwarded?.isListed == true ? clientAddress : peer.address }
 }
 

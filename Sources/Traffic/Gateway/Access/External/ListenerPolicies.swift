@@ -6,7 +6,7 @@ import ApusJSON
 package struct ListenerPolicies: Sendable {
     /// The authorizer of each listener, by listener name.
     package var authorizers: [String: Authorizer] = [:]
-    /// The providers of the `CUSTOM` policies, by name.
+    /// The external authorization services that Istio's `CUSTOM` policies call, by provider name.
     package var providers: [String: ExternalAuthorization] = [:]
 
     package init() {}

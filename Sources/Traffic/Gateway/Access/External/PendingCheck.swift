@@ -45,7 +45,7 @@ final class PendingCheck: ExchangeObserver {
         timer.take()?.cancel()
         guard request.downstream != nil else { return }
         if !isComplete { body = nil }
-        // Resume asynchronously, because a check can fail before its filter has returned `.later`.
+        // Resume asynchronously, because this can run before `ExternalAuthorizationFilter.inspect` has returned.
         request.loop.assumeIsolated().execute { self.request.resume(self.verdict()) }
     }
 
@@ -120,7 +120,7 @@ extension LocalReply {
 }
 
 extension Request {
-    /// Applies header changes to the response that this client gets. The copy in the cache does not include them.
+    /// Applies header changes to the response that this client gets. A cached copy of the response is not changed.
     func editResponse(_ changes: [ExternalHeaderChange]) {
         if !changes.isEmpty { observe(ClientHeaderEditor(changes)) }
     }
