@@ -84,12 +84,12 @@ public struct SagaStepStatus: Hashable, Sendable, Codable {
     /// The error of the last failed attempt.
     public let error: String?
     public let startedAt: Date?
-    /// When the last attempt of the action ended, or that of its compensation if it was compensated.
+    /// When the last attempt ended: the compensation's if the step was compensated, and otherwise the action's.
     public let endedAt: Date?
     /// The time of the next attempt, while the step is waiting for one.
     public let retryAt: Date?
     public let role: SagaStepRole?
-    /// Set while its compensation, cancel or confirm is overdue (`SagaCoordinator.Settings.overdueAfter`).
+    /// When the compensation, cancel or confirm became overdue (see `SagaCoordinator.Settings.overdueAfter`), or nil.
     public let overdueSince: Date?
     /// The latest intervention of an operator.
     public let intervention: SagaIntervention?

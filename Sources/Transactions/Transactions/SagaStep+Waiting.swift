@@ -13,7 +13,7 @@ public struct SagaSignal<Payload: Codable & Sendable>: Sendable {
 }
 
 extension SagaStep {
-    /// Returns a durable timer that ends `duration` after it began, even if the clock is set back. It occupies no task.
+    /// Returns a durable timer that lasts `duration`, even if the clock is set back. The waiting saga occupies no task.
     public static func sleep(_ name: String, for duration: Duration) -> SagaStep {
         timer(name) { _, waiting in waiting.since + duration.milliseconds }
     }
@@ -49,7 +49,7 @@ extension SagaStep {
                 return try receive(&state, payload)
             }
             let end = timeout.map { waiting.since + $0.milliseconds } ?? .max
-            // No payload has arrived. `signal` is empty rather than nil if an earlier attempt has already timed out.
+            // No payload has arrived. `waiting.signal` is empty, not nil, if an earlier attempt has ended the wait.
             if waiting.signal == nil, waiting.now < end { throw pause("waiting for the signal", until: end, waiting) }
             guard let onTimeout else { throw SagaAbort("the signal did not come in time") }
             try onTimeout(&state)
@@ -64,8 +64,8 @@ extension SagaStep {
     {
         waiting(name, as: .timer) { state, waiting in
             let end = end(state, waiting)
-            // `lead` is how far the wall clock was set back. If it is corrected, the timer can be due that much sooner,
-            // so the step wakes early and then checks again every `recheckMilliseconds`.
+            // `lead` is how far the wall clock was set back. If that clock is corrected, the timer can be due up to
+            // `lead` sooner. So the step wakes that much early, and then checks every `recheckMilliseconds`.
             let next = min(end, max(end - waiting.lead, waiting.now + recheckMilliseconds))
             if waiting.now < end { throw pause("waiting for the timer", until: next, waiting) }
         }

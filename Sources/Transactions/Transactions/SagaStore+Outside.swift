@@ -8,7 +8,7 @@ extension SagaStore {
         return try SagaRecord(row)
     }
 
-    /// Writes the progress regardless of who has the claim, ends that claim, and makes the saga due at `due`.
+    /// Saves `record` even if the saga is claimed, clears the claim, and makes an unfinished saga due at `due`.
     static func forceSave(_ record: SagaRecord, at due: Int64, in connection: any SQLConnection) throws {
         try connection.execute(
             """
@@ -19,9 +19,11 @@ extension SagaStore {
             """)
     }
 
-    /// Stores a signal, and makes an unclaimed saga due if it waits for it. A claimed saga checks when it is released.
+    /// Stores a signal. If the saga is waiting for the signal and is unclaimed, it becomes due now. A claimed saga
+    /// finds the signal when its claim is released.
     ///
-    /// - Returns: false if the signal was already stored. A stored payload that has made the saga stuck is replaced.
+    /// - Returns: false if this signal was already stored. But if the saga is stuck because the stored payload cannot
+    ///   be decoded, that payload is replaced and the result is true.
     func insert(signal name: String, _ payload: [UInt8], for id: String, at now: Int64) async throws -> Bool {
         try await database.transaction { try Self.insert(signal: name, payload, for: id, at: now, in: $0) }
     }
@@ -63,7 +65,7 @@ extension SagaStore {
         try await database.read { try Self.signal(name, for: id, in: $0) }
     }
 
-    /// Ends the wait for a signal, so that later senders are rejected.
+    /// Ends the wait for a signal by storing an empty payload, so that later senders are rejected.
     ///
     /// - Returns: false if the signal has arrived meanwhile.
     func close(signal name: String, for id: String) async throws -> Bool {

@@ -22,7 +22,6 @@ extension SagaStore {
     }
 
     final class Save: Sendable {
-        /// One attempt to write the save.
         struct Call: Sendable {
             let save: Save
             /// Whether an earlier attempt reported a failure, but may have been committed.
@@ -91,7 +90,7 @@ extension SagaStore {
     func write(_ save: Save, isRepeated: Bool = false) async throws -> Bool {
         let call = Save.Call(save: save, isRepeated: isRepeated)
         do {
-            // Even a save that needs its own transaction first enters the `saves` batch, to wait for older saves.
+            // Even a save that needs its own transaction first goes through `saves`, so it cannot overtake older saves.
             do {
                 return try await saves(call, timer: save.timer).get()
             } catch let error as SQLError where error.code == .needsOwnTransaction {
@@ -103,7 +102,7 @@ extension SagaStore {
         }
     }
 
-    /// Writes the unsaved progress of a saga that is waiting for a step, unless its execution has saved meanwhile.
+    /// Writes progress whose save was skipped earlier. Does nothing if the saga has begun a newer save since then.
     func save(_ unsaved: SagaProgress.Unsaved) async throws {
         _ = try await write(
             Save(
@@ -126,8 +125,8 @@ extension SagaStore {
             try write(Array(calls.indices))
             return results
         }
-        // Application code in a save's writes may fail. If the whole batch fails, each such save is repeated in its own
-        // savepoint. Splitting the batch into halves instead could take more commits than there are sagas.
+        // The `fallible` saves run application code, which may throw. If the batch fails, each of them is repeated in
+        // its own savepoint. Bisecting the batch instead could take more commits than there are sagas.
         if try savepoints.inSavepoint({ try write(Array(calls.indices)) }) == nil { return results }
         try write(calls.indices.filter { !fallible[$0] })
         for index in calls.indices where fallible[index] {
@@ -193,8 +192,8 @@ extension SagaStore {
         }
     }
 
-    /// Returns the SQL expression for the due time of a saga whose claim is being released. Sending a signal does not
-    /// make a claimed saga due, so if an awaited signal has arrived, the expression gives a time in the past.
+    /// Returns the SQL expression for the due time of a saga whose claim is being released. It gives `due`, or a past
+    /// time if an awaited signal has arrived, because a signal that arrives during a claim does not make the saga due.
     private static func due(_ due: Int64, of record: SagaRecord) -> SQLQuery {
         let awaited = record.steps.filter(\.awaitsSignal).map(\.name)
         guard record.phase == .running, !awaited.isEmpty else { return "\(due)" }

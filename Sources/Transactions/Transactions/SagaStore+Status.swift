@@ -32,7 +32,7 @@ extension SagaStore {
         try await database.query("SELECT COUNT(*) FROM apus_sagas WHERE overdue_at_ms IS NOT NULL")[0].decode(at: 0)
     }
 
-    /// Counts the stuck sagas, including those that have long been due because no process has code that can run them.
+    /// Counts the stuck sagas, including those that are long past their due time because no process has their code.
     func countStuck(known: [String], at now: Int64) async throws -> Int {
         try await database.read { connection in
             try connection.queryValue(
@@ -47,7 +47,8 @@ extension SagaStore {
 }
 
 extension SagaStatus {
-    /// - Parameter known: the registered saga names; nil accepts all. An unknown saga that stays due is shown as stuck.
+    /// - Parameter known: the names of the registered sagas, or nil to accept every name. A saga with another name is
+    ///   shown as stuck once it has been due for `SagaStore.stuckAfterMilliseconds`.
     init(_ row: SQLRow, known: Set<String>?, at now: Int64) throws {
         let stored = SagaPhase(rawValue: try row.decode("phase")) ?? .stuck
         let obstacle: String? = stored.isFinal ? nil : try SagaStore.obstacle(of: row, known: known, at: now)

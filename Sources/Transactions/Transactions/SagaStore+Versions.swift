@@ -5,8 +5,8 @@ extension SagaStore {
     /// A saga that no process can run is shown as stuck once it has been due for this long.
     static let stuckAfterMilliseconds: Int64 = 30_000
 
-    /// The SQL condition for sagas that are stuck only because a program's code did not match them. Apus 0.2.0 marks
-    /// such sagas as stuck, and `claim` resumes them. Sagas that are stuck for other reasons need an operator.
+    /// The SQL condition for sagas that Apus 0.2.0 marked as stuck because their stored form did not match its code.
+    /// `claim` resumes these sagas automatically. Sagas that are stuck for other reasons need an operator.
     static var isStuckByVersion: SQLQuery {
         """
         phase = 'stuck' AND stuck_phase IS NOT NULL AND (
@@ -26,7 +26,7 @@ extension SagaStore {
         return known?.contains(name) == false ? "no saga \(name) is registered" : nil
     }
 
-    /// Returns why a definition cannot continue a saga with the signals that it has received; nil if it can.
+    /// Returns why `definition` cannot continue the saga or decode one of its received signals; nil if it can do both.
     static func obstacle(for record: SagaRecord, of definition: SagaDefinition, in connection: any SQLConnection) throws
         -> String?
     {
@@ -44,8 +44,8 @@ extension SagaStore {
         return nil
     }
 
-    /// Leaves a saga that this process cannot run to other processes, by storing a `SkipMark`. Only the first skip
-    /// resets the due time, so that the saga is shown as stuck `stuckAfterMilliseconds` after that skip.
+    /// Leaves a saga that this process cannot run to other processes, by storing a `SkipMark`. Only the first skip sets
+    /// the due time to `now`, so the saga is shown as stuck `stuckAfterMilliseconds` after the first skip.
     func skip(_ row: SQLRow, because reason: String, at now: Int64, in connection: any SQLConnection) throws {
         let earlier = SkipMark(try row.decode("run", as: String?.self))
         let stored: Int64 = try row.decode("due_at_ms")

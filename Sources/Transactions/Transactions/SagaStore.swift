@@ -4,7 +4,7 @@ import ApusSQL
 
 /// A saga that this coordinator has claimed, and may therefore execute.
 final class ClaimedSaga: Sendable {
-    /// The in-memory state of a new saga that was inserted as already claimed, so that it runs without being read back.
+    /// The in-memory state of a new saga that was claimed when it was inserted, so its row need not be read back.
     final class Begun: Sendable {
         let machine: SagaMachine
         let revision: Int
@@ -54,7 +54,7 @@ final class SagaStore: Sendable {
     let saves: SQLBatch<Save.Call, Result<Bool, any Error>>
     let crashes: CrashLog
     let gating: Locked<Gating> = Locked(Gating())
-    /// Whether the database had `compactMigration` at the last `takeOver` or `claim`.
+    /// Whether `compactMigration` had been applied when `takeOver` or `claim` last checked.
     private let isCompact = Locked(false)
     private let window: Locked<DueWindow> = Locked(DueWindow())
 
@@ -90,8 +90,8 @@ final class SagaStore: Sendable {
         CrashLog.migration(group: "apus_saga_crashes"),
     ]
 
-    /// Drops the index on `owner`, and limits the index on due times to unfinished sagas. That spares each saga two
-    /// index writes, but `takeOver` and `release` must scan the unfinished sagas.
+    /// Drops the index on `owner`, and limits the index on due times to unfinished sagas. That avoids two index writes
+    /// for each saga. In exchange, `takeOver` and `release` must scan all unfinished sagas.
     static let compactMigration = SQLMigration(
         "3 compact progress", group: "apus.transactions",
         statements: [
@@ -118,12 +118,12 @@ final class SagaStore: Sendable {
         isCompact.withLock { $0 = isApplied }
     }
 
-    /// Claims up to `limit` due sagas of these names, apart from those in `excluding`, oldest first.
+    /// Claims up to `limit` due sagas that have one of `names`, oldest first. It omits the IDs in `active`.
     ///
     /// - Parameters:
-    ///   - definitions: the registered sagas. A stored saga that its definition cannot continue is left to other
-    ///     processes. A saga that is stuck only because another version could not continue it is resumed.
-    ///   - hasBacklog: whether sagas were queuing. If so, the search is narrowed to the due times of a `DueWindow`.
+    ///   - definitions: the registered sagas. A stored saga that does not match its definition here is left to other
+    ///     processes. A saga that is stuck only because it did not match another version's code is resumed.
+    ///   - hasBacklog: whether more sagas were due than could be run. If so, `DueWindow` narrows the search.
     ///   - room: gets the number of due sagas, and returns how many of them to claim.
     /// - Returns: the claimed sagas, and when the next one will be due (nil if none is waiting).
     func claim(
@@ -168,7 +168,7 @@ final class SagaStore: Sendable {
                 ORDER BY due_at_ms LIMIT 1
                 """)
             try clock.synchronize(in: connection, isNeeded: next != nil)
-            // If only the range `times` was searched, a later saga may exist, so the caller searches again at its end.
+            // If `times` was narrowed, a saga may be due beyond it, so the caller must search again at its upper bound.
             guard let next else { return (claimed, times == DueWindow.all ? nil : times.upperBound) }
             guard gate?.isMoving == true else { return (claimed, next) }
             return (claimed, max(next, now + Self.movingIntervalMilliseconds))
@@ -222,8 +222,8 @@ final class SagaStore: Sendable {
         }
     }
 
-    /// Extends the claims on `ids`. Other claims of this coordinator are left to expire: the response to their commit
-    /// was lost, so nothing is executing those sagas.
+    /// Extends the claims on `ids`, the sagas that are executing. This coordinator may hold further claims without
+    /// knowing, if the response to their commit was lost. Nothing executes those sagas, so their claims must expire.
     func renew(_ ids: [String], until expiry: Int64) async throws {
         try await database.transaction { [self] connection in
             try connection.execute(each: ids) {

@@ -4,7 +4,7 @@ import ApusPrimitives
 /// Remembers in memory the tracing span in which each saga was started. If that span is unknown, because it was evicted
 /// or another process started the saga, the saga gets a new trace, which can be found by the saga's ID.
 struct SagaTraces: Sendable {
-    /// The maximum size of `known.young`. When that dictionary is full, it replaces `known.old`.
+    /// The maximum size of `known.young`. When it is full, its entries replace those of `known.old`, which are dropped.
     private static let capacity = 16_384
 
     private let known = Locked((young: [String: TraceContext](), old: [String: TraceContext]()))
@@ -28,7 +28,7 @@ struct SagaTraces: Sendable {
         known.withLock { ($0.young[id], $0.old[id]) = (nil, nil) }
     }
 
-    /// Returns the span for one execution: a child of the span that started the saga, if that is known.
+    /// Returns a span for one execution of the saga: a child of the span that started it, or else a new root span.
     func span(of id: String) -> TraceContext {
         if let start = known.withLock({ $0.young[id] ?? $0.old[id] }) { return start.child() }
         return .root()

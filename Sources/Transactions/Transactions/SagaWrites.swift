@@ -2,7 +2,8 @@ import ApusObservability
 import ApusPrimitives
 public import ApusSQL
 
-/// Database writes of a step, batched over all sagas in one commit. Create it once; pass it to `SagaContext.atCommit`.
+/// A database write of a step that runs as one batch for all the sagas that share a commit. Create one instance, and
+/// pass it to `SagaContext.atCommit` from every saga.
 public struct SagaWrites<Input: Sendable>: Sendable {
     let body: SagaWrite.Body
 
@@ -12,8 +13,9 @@ public struct SagaWrites<Input: Sendable>: Sendable {
         self.init(timer: nil, body)
     }
 
-    /// - Parameter timer: measures `body`. Pass one if `body` runs application code for each input, which may be slow,
-    ///   fail often, or set session state. After a failure, each input then runs again within a savepoint.
+    /// - Parameter timer: measures `body`, so that slow writes get smaller batches. Pass one if `body` runs application
+    ///   code for each input, which may be slow, fail often, or set session state. With a timer, a failed batch is
+    ///   repeated with a savepoint for each input.
     package init(timer: SQLBodyTimer?, _ body: @escaping @Sendable ([Input], any SQLConnection) throws -> Void) {
         self.body = SagaWrite.Body(timer: timer) { erased, connection in
             var inputs: [Input] = []
@@ -28,8 +30,9 @@ extension SagaContext {
     /// Runs `body` on the coordinator's database, in the commit that stores the success of this attempt.
     ///
     /// Either the writes and the success are both stored, or neither is. Nothing is written if the attempt throws or
-    /// times out, or if the coordinator has lost its claim. If `body` throws, the attempt fails with that error and an
-    /// unknown outcome. A step with writes is saved before the next one begins, whatever `Saga.checkpoints` says.
+    /// times out, or if the coordinator has lost its claim. If `body` throws, the attempt fails with that error, and
+    /// the step may have taken effect. A step with writes is always saved before the next one begins, even if
+    /// `Saga.checkpoints` would skip that save.
     ///
     /// Call it before the step returns, and only on a context that a coordinator has passed to a step.
     ///
@@ -39,7 +42,8 @@ extension SagaContext {
         atCommit(SagaWrite.single, SagaWrite.Single(run: body))
     }
 
-    /// Like `atCommit(_:)`, but passes `input` to `writes` in one batch with the inputs of other sagas in the commit.
+    /// Passes `input` to `writes` in the commit that stores the success of this attempt, in one batch with the inputs
+    /// of the other sagas in that commit. The rules of `atCommit(_:)` apply.
     public func atCommit<Input>(_ writes: SagaWrites<Input>, _ input: Input) {
         guard let list = self.writes.list else {
             preconditionFailure("atCommit needs the context that a coordinator has passed to the step")
@@ -49,7 +53,7 @@ extension SagaContext {
     }
 }
 
-/// One call of `SagaContext.atCommit`.
+/// A database write that a step has registered with `SagaContext.atCommit`.
 struct SagaWrite: Sendable {
     /// A type-erased `SagaWrites`. Inputs for the same `Body` instance are passed to it in one batch.
     final class Body: Sendable {
@@ -68,7 +72,6 @@ struct SagaWrite: Sendable {
         var list: Locked<[SagaWrite]>?
         var ticket = 0
 
-        /// Removes and returns the writes of this attempt.
         func take() -> [SagaWrite] {
             list?.withLock { all in
                 if all.allSatisfy({ $0.ticket == ticket }) { return exchange(&all, with: []) }

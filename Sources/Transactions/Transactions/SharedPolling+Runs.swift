@@ -5,8 +5,8 @@ import ApusSQL
 extension SharedPolling {
     /// Calls `wake` after each poll that finds a due saga or workflow run in `table`, until the task is cancelled.
     ///
-    /// It searches only the last 10 s, because while PostgreSQL keeps an old snapshot, ended runs stay in the index and
-    /// slow down a full search. `waitForMaintenance` finds the runs that were due earlier.
+    /// It searches only the due times of the last 10 s. A full search can be slow, because ended runs stay in the index
+    /// while PostgreSQL keeps an old snapshot. `waitForMaintenance` finds the runs that were due earlier.
     func whenDue(in table: String, by clock: SteadyClock, _ wake: () -> Void) async {
         while !Task.isCancelled {
             await wait { hasDue(in: "\($0).\(table)", "BETWEEN \(clock.now() - 10_000) AND \(clock.now())") }

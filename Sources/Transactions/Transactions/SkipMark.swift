@@ -1,10 +1,10 @@
 import ApusSQL
 
-/// The marker with which processes leave a saga or a workflow run to another version of the program.
+/// A marker that lists the processes whose code cannot continue a saga or workflow run, which another version may.
 ///
 /// It is stored as `skipped PROCESS,PROCESS REASON` in a column that is otherwise null for an unclaimed run: `run` for
 /// a saga, and `awaits` for a workflow. Earlier releases ignore it. A listed process excludes the run from its queries
-/// for due work, so that it does not fetch the run again and again, in place of runs that it can execute.
+/// for due work. Otherwise the run would be fetched every time, and crowd out runs that the process can execute.
 package struct SkipMark: Sendable {
     /// The maximum number of listed processes. Beyond it the oldest is dropped, and may then examine the run again.
     static let maxProcesses: Int = 64

@@ -1,12 +1,12 @@
 import ApusPrimitives
 import ApusSQL
 
-/// A clock for due times, in milliseconds since 1970. If the wall clock is set back, this clock keeps running ahead.
+/// A clock for due times, in milliseconds since 1970, that does not go back when the wall clock is set back.
 ///
-/// The latest reading is kept in the database, so that the time does not go back at a restart either, and so that all
-/// processes of the database follow the one that is furthest ahead.
+/// The latest reading is stored in the database, so the time does not go back at a restart either. All processes that
+/// share the database follow the clock that is furthest ahead.
 final class SteadyClock: Sendable {
-    /// The clock skew that is ignored as normal. It is also the interval at which the time is stored.
+    /// The largest backward step of the wall clock that counts as normal skew, and the interval for storing the time.
     private static let toleranceMilliseconds: Int64 = 1_000
 
     let wall: @Sendable () -> Int64

@@ -6,7 +6,7 @@ import ApusResilience
 /// `RetryPolicy.maxAttempts` limits the failures rather than the attempts that have begun, so that neither a restart
 /// nor an unavailable peer uses up the attempts of a healthy step.
 struct StepFailures: Hashable, Sendable, Codable {
-    /// How long calls that cannot be sent are retried without counting as attempts, if the step has no deadline.
+    /// For a step without a deadline, how long calls that cannot be sent are retried before they count as failures.
     private static let maxFreeOutage: Duration = .seconds(60)
     /// During an outage, a retry waits at least half this long, so that a policy without backoff does not busy-loop.
     private static let minOutageInterval: Duration = .milliseconds(500)
@@ -16,7 +16,7 @@ struct StepFailures: Hashable, Sendable, Codable {
     /// The time since which the step's calls could not be sent; nil if its latest call was sent.
     private var outageStart: Int64?
 
-    /// Records a failure, and returns whether it counts as an attempt.
+    /// Records a failure, and returns whether it counts against `RetryPolicy.maxAttempts`.
     mutating func record(wasNotSent: Bool, hasDeadline: Bool, at now: Int64) -> Bool {
         outageStart = wasNotSent ? outageStart ?? now : nil
         if let outageStart, hasDeadline || now - outageStart < Self.maxFreeOutage.milliseconds { return false }

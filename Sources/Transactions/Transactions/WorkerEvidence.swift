@@ -8,7 +8,7 @@ struct WorkerEvidence: Sendable {
     let table: String
     let clock: SteadyClock
     let owner: String
-    /// A saga or workflow run that has been due for longer than this shows that no process is executing them.
+    /// If a saga or workflow run has been due for longer than this, no process is taken to be executing the work.
     let claimTTL: Duration
 
     /// Returns the readiness check for a new coordinator or worker: its tables exist, and some process runs its work.

@@ -15,10 +15,10 @@ extension TwoPhaseCoordinator {
         .invalidStatement,
     ]
 
-    /// Runs `body`, and commits all that it has prepared, or nothing.
+    /// Runs `body`, and commits either all the branches that it has prepared, or none of them.
     ///
-    /// It returns when the decision is on disk and each database has committed. A database that does not respond within
-    /// `callTimeout` is left to recovery. Cancelling the task interrupts neither this second phase nor a rollback.
+    /// It returns when the decision is on disk and each database has committed. If a database does not respond within
+    /// `callTimeout`, recovery commits its branch later. Cancellation interrupts neither the commits nor a rollback.
     ///
     /// - Parameter body: runs again after a rollback, as `Settings.retry` says, so it must have no other effects.
     /// - Throws: what `body` throws, `CancellationError` or `SQLError`: `interrupted` after `Settings.timeout`, or
@@ -89,7 +89,7 @@ extension TwoPhaseCoordinator {
         return try result.get()
     }
 
-    /// Writes the decision to commit to the log. After any error but `outcomeUnknown`, it is certainly not written.
+    /// Writes the commit decision to the log. Any error but `outcomeUnknown` means that the decision was not written.
     private func decide(_ branches: [TwoPhaseTransaction.Branch], in run: TwoPhaseRun) async throws {
         let decisions = try branches.map { branch in
             guard case .prepared(let identity) = branch.phase else {
@@ -121,8 +121,8 @@ extension TwoPhaseCoordinator {
                 if let isLive = try? await self.log.commit(decisions, in: run) {
                     if isLive { return true }
                     self.giveUp(run)
-                    // The run was evicted. If the log lacks the decision, the outcome is still unknown: the first write
-                    // may have succeeded, and recovery may have committed the branches and deleted it.
+                    // The run was evicted. A decision that is missing from the log proves nothing: the first write may
+                    // have succeeded, and recovery may then have committed the branches and deleted the decision.
                     return try await !self.log.view(of: decisions.map(\.branch)).decided.isEmpty
                 }
                 try await self.time.sleep(for: Self.decisionRetryInterval)
@@ -136,7 +136,7 @@ extension TwoPhaseCoordinator {
             cause: error)
     }
 
-    /// Runs the second phase, and leaves the branches that it cannot end to recovery.
+    /// Commits or rolls back the branches, as `fate` says. Recovery takes over those for which that fails.
     private func finish(_ branches: [TwoPhaseTransaction.Branch], of id: TwoPhaseID, _ fate: TwoPhaseStatus.Fate) async
     {
         let left = await withTaskGroup(of: TwoPhaseTransaction.Branch?.self) { group in
@@ -167,8 +167,8 @@ extension TwoPhaseCoordinator {
         }
     }
 
-    /// Reports a branch that was gone when this coordinator tried to end it. Another coordinator's recovery may have
-    /// ended it, which is harmless. But if it was ended by hand or lost, this report is the only evidence.
+    /// Reports a branch that was no longer prepared when this coordinator tried to commit or roll it back. That is
+    /// harmless if another coordinator's recovery ended it. If it was ended by hand or lost, this is the only evidence.
     private func reportVanished(_ branch: TwoPhaseTransaction.Branch, _ fate: TwoPhaseStatus.Fate) {
         let database = branch.participant.name
         Counter(

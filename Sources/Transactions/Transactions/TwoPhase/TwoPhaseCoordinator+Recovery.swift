@@ -16,8 +16,8 @@ extension TwoPhaseCoordinator {
         }
     }
 
-    /// Returns the names of up to 1,000 branches, grouped by database, that the log says must commit in a database that
-    /// is not one of this coordinator's. Only a coordinator that has that database can commit them.
+    /// Returns the names of up to 1,000 branches that have a commit decision in the log, but whose database is unknown
+    /// to this coordinator, grouped by database. Only a coordinator that has that database can commit them.
     ///
     /// - Throws: `SQLError`.
     public func decisionsElsewhere() async throws -> [String: [String]] {
@@ -80,8 +80,8 @@ extension TwoPhaseCoordinator {
 
     private func settle(_ participant: TwoPhaseParticipant) async throws {
         let run = try await currentRun()
-        // The decisions must be read before the prepared branches are listed. Only in that order does a decided branch
-        // that is missing from the list prove to be committed, so that its decision can be deleted.
+        // Read the decisions before listing the prepared branches. Each decided branch was then prepared before the
+        // listing, so one that is missing from the list has been committed, and its decision can be deleted.
         var decided: Result<[TwoPhaseLog.Decision], any Error>
         do {
             let identity = participant.lastIdentity
@@ -105,7 +105,8 @@ extension TwoPhaseCoordinator {
         let (own, active) = state.withLock { ($0.run, $0.active) }
         let now = time.now()
         var doubtful: [(name: String, run: TwoPhaseRun)] = []
-        // Branches that only appear in the status: those of another database identity, or of a slow transaction.
+        // These branches are shown in `status` but not recovered: those prepared in a different database that had the
+        // same name, and those of this coordinator's running transactions that have exceeded `timeout`.
         var watched = ((try? decided.get()) ?? []).filter { $0.identity != found.identity }.map(\.branch)
         for name in found.branches {
             guard let id = TwoPhaseID(branch: name, besides: run) else { continue }
@@ -122,8 +123,8 @@ extension TwoPhaseCoordinator {
         if let failure { throw failure }
     }
 
-    /// Commits or rolls back those in-doubt branches that the log allows. Returns the first `busy` or
-    /// `permissionDenied` error; neither stops the remaining branches from being ended.
+    /// Commits or rolls back each in-doubt branch whose outcome the log determines. It continues with the next branch
+    /// after a `busy` or `permissionDenied` error, and returns the first such error.
     private func end(
         _ branches: [(name: String, run: TwoPhaseRun)], in participant: TwoPhaseParticipant, own: TwoPhaseRun?
     ) async throws -> (any Error)? {

@@ -22,8 +22,8 @@ public final class TwoPhaseCoordinator: Service {
         public var timeout: Duration = .seconds(10)
         /// The timeout of each call that ends a branch, and of each call that recovery makes.
         public var callTimeout: Duration = .seconds(5)
-        /// How a transaction is retried after a lock timeout, as in a deadlock across servers, or after another
-        /// coordinator has evicted this one's registration from the log.
+        /// The retry policy for a transaction that fails on a lock timeout (as in a deadlock across servers), or
+        /// because another coordinator has evicted this coordinator's registration from the log.
         public var retry = RetryPolicy(
             maxAttempts: 5, baseDelay: .milliseconds(100), maxDelay: .seconds(2), jitter: .full)
         /// How often each database is searched for branches in doubt.
@@ -39,7 +39,7 @@ public final class TwoPhaseCoordinator: Service {
     public static let migrations: [SQLMigration] = TwoPhaseLog.migrations
 
     struct State {
-        /// This coordinator's registration in the log. Nil before it registers, and after `giveUp`.
+        /// This coordinator's registration in the log. Nil before it registers, and after `giveUp` has discarded it.
         var run: TwoPhaseRun?
         var lastSequence: Int64 = 0
         /// The transactions that a call of `transaction` is still handling, and when each began.
@@ -62,11 +62,11 @@ public final class TwoPhaseCoordinator: Service {
     /// Creates a coordinator without calling any database, so they may be unavailable.
     ///
     /// - Parameters:
-    ///   - databases: by names that stay the same across restarts, and mean the same to all coordinators of the log.
+    ///   - databases: keyed by names, which must mean the same after a restart and to all coordinators of the log.
     ///   - log: SQLite or PostgreSQL, with `migrations` applied. It may be on the server of one of `databases`, but
     ///     needs a connection pool of its own.
-    ///   - owner: the name of this instance. Keep it across restarts, so that the branches of the earlier run are ended
-    ///     immediately. Two processes with one name do no damage, but make each other's transactions fail.
+    ///   - owner: the name of this instance. Keep it across restarts, so that recovery immediately ends the branches
+    ///     left from before. Two processes with the same name corrupt nothing, but make each other's transactions fail.
     /// - Throws: `SQLError`: `cannotPrepare` for an engine without prepared transactions; `misuse`.
     public init(
         databases: [String: any SQLDatabase], log: any SQLDatabase, owner: String, settings: Settings = Settings(),

@@ -39,9 +39,10 @@ struct TwoPhaseDoubts {
 
     mutating func ended(_ branch: String) { doubts[branch] = nil }
 
-    /// - Parameters:
-    ///   - branch: an in-doubt branch, which no call of this coordinator was still handling when `view` was read.
-    ///   - isOwn: whether `run` was this coordinator's registration at that time. If so, no decision can still come.
+    /// Returns what recovery must do next with an in-doubt branch, which no `transaction` call of this coordinator was
+    /// still handling when `view` was read.
+    ///
+    /// - Parameter isOwn: whether `run` was this coordinator's registration then. If so, no decision can follow.
     mutating func step(
         for branch: String, of run: Int64, isOwn: Bool, view: TwoPhaseLog.View, takeOverAfter: Duration,
         at now: MonotonicTime

@@ -9,7 +9,7 @@ struct TwoPhaseRun: Hashable, Sendable {
     var prefix: String { "apus:\(logID):" }
 }
 
-/// One attempt at a transaction.
+/// Identifies one attempt at a two-phase transaction. Each retry gets a new ID.
 struct TwoPhaseID: Hashable, Sendable {
     let run: TwoPhaseRun
     let sequence: Int64

@@ -3,11 +3,11 @@ import ApusSQL
 /// Stores the coordinators' registrations ("runs") and commit decisions. A decision has a row for each branch, so that
 /// each database can be recovered independently. Once a run is evicted, it can write no further decision.
 struct TwoPhaseLog: Sendable {
-    /// A branch that is to be committed, or has been.
+    /// The decision to commit one branch. The branch may have been committed already.
     struct Decision: Sendable {
         let branch: String
         let database: String
-        /// The `preparingIdentity` of the database, which reveals if the name `database` later means another one.
+        /// The database's `preparingIdentity`. Recovery uses it to detect that the name now refers to another database.
         let identity: String
     }
 
@@ -63,7 +63,7 @@ struct TwoPhaseLog: Sendable {
         }
     }
 
-    /// Writes the decision to commit. It is idempotent, and one statement so that concurrent calls share a commit.
+    /// Writes the commit decision, idempotently. It is one statement so that concurrent calls can share a commit.
     ///
     /// - Parameter branches: at least one.
     /// - Returns: false if `run` was evicted.
@@ -88,8 +88,8 @@ struct TwoPhaseLog: Sendable {
         }
     }
 
-    /// Returns up to `batch` decisions for the database `name` with this `identity`, plus up to `batch` that were made
-    /// for another identity under that name. Recovery never deletes the latter.
+    /// Returns up to `batch` decisions for the database `name` with this `identity`. It adds up to `batch` decisions
+    /// that have the same name but another identity, which recovery reports and never deletes.
     func decisions(in name: String, identity: String?) async throws -> [Decision] {
         try await database.read { connection in
             let (named, identity): (SQLQuery, String) = (

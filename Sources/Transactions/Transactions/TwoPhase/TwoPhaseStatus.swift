@@ -1,13 +1,13 @@
 /// The prepared branches that await a commit or a rollback in one database, as of the last recovery pass.
 public struct TwoPhaseStatus: Hashable, Sendable {
     public enum Fate: String, Hashable, Sendable {
-        /// Another coordinator may still decide, or the log cannot be read.
+        /// The outcome is not known yet: another coordinator may still decide to commit, or the log cannot be read.
         case undecided
         case commit
         case rollBack = "rollback"
     }
 
-    /// A prepared transaction, which keeps its locks. While its database is unavailable, it may have ended already.
+    /// A prepared transaction, which holds its locks. If its database is unavailable, this entry may be out of date.
     public struct Branch: Hashable, Sendable {
         /// The transaction's `gid` in PostgreSQL's `pg_prepared_xacts`.
         public let name: String

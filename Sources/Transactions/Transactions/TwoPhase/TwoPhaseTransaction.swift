@@ -7,7 +7,7 @@ public final class TwoPhaseTransaction: Sendable {
         enum Phase {
             case working
             case prepared(identity: String)
-            /// The response was lost, so the branch may be prepared now or later.
+            /// The response to the prepare was lost, so the branch may be prepared already, or become prepared later.
             case unknown
             case failed
         }
@@ -33,7 +33,7 @@ public final class TwoPhaseTransaction: Sendable {
 
     /// Does all of this transaction's work in one database, and prepares it. Calls for different databases may overlap.
     ///
-    /// - Parameter body: as for `SQLDatabase.transaction`.
+    /// - Parameter body: the work in this database. It follows the rules for the body of `SQLDatabase.transaction`.
     /// - Throws: what `body` throws; `SQLError`, with the database's name; `misuse` for a name that is unknown or was
     ///   used before. After any error the whole transaction is rolled back, even if the error is caught.
     @discardableResult
@@ -52,7 +52,7 @@ public final class TwoPhaseTransaction: Sendable {
             var failure = error
             var phase = Branch.Phase.failed
             if var named = error as? SQLError {
-                // Only this branch's outcome is unknown. The transaction will roll back, so the error is `unavailable`.
+                // Callers get `unavailable`, not `outcomeUnknown`: the whole transaction is certain to roll back.
                 if named.code == .outcomeUnknown { (named.code, phase) = (.unavailable, .unknown) }
                 named.message = "\(database): \(named.message)"
                 failure = named

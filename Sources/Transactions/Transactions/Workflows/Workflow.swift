@@ -18,7 +18,7 @@ public struct Workflow<Input: Codable & Sendable, Output: Sendable>: Sendable {
         self.init(name, coding: WorkflowCoding(), body)
     }
 
-    /// A workflow without a result.
+    /// Creates a workflow that returns no result.
     public init(_ name: String, _ body: @escaping @Sendable @concurrent (Input, WorkflowSteps) async throws -> Void)
     where Output == Void {
         self.init(name, coding: .nothing, body)
@@ -36,7 +36,7 @@ public struct Workflow<Input: Codable & Sendable, Output: Sendable>: Sendable {
     }
 }
 
-/// The name and the payload of a message to a running workflow.
+/// The name and the payload type of a message to a running workflow.
 public struct WorkflowSignal<Payload: Codable & Sendable>: Sendable {
     public let name: String
 
@@ -55,7 +55,7 @@ public struct WorkflowChild<Output: Sendable>: Sendable {
     let label: String
 }
 
-/// Passed to each attempt of a step.
+/// The information that each attempt of a workflow step receives.
 public struct WorkflowStepContext: Hashable, Sendable {
     public let workflowID: String
     /// `<workflowID>/<createdAt>/<generation>/<step>/<n>` for the nth step of this name; the same for each attempt.
@@ -67,7 +67,6 @@ public struct WorkflowStepContext: Hashable, Sendable {
     public let fencingToken: Int64
 }
 
-/// Converts values to and from the JSON of a history.
 struct WorkflowCoding<Value: Sendable>: Sendable {
     let encode: @Sendable (Value) throws -> String
     let decode: @Sendable (String) throws -> Value

@@ -1,6 +1,6 @@
 import ApusPrimitives
 
-/// A workflow without the types of its input and output.
+/// A type-erased `Workflow`, whose input and output are JSON texts.
 struct WorkflowDefinition: Sendable {
     /// The way in which one execution of the workflow's body ends.
     enum Ending: Sendable {
@@ -12,7 +12,7 @@ struct WorkflowDefinition: Sendable {
         /// The worker is stopping, and another worker may continue the run immediately.
         case yields
         case stuck(String)
-        /// The body catches every error in an endless loop. Its task is suspended forever, which leaks its memory.
+        /// The body catches every error in an endless loop. To stop the loop, its task is suspended forever, and leaks.
         case runaway
         /// A save failed or the task was cancelled, so the run has to be replayed from what the database holds.
         case abandoned(any Error)
@@ -22,7 +22,7 @@ struct WorkflowDefinition: Sendable {
         let ending: Ending
         let unsaved: WorkflowProgress
 
-        /// The error for which the run has failed, is stuck, or waits for another attempt.
+        /// The error that made the run fail, become stuck, or wait for another attempt of a step.
         var failure: String? {
             switch ending {
             case .failed(let error): "failed: \(error)"
@@ -42,7 +42,7 @@ struct WorkflowDefinition: Sendable {
 
     /// Replays `history`, and continues from its end.
     ///
-    /// - Parameter execution: nil only checks the code against `history`: it stops at its end and runs no step.
+    /// - Parameter execution: if nil, the code is only checked against `history`, and no step is run.
     func play(_ history: WorkflowHistory, in execution: WorkflowExecution?) async -> Pass {
         let task = Locked<Task<Void, Never>?>(nil)
         return await withTaskCancellationHandler {

@@ -9,9 +9,9 @@ public struct WorkflowError: Error, Hashable, Sendable, CustomStringConvertible 
 
         /// A step threw `WorkflowAbort`.
         public static let stepAborted = Code(rawValue: "stepAborted")
-        /// A step has no attempt left, or its result cannot be stored. It may have taken effect.
+        /// A step has used up its attempts, or its result cannot be stored. The step may have taken effect.
         public static let stepFailed = Code(rawValue: "stepFailed")
-        /// The run whose result was asked for, a child for example, threw an error.
+        /// The run whose result was requested, such as a child run, threw an error.
         public static let failed = Code(rawValue: "failed")
         /// The run whose result was asked for was cancelled.
         public static let cancelled = Code(rawValue: "cancelled")

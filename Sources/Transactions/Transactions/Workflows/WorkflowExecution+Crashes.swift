@@ -6,12 +6,12 @@ extension WorkflowExecution {
     private var crashes: CrashLog { CrashLog(database: worker.store.database) }
     private var crashName: String { "workflow \(claim.id)" }
 
-    /// Replays the run and continues it, unless it keeps crashing its process.
+    /// Replays the run and continues it. A run that keeps crashing its process is marked as stuck ("parked") instead.
     func playUnlessParked(_ definition: WorkflowDefinition) async throws -> WorkflowDefinition.Pass {
         let past: CrashLog.History = claim.fencingToken > 1 ? await crashes.history(of: crashName) : .init()
         let history: WorkflowHistory = try await worker.history(of: claim.id)
-        // A worker that starts claims all stuck runs, including those that were stopped until an operator acts. Such a
-        // run is marked as stuck again instead of being executed, and the reset of its crash count is repeated.
+        // At startup, a worker claims all stuck runs, even parked ones, which must wait for an operator. A parked run
+        // is not executed: it is marked as stuck again, and its crash count is reset again.
         let isParked: Bool =
             history.status.phase == .stuck && history.status.error.map(CrashLog.isParkingReason) == true
         if let reason = isParked ? history.status.error : past.parkingReason {

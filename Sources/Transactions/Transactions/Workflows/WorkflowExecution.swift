@@ -50,7 +50,7 @@ struct WorkflowExecution: Sendable {
             })
     }
 
-    /// Saves the progress. It retries while the claim is held, because a step whose result is lost would run again.
+    /// Saves the progress. Transient errors are retried, because a step whose result is not saved would run again.
     @discardableResult func write(
         _ progress: WorkflowProgress, _ change: @escaping @Sendable (WorkflowRow) throws -> WorkflowRow.Transition
     ) async throws -> WorkflowRow.Transition {
@@ -73,7 +73,7 @@ struct WorkflowExecution: Sendable {
         ).recordNanoseconds(took.nanoseconds)
     }
 
-    /// Renews the claim. Returns when it is lost, or could not be renewed in time.
+    /// Renews the claim periodically. Returns when the claim is lost, or could not be renewed before it expired.
     private func keepClaim(since claimed: MonotonicTime) async {
         let (time, ttl) = (worker.time, worker.settings.claimTTL)
         var valid = Deadline(after: ttl, from: claimed)
@@ -139,7 +139,7 @@ struct WorkflowExecution: Sendable {
         case .stuck(let reason):
             try await markStuck(pass, reason, until: retry)
         case .runaway:
-            // This does not use `write`, which needs the claim: the run may have released it when it began to wait.
+            // `write` cannot be used, because it needs the claim, which the run may have released in order to wait.
             logger.error("the workflow is stuck", metadata: ["error": "\(Self.runaway)"])
             try await worker.store.markStuck(claim, because: Self.runaway)
         case .abandoned(let error):

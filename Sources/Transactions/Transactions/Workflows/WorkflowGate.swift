@@ -1,10 +1,10 @@
 package import ApusSQL
 
-/// Decides which workflow runs in a database its worker may execute, while a resharding may be moving some of them.
+/// Decides which workflow runs a worker may execute, given that a resharding can move runs to another database.
 package protocol WorkflowGate: Sendable {
-    /// Keeps the run in this database until the returned pass ends. Returns nil if it is elsewhere or is being moved.
+    /// Keeps the run in this database until the returned pass ends. Returns nil if the run is elsewhere or is moving.
     func enter(_ id: String) -> (any SagaPass)?
-    /// Runs `body`, which executes the run.
+    /// Calls `body`, which executes the run `id`. The gate can wrap the call, for example to set task-local values.
     func execute(_ id: String, _ body: () async -> Void) async
     /// Called in the transaction that creates a run.
     func didInsert(_ id: String, in connection: any SQLConnection) throws

@@ -16,7 +16,7 @@ public struct WorkflowHistory: Hashable, Sendable, Codable {
 
         public let kind: Kind
         public let name: String
-        /// Nil for a failure, and for a signal that did not come in time.
+        /// The result or payload as JSON. Nil if the call has none, has failed, or timed out waiting for a signal.
         public var value: String?
         public var errorCode: WorkflowError.Code?
         public var error: String?

@@ -2,16 +2,16 @@ import ApusSQL
 
 /// Reads and changes one run inside a transaction.
 ///
-/// The transaction that suspends a run also checks for the awaited signal or child result, and the transaction that
-/// delivers either also wakes the run. Transactions are serializable, so no wake-up is lost.
+/// No wake-up is lost, because transactions are serializable: the one that suspends a run first checks for the awaited
+/// signal or child result, and the one that delivers a signal or result also wakes the run.
 struct WorkflowRow {
     typealias Event = WorkflowHistory.Event
 
     enum Transition: Sendable {
-        /// The run continues. The event is the awaited signal or child result, if the transaction has found it.
+        /// The run keeps its claim. The event, if any, is added to the history: a signal, or a child's start or result.
         case continues(Event?)
         case released
-        /// The run has ended. The count is of the signals that were accepted but never consumed.
+        /// The run has ended. `droppedSignals` counts the signals that were accepted but never consumed.
         case ended(droppedSignals: Int)
     }
 
@@ -80,7 +80,7 @@ struct WorkflowRow {
         return try release(as: .queued, until: now)
     }
 
-    /// Stores a signal and wakes the run if it waits for it. Returns false if a signal with this `key` was sent before.
+    /// Stores a signal, and wakes the run if it awaits that signal. Returns false if this `key` was used before.
     func addSignal(_ name: String, payload: String, key: String?, maxWaiting: Int) throws -> Bool {
         let status = try existingStatus()
         let same = try key.map {
@@ -112,7 +112,8 @@ struct WorkflowRow {
         return (last ?? 0) + 1
     }
 
-    /// Consumes the oldest signal of this name, or suspends the run. Signals sent after `until` stay for a later wait.
+    /// Consumes the oldest signal of this name that was sent by `until`; later ones stay for another wait. If there is
+    /// none, it suspends the run, or returns an event without a value once `until` has passed.
     func takeSignal(_ name: String, until: Int64) throws -> Transition {
         let oldest = try connection.queryOne(
             """

@@ -5,14 +5,14 @@ import Logging
 extension WorkflowSteps {
     /// Runs `body` until an attempt succeeds, and records the result. A replay returns that result and skips `body`.
     ///
-    /// An attempt that a crash interrupts is made again, whatever `retry` says: make `body` idempotent, by
-    /// `WorkflowStepContext.idempotencyKey`.
+    /// An attempt that a crash interrupts is repeated, whatever `retry` says. So make `body` idempotent, for example
+    /// with `WorkflowStepContext.idempotencyKey`.
     ///
     /// - Parameters:
     ///   - name: stored in the history; several steps may share a name.
-    ///   - retry: the number of attempts, and the delays, during which no worker is occupied. An interrupted attempt
-    ///     does not count. Attempts whose call could not be sent do not count for the first 60 s of the outage.
-    ///   - timeout: of each attempt; sets its `Deadline.current`.
+    ///   - retry: the maximum number of attempts, and the backoff, during which no worker is occupied. Interrupted
+    ///     attempts do not count, nor do attempts whose call could not be sent in the first 60 s of an outage.
+    ///   - timeout: the time limit of each attempt, which `body` sees as `Deadline.current`.
     /// - Returns: the result of `body`, encoded as JSON and decoded again, so that it is the same as in a replay.
     /// - Throws: `WorkflowError`: `stepAborted`, `stepFailed`.
     public func callAsFunction<Value: Codable & Sendable>(
@@ -125,7 +125,7 @@ extension WorkflowSteps {
         return delay
     }
 
-    /// Suspends the run until the next attempt, and so always throws. With a nil `delay`, it waits for an operator.
+    /// Suspends the run for `delay`, or until an operator acts if `delay` is nil. It always throws, to unwind the body.
     private func postpone(by delay: Duration?, after error: any Error, in execution: WorkflowExecution) async throws {
         let due: Int64? = delay.map(execution.worker.moment)
         progress.pending?.since = execution.worker.clock.now()

@@ -18,13 +18,14 @@ extension WorkflowSteps {
         try outcome(of: await take(signal.name, timeout: nil), by: WorkflowCoding())
     }
 
-    /// Like `wait(for:)`, but returns nil if no signal was sent within `timeout` of when the run first got here.
+    /// Consumes the oldest `signal` that was sent to this run, or waits until one is sent. Returns nil after `timeout`,
+    /// counted from when the run first reached this call.
     public func wait<Payload>(for signal: WorkflowSignal<Payload>, timeout: Duration) async throws -> Payload? {
         let event = try await take(signal.name, timeout: timeout)
         return event.value == nil ? nil : .some(try outcome(of: event, by: WorkflowCoding<Payload>()))
     }
 
-    /// Starts a child exactly once, without waiting for it. The child does not end with this run.
+    /// Starts a child run exactly once, without waiting for it. The child keeps running if this run ends.
     public func start<Input, Output>(_ workflow: Workflow<Input, Output>, input: Input) async throws -> WorkflowChild<
         Output
     > {
@@ -96,7 +97,7 @@ extension WorkflowSteps {
         }
     }
 
-    /// Records the wait as pending, unless it already is. Returns when it times out, or nil if it has no timeout.
+    /// Records the wait as pending, unless it already is. Returns the time of its timeout, or nil if it has none.
     @discardableResult private func beginWait(
         _ kind: Event.Kind, _ name: String, for duration: Duration?, in execution: WorkflowExecution
     ) -> Int64? {

@@ -48,12 +48,12 @@ public final class WorkflowSteps {
         for event in history.events where event.kind == .change { changes[event.name] = true }
     }
 
-    /// Whether the body is repeating earlier work. Use it to avoid duplicate logs, but never to decide anything.
+    /// Whether the body is replaying its history. Use it only to avoid duplicate logs, never for the workflow's logic.
     public var isReplaying: Bool { !recorded.isEmpty || progress.pending != nil || execution == nil }
 
     /// Returns whether this run takes a newly added code path: `if step.changed("fraud-check") { … } else { … }`.
     ///
-    /// The call and its `else` branch can be removed once no run is left that got false.
+    /// The call and its `else` branch can be removed once every run for which it returned false has ended.
     ///
     /// - Returns: false for a run that passed this point before the call was added to the code, and otherwise true. A
     ///   run gets the same result at every replay, and from every call with this name.
@@ -161,7 +161,7 @@ public final class WorkflowSteps {
     /// Reports the outcome of this execution, once the workflow's body has returned or thrown.
     func finish(_ ending: WorkflowDefinition.Ending) {
         var ending = interruption ?? verified(ending)
-        // If the worker cancelled this task, that may have caused the body's error, so the run is replayed later.
+        // The body's error may be due to the task's cancellation, so the run is replayed later instead of failing.
         if case .failed = ending, Task.isCancelled { ending = .abandoned(CancellationError()) }
         end(WorkflowDefinition.Pass(ending: ending, unsaved: progress))
     }

@@ -76,7 +76,6 @@ struct WorkflowStore: Sendable {
         CrashLog.migration(group: "apus_workflow_crashes"),
     ]
 
-    /// Returns why `name` is not a valid ID, name or key, or nil if it is.
     static func violation(ofName name: String) -> String? {
         if name.isEmpty { return "is empty" }
         if name.utf8.count > maxNameBytes { return "has \(name.utf8.count) bytes, and may have \(maxNameBytes)" }
@@ -95,8 +94,8 @@ struct WorkflowStore: Sendable {
     /// did not match another worker's code, unless this worker has already tried them.
     ///
     /// - Parameters:
-    ///   - active: runs that this worker is still executing; a jump of the clock can make them due.
-    ///   - skippedBefore: a run that this worker left to other versions at or before this time is claimed again.
+    ///   - active: runs that this worker is still executing. They are not claimed, even if a clock jump made them due.
+    ///   - skippedBefore: a run that this worker skipped (see `SkipMark`) at or before this time is claimed again.
     /// - Returns: the claims, and when the next run is due.
     func claim(
         _ names: [String], except active: Set<String>, limit: Int, at now: Int64, until expiry: Int64,
@@ -151,7 +150,7 @@ struct WorkflowStore: Sendable {
         }
     }
 
-    /// Writes `progress` and makes `change`, in one transaction.
+    /// Writes `progress` and applies `change` to the run's row, in one transaction.
     ///
     /// - Throws: `ClaimLost`, or what the database throws.
     func write(
@@ -179,7 +178,7 @@ struct WorkflowStore: Sendable {
         try await database.execute("UPDATE apus_workflows SET due_at_ms = \(expiry) WHERE \(held(claim))") == 1
     }
 
-    /// Gives a claim up, if it still holds, and leaves the history as it is.
+    /// Releases the claim if this worker still holds it, and leaves the history unchanged.
     func release(_ claim: WorkflowClaim, until due: Int64, stuckBecause reason: String? = nil) async throws {
         let phase: WorkflowStatus.Phase = reason == nil ? .queued : .stuck
         try await database.execute(
@@ -189,8 +188,8 @@ struct WorkflowStore: Sendable {
             """)
     }
 
-    /// Marks the run as stuck, with no retry until a worker starts. It works even after the claim was released, but
-    /// does nothing if the run has been claimed again or has ended.
+    /// Marks the run as stuck, and schedules no retry: it becomes due only when a worker starts up. This works even
+    /// after the claim was released, but does nothing if the run has been claimed again or has ended.
     func markStuck(_ claim: WorkflowClaim, because reason: String) async throws {
         try await database.execute(
             """
@@ -231,8 +230,9 @@ struct WorkflowStore: Sendable {
         }
     }
 
-    /// Counts the stuck runs, and the overdue ones: those that are unclaimed although they were due before `time`. Runs
-    /// of the `limited` workflows, which have a concurrency limit, are not overdue while one of them is running.
+    /// Counts the stuck runs and the overdue ones, which are unclaimed although they were due before `time`. `limited`
+    /// names the workflows with a concurrency limit. A run of such a workflow is not overdue while another run of that
+    /// workflow is claimed, because it may be waiting for a free slot.
     func countStuckAndOverdue(dueBefore time: Int64, limited: [String]) async throws -> (stuck: Int, overdue: Int) {
         try await database.read { connection in
             let stuck: Int? = try connection.queryValue("SELECT COUNT(*) FROM apus_workflows WHERE phase = 'stuck'")

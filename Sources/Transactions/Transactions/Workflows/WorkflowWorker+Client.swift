@@ -10,7 +10,7 @@ extension WorkflowWorker {
     /// Creates a run.
     ///
     /// - Parameter id: 1 to 1,000 bytes.
-    /// - Returns: false if a run with this ID exists. It is left as it is, so the call is idempotent.
+    /// - Returns: false if a run with this ID exists. That run is left unchanged, so the call is idempotent.
     /// - Throws: `WorkflowError.Code.invalid`, `SQLError`, or what encoding the input throws.
     @discardableResult
     public func start<Input, Output>(_ workflow: Workflow<Input, Output>, id: String, input: Input) async throws -> Bool
@@ -19,7 +19,7 @@ extension WorkflowWorker {
         return try await store.database.transaction { try self.enqueue(workflow, id: id, input: input, in: $0) }
     }
 
-    /// Like `start`, but creates the run in the caller's transaction. Call `wake` after the commit.
+    /// Creates a run in the caller's transaction; see `start` for the result and errors. Call `wake` after the commit.
     @discardableResult
     public func enqueue<Input, Output>(
         _ workflow: Workflow<Input, Output>, id: String, input: Input, in connection: any SQLConnection
@@ -27,7 +27,7 @@ extension WorkflowWorker {
         try row(id, connection).insert(workflow.name, input: checked(WorkflowCoding().encode(input)), gate: gate)
     }
 
-    /// Sends a signal to a run. It is kept until the run waits for it, and dropped if the run ends first.
+    /// Sends a signal to a run. The signal is stored until the run consumes it, and is dropped if the run ends first.
     ///
     /// - Parameter key: makes the call idempotent: of the signals to one run with the same key, only the first counts.
     /// - Returns: false if a signal with this `key` was already sent to the run.
@@ -86,7 +86,7 @@ extension WorkflowWorker {
         }
     }
 
-    /// Returns nil if there is no such run, or if it was purged.
+    /// Returns the status of a run, or nil if the run does not exist or was purged.
     public func status(of id: String) async throws -> WorkflowStatus? {
         try await store.database.read { try self.row(id, $0).status() }
     }

@@ -30,7 +30,7 @@ extension WorkflowWorker {
 
     package func isRegistered(_ name: String) -> Bool { state.withLock { $0.definitions[name] != nil } }
 
-    /// Creates a run that begins after `delay`. An earlier run with this ID starts over, and its claim is lost.
+    /// Creates a run that begins after `delay`. An existing run with this ID is restarted, and any claim on it ends.
     package func replace(
         _ id: String, with name: String, input: some Codable & Sendable, delay: Duration,
         in connection: any SQLConnection
@@ -43,8 +43,8 @@ extension WorkflowWorker {
                 "UPDATE apus_workflows SET token = token + 1, pending = NULL, ended_at_ms = NULL WHERE id = \(id)")
         }
         if delay > .zero { _ = try row.park(until: moment(after: delay)) }
-        // This wakes the worker before the caller commits. Its query normally waits for that commit; if it does not,
-        // the next poll finds the run.
+        // The worker is woken before the caller commits. The worker's query normally waits for that commit. If the
+        // query runs first and misses the run, the next poll finds it.
         wake()
     }
 
@@ -59,7 +59,7 @@ extension WorkflowWorker {
         try row(id, connection).status()
     }
 
-    /// Returns nil unless the run has completed.
+    /// Returns the output of a run, or nil unless the run has completed.
     package func output<Input, Output>(
         of workflow: Workflow<Input, Output>, id: String, in connection: any SQLConnection
     ) throws -> Output? {

@@ -11,7 +11,7 @@ extension WorkflowWorker {
     /// The maximum number of ended runs that one transaction deletes.
     static let purgeBatch = 100
 
-    /// Works until a graceful shutdown, which lets running steps finish and begins no new ones, or until cancelled.
+    /// Executes due runs until cancellation or a graceful shutdown, which lets running steps finish but begins no more.
     ///
     /// Database errors are retried forever, and are not thrown.
     public func run() async throws {
@@ -49,11 +49,11 @@ extension WorkflowWorker {
         }
     }
 
-    /// Claims the due runs, and returns when the next is due. A test can call it instead of `run`, one call at a time.
+    /// Claims and starts the due runs, and returns when the next is due. Tests can call it serially in place of `run`.
     ///
     /// - Parameters:
     ///   - database: the worker's database, or another connection to it.
-    ///   - start: gets the ID of each claimed run and a closure that executes it, and must call that in a new task.
+    ///   - start: gets the ID of each claimed run, and a closure that executes the run. Call the closure in a new task.
     package func startDue(
         in database: any SQLDatabase, start: (String, @escaping @Sendable () async -> Void) -> Void
     ) async throws -> Int64? {
@@ -98,7 +98,6 @@ extension WorkflowWorker {
         }
     }
 
-    /// Periodically purges the runs that are past their retention, and counts the stuck and overdue ones.
     private func runMaintenance() async {
         let gauges: [Meter] = [Meter(label: "apus_workflow_stuck"), Meter(label: "apus_workflow_overdue")]
         var added: [Int] = [0, 0]

@@ -14,11 +14,11 @@ public import ServiceLifecycle
 /// claim has a higher fencing token than the last, and a write succeeds only with the current token.
 public final class WorkflowWorker: Service {
     public struct Settings: Sendable {
-        /// The maximum number of runs that are executed concurrently; at least 1. One that waits does not count.
+        /// The maximum number of runs that are executed concurrently; at least 1. Waiting runs do not count.
         public var maxConcurrent = 64
         /// How long a claim lasts without renewal; then another worker takes the run over.
         public var claimTTL: Duration = .seconds(10)
-        /// How often to query the database for what other processes have started, signalled or ended.
+        /// How often to query the database for runs that other processes have started, signalled or ended.
         public var pollInterval: Duration = .seconds(1)
         /// How long running steps have to finish at a graceful shutdown.
         public var shutdownTimeout: Duration = .seconds(10)
@@ -76,8 +76,8 @@ public final class WorkflowWorker: Service {
     let wakeUps = Channel<Void>(capacity: 1)
 
     /// - Parameters:
-    ///   - owner: the name of this instance, the same after each restart ("order-1"). At its start it immediately takes
-    ///     over the claims that it had before.
+    ///   - owner: the name of this instance, such as "order-1". Keep it across restarts, so that the restarted worker
+    ///     immediately takes over its earlier claims.
     ///   - wallClock: milliseconds since 1970. The clocks of all workers of a database must agree to within a fraction
     ///     of `claimTTL`.
     /// - Throws: `WorkflowError.Code.invalid` for a setting of 0 or less; `shutdownTimeout` and `retention` may be 0.
