@@ -19,10 +19,10 @@ import NIOCore
 /// The state of one event loop: its pools, connections and metrics. It is confined to that loop, and needs no locks.
 final class Worker {
     static let readBytes = 64 << 10
-    /// Allocates read buffers of at least 2 KiB. NIO's default shrinks further, so that a message can need two reads.
+    /// Allocates read buffers of at least 2 KiB. NIO's default can shrink them until one message needs two reads.
     static let receiveBuffers = AdaptiveRecvByteBufferAllocator(minimum: 2048, initial: 2048, maximum: readBytes)
-    /// The maximum size of the unread rest of a request body that is read and discarded after an early response, so
-    /// that the connection can be reused. If more is left, the connection is closed.
+    /// The maximum number of request body bytes that are read and discarded after an early response, so that the
+    /// connection can be reused. If more of the body remains, the connection is closed.
     static let maxDiscardedBytes = 64 << 10
     /// The number of bytes allowed in a request line in addition to the target, for the method and the version.
     static let lineAllowance = 64
@@ -32,7 +32,7 @@ final class Worker {
     /// the gateway would not notice for a long time that the peer has stopped reading.
     static let unsentLimit = NIOBSDSocket.Option(rawValue: TCP_NOTSENT_LOWAT)
 
-    /// The interval for checking that a slow client is still reading its response after its deadline has passed.
+    /// How often the gateway checks that a slow client, whose deadline has passed, is still reading its response.
     static let outputCheck = TimeAmount.milliseconds(250)
 
     /// The maximum number of failed requests that one event loop logs in a second.
@@ -85,7 +85,7 @@ final class Worker {
     private var failureLines = (written: 0, omitted: 0)
     private(set) var isDraining = false
     var upstreams = 0
-    /// The checker of all endpoints' health; nil except on the gateway's first event loop.
+    /// Runs the health checks for the whole gateway; nil except on the gateway's first event loop.
     var healthChecker: HealthChecker?
     /// The peak number of bytes that were buffered for one peer.
     private(set) var peakBuffered = 0
@@ -125,7 +125,7 @@ final class Worker {
 
     // MARK: Updates
 
-    /// Builds the router that `commit` activates, and returns the TLS settings whose contexts `commit` needs.
+    /// Builds the router that `commit` activates. Returns the TLS settings for which `commit` must be given contexts.
     func prepare(_ routing: Routing, _ next: GatewaySettings) -> Set<UpstreamTLS> {
         for pool in pools.values { pool.isRouted = false }
         // Swap in the new settings temporarily, because `Router.init` reads them from the worker.
@@ -206,7 +206,6 @@ final class Worker {
 
     // MARK: Requests
 
-    /// Returns the `Date` header line for the current second.
     func dateField() -> [UInt8] {
         let now = HTTPDate.now
         if now != date {

@@ -6,7 +6,6 @@ import DequeModule
 struct ActiveSagas: Sendable {
     var limit: Int
     private(set) var sagas: [String: SagaProgress] = [:]
-    /// When the graceful shutdown began.
     var stoppingSince: MonotonicTime?
     /// When the next stored saga is due, according to the last query.
     var nextDue: MonotonicTime?
@@ -14,14 +13,14 @@ struct ActiveSagas: Sendable {
     var needsPoll = false
     /// Whether due sagas may be waiting in the database for a free slot. A new saga must then queue behind them.
     var hasBacklog = true
-    /// The number of slots reserved for the sagas that a running `SagaStore.claim` is about to return.
+    /// The number of slots reserved for the sagas that a `SagaStore.claim` call in progress will return.
     private var claiming = 0
     /// New sagas that this coordinator claimed in the commit that created them, and that are not running yet.
     private var ready: [ClaimedSaga] = []
     /// Incremented when `SagaCoordinator.session()` starts and when it ends, so it is odd while the coordinator runs.
-    /// If it changes while a new saga is being committed, that saga loses its slot and is claimed from the database.
+    /// If it changes during a new saga's commit, that saga loses its slot and is later claimed from the database.
     private var session = 0
-    /// The number of slots reserved by `withCapacity` calls. They delay other `withCapacity` calls, but never a saga.
+    /// The slots reserved by `SagaCoordinator.withCapacity` calls. Only other such calls wait for them; sagas do not.
     private var reservations = 0
     private var waiters = Deque<Waiter<Void>>()
 
@@ -56,7 +55,8 @@ struct ActiveSagas: Sendable {
         return session
     }
 
-    /// Adds a saga that `admit` accepted to `ready`. Frees its slot instead if it was not created, or `session` is old.
+    /// Adds a saga that `admit` accepted to `ready`, after its commit. Frees the saga's slot instead if the commit did
+    /// not create it, or if the coordinator's session has changed since `admit` returned `session`.
     ///
     /// - Returns: whether the caller has to wake the coordinator's main loop.
     mutating func hand(over saga: ClaimedSaga, isCreated: Bool, of session: Int) -> Bool {
@@ -89,7 +89,7 @@ struct ActiveSagas: Sendable {
 
 /// The slot reservations with which `SagaCoordinator.withCapacity` makes callers wait until a new saga could run.
 extension ActiveSagas {
-    /// Whether a caller may proceed. It always may if the coordinator is stopping or stopped, as waiting cannot help.
+    /// Whether a caller may proceed without waiting. Always true if the coordinator is stopping or not running.
     private var hasCapacity: Bool { !hasBacklog && room > reservations || isStopping || session % 2 == 0 }
 
     mutating func reserve(evenIfFull: Bool) -> Bool {

@@ -21,7 +21,7 @@ struct Routing: Sendable {
         rollouts = policy.routes.map { RolloutState($0.traffic) }
     }
 
-    /// Returns the state for a new policy. Unchanged canaries are kept, so a reload does not restart a stopped one.
+    /// Returns the state for a new policy. Unchanged canaries keep their state, so a stopped canary stays stopped.
     func replacing(_ policy: GatewayPolicy) -> Routing {
         var (next, old) = (Routing(policy, now: now), rollouts.compactMap(\.self))
         for (index, route) in policy.routes.map(\.traffic).enumerated() where next.rollouts[index] != nil {
@@ -35,7 +35,6 @@ struct Routing: Sendable {
 
     var canaries: [Canary] { rollouts.compactMap { $0?.canary } }
 
-    /// The lines about canaries and mirrors on the admin listener's `/traffic` page.
     var report: String {
         let lines = rollouts.flatMap { $0?.report ?? [] }
         return (lines.isEmpty ? "no canaries or mirrors" : lines.joined(separator: "\n")) + "\n"

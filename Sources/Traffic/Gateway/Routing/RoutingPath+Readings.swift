@@ -13,8 +13,8 @@ extension RoutingPath {
     static let maxReadingBytes: Int = 128 << 10
     private static let readingOverhead: Int = 256
 
-    /// Returns every path that servers can derive from an irregular one by applying any of their normalization steps in
-    /// any order. For example, `/admin/../docs` is below `/admin` for a server that resolves no dot segments.
+    /// Returns every way in which a server could interpret the path `sent`, by applying normalization steps in any
+    /// order. For example, a server that does not resolve `..` treats `/admin/../docs` as a path below `/admin`.
     ///
     /// - Throws: `ambiguousPath` if the derived paths exceed `maxReadingBytes`.
     static func allReadings(of sent: UnsafeRawBufferPointer) throws(RequestFault) -> [[UInt8]] {

@@ -2,9 +2,9 @@ import ApusHTTP
 import ApusPatterns
 import ApusTraffic
 
-/// A path in the form in which routes are matched against it. The service still receives it as it was sent.
+/// A request path, normalized for route matching. The service still receives the path as the client sent it.
 struct RoutingPath {
-    /// The byte that stands for an escaped slash (`%2F`) that does not divide segments. No valid path contains NUL.
+    /// The placeholder for a `%2F` that is treated as part of a segment. It is NUL, which no valid path contains.
     static let escapedSlash: UInt8 = 0
     /// The byte that replaces a decoded line feed. In a regex, `.` does not match a line feed, so a client could
     /// otherwise put `%0A` in a path to evade a route such as `/admin/.*`.
@@ -17,10 +17,10 @@ struct RoutingPath {
     let literal: [[UInt8]]
     /// Whether servers may split the path differently, because it has `%2F`, `//`, `..`, a backslash or the like.
     let isIrregular: Bool
-    /// The normalized path like `bytes`, but with its remaining percent escapes not decoded.
+    /// The path with slashes merged and dot segments resolved, but with only `%2F` and `%2E` decoded.
     private let escaped: [UInt8]
 
-    /// Returns nil for a path that needs no change, which is nearly every path.
+    /// Normalizes the path `sent`. Returns nil if it needs no normalization, as is the case for nearly every path.
     ///
     /// - Throws: `ambiguousPath` for an invalid escape, a NUL, or a `..` that leaves the root.
     init?(_ sent: UnsafeRawBufferPointer) throws(RequestFault) {
@@ -109,7 +109,7 @@ struct RoutingPath {
 }
 
 extension PathRewrite {
-    /// Rewrites the path that a client sent. If `match` accepts only the normalized path, that one is rewritten.
+    /// Rewrites the client's path as it was sent, or its normalized form if `match` accepts only that form.
     func apply(toSent path: String, matchedBy match: TextMatch) -> String? {
         apply(to: RoutingPath.source(forRewriting: path, matchedBy: match), matchedBy: match)
     }

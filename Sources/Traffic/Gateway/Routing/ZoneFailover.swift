@@ -7,7 +7,7 @@ final class ZoneFailover {
     private let cluster: UpstreamCluster?
     /// One `Forwarding` for each group of zones ("tier"), in order of preference. There is always at least one.
     private let tiers: [Forwarding]
-    /// The instance list from which `occupied` was computed. `occupied` is recomputed only when this list changes.
+    /// The instance list from which `occupied`, the tiers that have instances, was last computed.
     private var registered: [ServiceInstance]?
     private var occupied: [Forwarding] = []
 

@@ -42,7 +42,8 @@ extension ClientHandler {
         }
     }
 
-    /// Starts forwarding the connection as raw TCP, by injecting a CONNECT request whose response head is not sent.
+    /// Starts forwarding the connection as raw TCP. It adds a synthetic CONNECT request to the input, so that the HTTP
+    /// code opens the tunnel. The response to that CONNECT is not sent to the client.
     func beginTunnel() {
         guard state.phase == .idle, !isBareTunnel else { return }
         isBareTunnel = true
@@ -50,8 +51,8 @@ extension ClientHandler {
         process()
     }
 
-    /// Accepts a CONNECT to an HTTP service without opening a tunnel, so that each request inside is routed by itself.
-    /// - Returns: whether `request` was such a CONNECT. The connection's state has then been reset.
+    /// Accepts a CONNECT to an HTTP service without opening a tunnel, so that later requests are routed individually.
+    /// - Returns: whether `request` was such a CONNECT. If so, the connection is reset to await its first request.
     func takesOver(_ request: Request, at now: NIODeadline) -> Bool {
         guard peer.role == .proxy, peer.destination == nil, !state.closesAfter, let authority = request.authority,
             worker.router?.leadsToHTTP(request) == true

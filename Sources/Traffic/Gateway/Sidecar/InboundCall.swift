@@ -11,7 +11,8 @@ package struct InboundCall: Sendable {
     package let destinationAddress: String
     /// Whether the call is an HTTP request. A TCP connection has no method, host, path or headers.
     package let isHTTP: Bool
-    /// Where the authorizer leaves its full verdict after a `.later` decision, with any response or header changes.
+    /// Receives the result of an asynchronous (`.later`) authorization, including any custom denial response or changes
+    /// to the response headers. The authorizer writes it, and `InboundFilter` reads it.
     package let verdict: Locked<MeshVerdict?>
     private let head: RequestHead
 
@@ -24,7 +25,7 @@ package struct InboundCall: Sendable {
 
     package var method: String { head.text(head.methodSpan) }
     package var host: String { (head.authority ?? head.host).map(head.text) ?? "" }
-    /// Path and query, not decoded.
+    /// The path and query, not percent-decoded.
     package var target: String { (head.path.count == 0 ? "/" : "") + head.text(head.target) }
 
     package func values(of header: String) -> [String] { head.values(of: header) }
@@ -41,7 +42,7 @@ package enum InboundVerdict: Sendable {
 /// Applies the sidecar's inbound policy to each request.
 final class InboundFilter: RequestFilter {
     private let admit: @Sendable (InboundCall) -> InboundVerdict
-    /// The box for the next `InboundCall.verdict`. To save allocations, it is replaced only after a `.later` verdict.
+    /// The storage for `InboundCall.verdict`. Calls reuse it to save allocations, until a `.later` verdict needs it.
     private var spare: Locked<MeshVerdict?> = Locked(nil)
 
     init(admit: @escaping @Sendable (InboundCall) -> InboundVerdict) { self.admit = admit }

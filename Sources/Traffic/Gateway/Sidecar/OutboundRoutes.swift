@@ -25,7 +25,7 @@ package struct OutboundDestination: Hashable, Sendable {
 
 /// Resolves and caches the destinations of a sidecar's outgoing requests to hosts that have no configured route.
 final class OutboundRoutes {
-    /// The maximum number of cached hosts. Beyond it, the cache is cleared.
+    /// The maximum number of cached hosts. Adding one more clears the whole cache.
     static let maxHosts = 1024
     private static let maxAge = TimeAmount.seconds(1)
 

@@ -8,18 +8,18 @@ package import Logging
 package struct SidecarHalf: Sendable {
     package enum Direction: Sendable {
         case inbound(admit: @Sendable (InboundCall) -> InboundVerdict)
-        /// `resolve` returns the destination for a host (in lower case) that has no configured route, or nil if the
-        /// host must not be called. It is called again every second while the host is in use.
+        /// Handles the local service's outgoing traffic. `resolve` gets a lowercased host that has no configured route,
+        /// and returns its destination, or nil to forbid the call. A destination is cached for one second.
         case outbound(resolve: @Sendable (_ host: String, _ port: Int) -> OutboundDestination?)
     }
 
-    /// The metadata key that marks an instance as accepting HTTP/2 for all requests, so that they share a connection.
+    /// The metadata key by which an instance announces that other sidecars may send it any request over HTTP/2.
     package static let multiplexingKey = "mesh.http2"
 
     let direction: Direction
     let origin: SharedOrigin
 
-    /// `service` and `instance` label the telemetry.
+    /// Creates the configuration of one direction. `service` and `instance` label its telemetry.
     package init(_ direction: Direction, service: String, instance: String) {
         self.direction = direction
         origin = SharedOrigin(service: service, instance: instance)
@@ -27,7 +27,6 @@ package struct SidecarHalf: Sendable {
 
     var isOutbound: Bool { if case .outbound = direction { true } else { false } }
 
-    /// The filters that every request passes first.
     var filters: [any RequestFilter] {
         guard case .inbound(let admit) = direction else { return [] }
         return [ForgedIdentityFilter(["x-forwarded-client-cert"]), InboundFilter(admit: admit)]
@@ -42,9 +41,10 @@ package enum SidecarRole: Hashable, Sendable {
     case inboundTCP
     /// An HTTP proxy: each request or CONNECT names its destination.
     case proxy
-    /// All traffic goes to this service.
+    /// Forwards all connections to the named service.
     case upstream(String)
-    /// The kernel has redirected the connections to the sidecar. Connections to `httpPorts` are treated as HTTP.
+    /// Accepts outgoing connections that the kernel has redirected to the sidecar. For a destination outside the mesh,
+    /// the ports in `httpPorts` are treated as HTTP, and all others as raw TCP.
     case redirected(httpPorts: Set<Int>)
 
     /// The placeholder target of the CONNECT request by which the gateway internally represents a TCP connection.

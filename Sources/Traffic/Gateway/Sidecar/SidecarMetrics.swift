@@ -3,7 +3,7 @@ import ApusObservability
 import CoreMetrics
 import NIOCore
 
-/// Records a sidecar's requests on one event loop, in the metrics that its service would emit as a `ServiceHost`.
+/// Records a sidecar's requests on one event loop, under the same metric names that a `ServiceHost` uses.
 final class SidecarMetrics {
     private struct Series: Hashable {
         let other: String
@@ -51,7 +51,7 @@ final class SidecarMetrics {
 }
 
 extension Request {
-    /// The HTTP status. For gRPC, it is a 4xx or 5xx status if `grpc-status` reports a client or server error.
+    /// The HTTP status of the response, except that a non-zero `grpc-status` is mapped to a 4xx or 5xx status.
     var callStatus: Int {
         switch grpcStatus {
         case nil, 0: status

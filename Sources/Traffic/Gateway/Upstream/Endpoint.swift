@@ -7,7 +7,7 @@ import NIOCore
 final class Endpoint {
     /// The instance and its address. The weight and metadata may change, but the address does not.
     private(set) var target: UpstreamTarget
-    /// Nil when the host is a name that has not been resolved.
+    /// The socket address to connect to; nil if the host is a DNS name that has not been resolved.
     let address: SocketAddress?
     /// The instance's registered SPIFFE ID, which it must prove on every mutual TLS connection; nil outside the mesh.
     let identity: String?
@@ -17,9 +17,9 @@ final class Endpoint {
     private(set) var isRemoved = false
     /// The idle HTTP/1.1 connections, longest idle first.
     private var idle: [UpstreamHandler] = []
-    /// The HTTP/2 connections that take further streams.
+    /// The HTTP/2 connections on which new streams may be opened.
     var multiplexed: [HTTP2UpstreamHandler] = []
-    /// The exchanges that wait for an HTTP/2 connection; nil unless one is being opened.
+    /// The exchanges that wait for a new HTTP/2 connection; nil if no such connection is being opened.
     var awaitingHTTP2: [Exchange]?
 
     init(_ target: UpstreamTarget) {
@@ -49,7 +49,8 @@ final class Endpoint {
         return true
     }
 
-    /// Takes the most recently used connection, which the instance is least likely to have closed.
+    /// Removes and returns the most recently used idle connection, which the instance is least likely to have closed.
+    /// Returns nil if there is none, or if that connection became idle before `limit`.
     func takeIdle(notIdleSince limit: NIODeadline) -> UpstreamHandler? {
         guard let last = idle.last, last.idleSince >= limit else { return nil }
         idle.removeLast()

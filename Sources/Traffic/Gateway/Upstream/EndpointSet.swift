@@ -44,18 +44,18 @@ final class EndpointSet {
         return Selection(endpoint: endpoints[lease.position], lease: lease)
     }
 
-    /// Leases the same instance again. Returns nil if it has been removed.
+    /// Leases the instance of `selection` for another attempt. Returns nil if that instance has been removed.
     func selectAgain(_ selection: Selection, at now: NIODeadline) -> Selection? {
         guard let lease = try? table.lease(selection.lease.id, at: MonotonicTime(now)) else { return nil }
         return Selection(endpoint: selection.endpoint, lease: lease)
     }
 
-    /// Returns whether a ready instance remains that is neither ejected nor in `tried`.
+    /// Returns whether there is an instance that is not in `tried`, not ejected, and not excluded by its health check.
     func hasAlternative(to tried: [EndpointTable.ID], at now: NIODeadline) -> Bool {
         table.alternative(to: tried, at: MonotonicTime(now)) == .healthy
     }
 
-    /// Whether a request would find an endpoint, even an ejected one.
+    /// Returns whether any endpoint can be chosen for a request, even one that outlier detection has ejected.
     func hasReadyEndpoint(at now: NIODeadline) -> Bool { table.alternative(to: [], at: MonotonicTime(now)) != nil }
 
     /// Records an attempt's outcome for outlier detection. Error responses can eject only a limited share of the
@@ -96,7 +96,7 @@ final class EndpointSet {
         reload(at: now)
     }
 
-    /// Reads the instances again. Unchanged ones keep their health and their connections.
+    /// Updates the endpoints from the instance list. Unchanged endpoints keep their health and their connections.
     func reload(at now: NIODeadline) {
         refreshed = now
         let listed: [ServiceInstance] = instances(service)

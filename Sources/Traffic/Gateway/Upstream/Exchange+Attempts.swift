@@ -8,7 +8,7 @@ import NIOCore
 extension Exchange {
     private var set: EndpointSet { pool.set }
 
-    /// Finds an instance and sends the request, now or when connected.
+    /// Chooses an instance, and sends the request to it as soon as a connection is available.
     func startAttempt(isRetry: Bool, at now: NIODeadline) {
         selection = selection.flatMap { set.selectAgain($0, at: now) } ?? choose(at: now)
         guard let current = selection else {
@@ -56,7 +56,7 @@ extension Exchange {
     }
 
     func streamReset(_ code: HTTP2ErrorCode) {
-        // Pass the reset on to a gRPC client if no retry is possible, since it derives the call's status from the code.
+        // A gRPC client derives the call's status from the reset code, so forward the reset if no retry is possible.
         guard request.isGRPC, state.phase == .responding || !state.mayRetryElsewhere || !state.retriesResets else {
             return upstreamLost(.closedBeforeResponse)
         }
@@ -96,7 +96,7 @@ extension Exchange {
         case .retry, .retryFresh: retry(elsewhere: verdict == .retry)
         case .fail(let failure):
             end(keep: nil)
-            // Close the connection instead of waiting for the rest of the body.
+            // Close the client's connection instead of waiting for the rest of the request body.
             if failure == .bodyTimedOut { request.endsConnection = true }
             let isDenied = failure == .retryDenied || failure == .retryDeniedAfterLoss
             let budgetError = isDenied ? set.budget.refusal(at: MonotonicTime(.now())) : nil

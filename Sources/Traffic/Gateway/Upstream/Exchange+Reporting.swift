@@ -17,7 +17,8 @@ extension Exchange {
             ? Problem(status: status, detail: problem.detail) : problem
     }
 
-    /// Logs a 5xx error with its route and upstream address, and returns a reply that reveals only the trace ID.
+    /// Returns the reply for `problem`. A 5xx is also logged with its route and upstream address. The reply omits those
+    /// details, and carries the trace ID by which the log line can be found.
     func report(_ problem: Problem) -> LocalReply {
         guard problem.status >= 500 else { return LocalReply(problem) }
         let trace =

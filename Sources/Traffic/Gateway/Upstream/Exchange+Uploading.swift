@@ -3,11 +3,11 @@ import ApusTraffic
 import NIOCore
 
 // During an upload, only the side that the gateway is waiting for can time out: the client after `bodyTimeout`, or the
-// instance after the route's timeouts. The total time is limited only if the client sent a deadline.
+// instance after the route's timeouts. Only a client timeout that is shorter than the route's limits the total time.
 extension Exchange {
     private var isUploading: Bool { bodyDue != .distantFuture }
 
-    /// Whether the upload may take arbitrarily long, so that the instance cannot be given a deadline for the request.
+    /// Whether a chunked or large request body is still arriving, in which case no route deadline is sent upstream.
     var isLongUpload: Bool {
         guard !state.requestComplete else { return false }
         guard case .bytes(let count) = request.head.body else { return request.head.body == .chunked }
@@ -22,8 +22,8 @@ extension Exchange {
         restartInstanceTimeouts(at: now)
     }
 
-    /// Restarts the timeout of the side that is not holding up the upload: the client's if the instance is not reading,
-    /// and otherwise the instance's. Returns true if no deadline is overdue after that.
+    /// Restarts the timeout of the side that is not to blame for a stalled upload: the client if the instance is not
+    /// reading, and otherwise the instance. Returns true if an upload is in progress and no deadline is now overdue.
     func excusesWaitingSide(at now: NIODeadline) -> Bool {
         guard isUploading else { return false }
         if holdsRequest { bodyDue = now + forwarding.limits.body } else { restartInstanceTimeouts(at: now) }

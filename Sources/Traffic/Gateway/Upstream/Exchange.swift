@@ -6,14 +6,14 @@ import NIOCore
 
 /// Forwards one request to a service, including all retries. It does the I/O, and `ExchangeState` makes the decisions.
 final class Exchange {
-    /// The request, which also references this exchange. It breaks that reference cycle when it ends.
+    /// The request. It references this exchange in turn, and breaks that reference cycle when the request ends.
     let request: Request
     let forwarding: Forwarding
     let pool: UpstreamPool
     private(set) var usesHTTP2: Bool
     /// The gateway's span, which all attempts share; nil if the request's own trace context is passed on.
     let newTrace: NewTrace?
-    /// Whether the route's timeout applies. If false, the client asked for a shorter one, and exceeding that does not
+    /// Whether the route's timeout applies. If false, the client asked for a shorter timeout, whose expiry does not
     /// count as a failure of the instance.
     let deadlineIsOurs: Bool
     var state: ExchangeState
@@ -25,9 +25,9 @@ final class Exchange {
     /// Whether the exchange counts towards `UpstreamCluster.Limits.maxRetries`.
     var isRetrying = false
     var replay: ByteBuffer?
-    /// The deadline for the response head. Once that has arrived, it is the deadline for the next body bytes.
+    /// The deadline for the response head, and after that for the next bytes of the response body.
     var deadline = NIODeadline.distantFuture
-    /// The end of `perTryTimeout`, or of the backoff before a retry.
+    /// When the current attempt exceeds `perTryTimeout`, or when the backoff before the next retry ends.
     var attemptDue = NIODeadline.distantFuture
     /// The deadline for the client's next body bytes; in the distant future unless a request body is awaited.
     var bodyDue = NIODeadline.distantFuture
@@ -77,7 +77,7 @@ final class Exchange {
 
     // MARK: The request
 
-    /// Whether reading the client's body must pause.
+    /// Whether reading the client's body must pause, because the instance or the `replay` buffer cannot take more.
     var holdsRequest: Bool {
         if let upstream { return !upstream.isWritable }
         return state.phase == .connecting && replay?.readableBytes ?? 0 >= worker.settings.maxReplayBytes
@@ -105,8 +105,8 @@ final class Exchange {
             clientAddress: request.peer.address, via: worker.settings.via, trustsForwarded: request.trustsForwarded,
             instanceAuthority: request.head.host == nil ? endpoint?.authority ?? "" : "",
             timeLeft: hasDeadline ? max(1, (min(deadline, attemptDue) - now).nanoseconds / 1_000_000) : nil,
-            // Send a new `traceparent` only while recording spans. Otherwise its "not sampled" flag would stop the
-            // services from recording the trace too.
+            // Send the gateway's span only while telemetry is recorded. With recording off, the span is marked as "not
+            // sampled", which would stop the services from recording the trace as well.
             traceparent: TelemetryRecorder.isOn ? newTrace : nil, isTLS: request.isSecure, isHTTP2: request.isHTTP2,
             certificate: request.peer.certificate,
             identity: request.peer.mutual == nil
@@ -167,7 +167,7 @@ final class Exchange {
         replay = nil
         (bodyDue, attemptDue) = (.distantFuture, .distantFuture)
         let isStream = head.status == 101 || request.isStream
-        // Choose how long the response may be silent. For a TCP route, `timeout` already is that idle timeout.
+        // Choose the idle timeout for the response body. For a TCP route, `timeout` already is the idle timeout.
         let limit = request.peer.isTCP ? timeout : isStream ? forwarding.limits.streamIdle : forwarding.limits.stall
         expectProgress(within: limit, at: now)
         if !request.responseBegan(head, isOwn: false), head.body != .none { responseEnded(nil, keep: nil) }
@@ -188,7 +188,7 @@ final class Exchange {
         if state.phase == .responding { request.responseContinued(chunk) }
     }
 
-    /// Called after each read from the instance.
+    /// Restarts the idle timeout and flushes the response to the client. Called after each read from the instance.
     func flushToClient() {
         guard state.phase == .responding else { return }
         deadline = .now() + timeout

@@ -25,7 +25,7 @@ struct ExchangeState: Hashable {
         case ignore
         /// Send the request again, to another instance if there is one.
         case retry
-        /// Retry on a new connection, because the instance had closed the reused one.
+        /// Resend to the same instance, because it closed a reused connection or rejected the HTTP/2 stream.
         case retryFresh
         case fail(Failure)
         /// Abort the partly sent response, so that the client does not mistake it for complete.
@@ -38,7 +38,7 @@ struct ExchangeState: Hashable {
         case unavailable
         /// The connection was lost before the response, and the request is unsafe to retry or no instance is left.
         case connectionLost
-        /// The instance's response is not HTTP/1.1.
+        /// The instance's response is malformed.
         case badResponse
         case timedOut
         /// No connection could be made, and the retry budget is exhausted. No instance has received the request.
@@ -58,17 +58,18 @@ struct ExchangeState: Hashable {
     private(set) var requestComplete = false
     private(set) var usesKeptConnection = false
     private(set) var mustConnectAnew = false
-    /// Whether an instance may have executed a failed attempt.
+    /// Whether an instance may have executed the request during an attempt that failed.
     private(set) var mayHaveActed = false
     let isRepeatable: Bool
     let maxAttempts: Int
-    /// Whether the request is idempotent. If not, it is resent only after the failures that the route's retries name.
+    /// Whether the request is idempotent. If so, it may be resent after the instance closes a reused connection, even
+    /// if `retriesResets` is false.
     var isIdempotent = true
     var retriesConnects = true
     var retriesResets = true
     /// Whether the instance can reject the request without processing it, as HTTP/2 does with REFUSED_STREAM.
     var mayBeRefused = false
-    /// Whether resending after REFUSED_STREAM, or after the instance closed a reused connection, uses up no attempt.
+    /// Whether a resend is exempt from `maxAttempts` if it follows REFUSED_STREAM or the close of a reused connection.
     var resendsForFree: Bool = false
     private var wasRefused = false
     /// Whether a new connection is being made in place of one that the instance has closed.
@@ -93,7 +94,7 @@ struct ExchangeState: Hashable {
         attempts += 1
     }
 
-    /// Called when a connection is ready and the head is being sent.
+    /// Records that the request head is being sent. `kept` is true if the connection was reused from the pool.
     mutating func connected(kept: Bool) {
         guard phase == .connecting else { return }
         usesKeptConnection = kept
@@ -115,7 +116,6 @@ struct ExchangeState: Hashable {
         phase == .connecting ? fail(mayHaveActed ? .retryDeniedAfterLoss : .retryDenied) : .ignore
     }
 
-    /// Whether the request that was sent may be retried on another instance.
     var mayRetryElsewhere: Bool { phase == .sending && isSafeToRepeat && attempts < maxAttempts }
 
     mutating func lost(_ loss: Loss) -> Verdict {
@@ -180,7 +180,7 @@ struct ExchangeState: Hashable {
         return .retry
     }
 
-    /// Handles the head of a response, and returns `retry`, or `ignore` to forward it.
+    /// Handles the head of a response. Returns `.retry`, or `.ignore` if the response should be forwarded.
     /// - Parameter wantsRetry: whether another attempt might succeed.
     mutating func responded(wantsRetry: Bool) -> Verdict {
         guard phase == .sending else { return .ignore }
@@ -192,7 +192,7 @@ struct ExchangeState: Hashable {
         return .ignore
     }
 
-    /// - Parameter waitsForClient: whether the gateway is waiting for the client's body.
+    /// Handles the expiry of a deadline. `waitsForClient` is true if the gateway is ready for more of the request body.
     mutating func deadlinePassed(waitsForClient: Bool) -> Verdict {
         switch phase {
         case .connecting, .sending: fail(waitsForClient && !requestComplete ? .bodyTimedOut : .timedOut)

@@ -4,7 +4,7 @@ import NIOCore
 
 /// An HTTP/2 connection to an instance, shared by many exchanges.
 final class HTTP2UpstreamHandler: BatchingHTTP2Driver, AlarmTarget {
-    /// The maximum number of streams. Further exchanges get another connection.
+    /// The maximum number of concurrent streams on one connection. Further exchanges get another connection.
     static let maxStreams = 100
 
     let pool: UpstreamPool
@@ -41,8 +41,8 @@ final class HTTP2UpstreamHandler: BatchingHTTP2Driver, AlarmTarget {
         return id
     }
 
-    /// Accepts no more streams, and closes after the last one. GOAWAY is delayed until then, because some servers abort
-    /// all streams when they receive it.
+    /// Stops opening streams on this connection, and closes it when the last open stream ends. GOAWAY is sent only
+    /// then, because some servers abort all streams when they receive it.
     func retire() {
         endpoint.multiplexed.removeAll { $0 === self }
         guard http2.openStreams == 0 else { return }

@@ -8,7 +8,7 @@ final class HTTP2UpstreamStream: UpstreamLink, BatchWriter {
     private var id: HTTP2Stream?
     private var exchange: Exchange?
     private var isHeadRequest = false
-    /// The response bytes not yet credited to the instance's flow-control window, because the client reads slowly.
+    /// The number of response bytes whose flow-control credit is withheld from the instance while the client is slow.
     private var unconsumed = 0
     private(set) var isWritable = true
 
@@ -85,7 +85,7 @@ final class HTTP2UpstreamStream: UpstreamLink, BatchWriter {
             exchange?.upstreamLost(.broken)
             return
         }
-        // The stream is still open, so trailers may follow. Use a zero-length body, as `.none` would end the response.
+        // The body is empty, but trailers may follow. Use `.bytes(0)`, because `.none` would end the response now.
         if !endStream, !isBodiless, head.body == .none { head.body = .bytes(0) }
         exchange?.responseBegan(head)
         // Defer flushing the head, because the body usually arrives in the same read and can go out in the same write.

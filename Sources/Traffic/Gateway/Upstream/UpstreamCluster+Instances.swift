@@ -14,7 +14,7 @@ import NIOPosix
 #endif
 
 extension UpstreamCluster {
-    /// Fills in the gateway's defaults. Clusters with equal results share a pool.
+    /// Returns the cluster with the gateway's defaults filled in. Clusters that are then equal share a pool.
     func withDefaults(of settings: GatewaySettings) -> Self {
         var cluster = self
         cluster.balancing = balancing ?? settings.balancing
@@ -46,7 +46,7 @@ extension UpstreamCluster {
                     metadata: $0.labels)
             }
         }
-        // Zone shares do not apply to a partitioned service, whose requests must go to the partition's owner.
+        // Do not reweight a partitioned service by `zoneShares`, since each request must go to its partition's owner.
         guard !zoneShares.isEmpty, instances.allSatisfy({ $0.partition == nil }) else { return instances }
         let weights = ZoneShare.weights(zoneShares, for: instances.map { ($0.zone, $0.weight) })
         for index in instances.indices { instances[index].weight = weights[index] }

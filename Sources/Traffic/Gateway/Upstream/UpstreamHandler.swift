@@ -68,7 +68,7 @@ final class UpstreamHandler: ChannelDuplexHandler, UpstreamLink, BatchWriter, Ba
             output?.appendHead { request.head.write(to: &$0, facts) }
             return
         }
-        // For CONNECT, this connection itself is the tunnel. Send the instance nothing, and fake its 200 response.
+        // For CONNECT, this connection is the tunnel. Do not forward the request head, and simulate a 200 response.
         isTunnel = true
         if request.peer.isTCP { try? context?.channel.syncOptions?.setOption(.allowRemoteHalfClosure, value: true) }
         inbound = ByteBuffer(staticString: "HTTP/1.1 200 OK\r\n\r\n")
@@ -116,7 +116,7 @@ final class UpstreamHandler: ChannelDuplexHandler, UpstreamLink, BatchWriter, Ba
         exchange = nil
         guard phase != .closed else { return }
         phase = .closed
-        // Flush the last bytes of a client that has disconnected, such as the close frame of a WebSocket.
+        // Send the instance any last bytes from a client that has disconnected, such as a WebSocket close frame.
         if hasBatch { flushNow() }
         if inputIsShut { closeAfterWrites() } else { context?.channel.closeWithoutWaiting() }
         pool.connectionClosed()
@@ -229,7 +229,7 @@ final class UpstreamHandler: ChannelDuplexHandler, UpstreamLink, BatchWriter, Ba
         let isStrict = !repair.hasBareLineFeed && parseHead(bytes)
         guard isStrict || repair.rewrite(bytes).map(parseHead) == true else { return failExchange() }
         scanner = HeadScanner()
-        // Accept a 101 only after the whole request was sent, or body bytes could be mistaken for the new protocol.
+        // Accept a 101 only once the whole request is sent. Later body bytes could be mistaken for the new protocol.
         if head.status == 101, let exchange, exchange.state.requestComplete,
             exchange.request.head.acceptsSwitch(by: head)
         {

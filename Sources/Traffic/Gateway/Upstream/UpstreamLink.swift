@@ -5,12 +5,12 @@ protocol UpstreamLink: AnyObject {
     /// Whether more of the request can be sent. `Exchange.upstreamTakesMore` is called when it becomes true.
     var isWritable: Bool { get }
 
-    /// Sends the head. The response goes to `exchange`.
+    /// Sends the request head. The response is delivered to `exchange`.
     func begin(_ exchange: Exchange, _ request: Request, _ facts: ForwardedFacts)
     func send(_ chunk: ByteBuffer)
     func sendEnd(_ trailers: Trailers?)
     func flush()
-    /// Called when the client accepts more of the response again.
+    /// Resumes reading the response, after a slow client has caught up.
     func resumeReading()
     /// Cancels the request at the instance. The exchange gets no further calls.
     func close()

@@ -13,7 +13,7 @@ extension UpstreamPool {
     private static let receiveBytes = 256 << 10
     private static let lookupPollInterval: TimeAmount = .milliseconds(5)
 
-    /// The timeout for each of the TCP connect, the TLS handshake and the HTTP/2 handshake.
+    /// The timeout that applies separately to the TCP connect, the TLS handshake and the HTTP/2 handshake.
     var connectTimeout: TimeAmount {
         max(.milliseconds(1), TimeAmount(plan.limits.connectTimeout ?? worker.settings.connectTimeout))
     }

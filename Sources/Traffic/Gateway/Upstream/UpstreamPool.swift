@@ -5,7 +5,7 @@ import ApusTraffic
 import DequeModule
 import NIOCore
 
-/// The connections of one event loop to the instances of an `UpstreamCluster`, within its limits.
+/// One event loop's connection pool for an `UpstreamCluster`. It enforces the cluster's limits.
 final class UpstreamPool {
     /// The maximum number of requests that may wait for a connection, unless the cluster sets `maxPendingRequests`.
     static let maxPending = 1024
@@ -33,7 +33,7 @@ final class UpstreamPool {
     convenience init(_ plan: UpstreamCluster, worker: Worker, seed: UInt64) {
         self.init(plan, worker: worker, seed: seed, partitions: PartitionPools(plan, worker: worker)) {
             [registered = worker.core.instances] _ in
-            // This pool is for an unpartitioned service, so skip any partition owner that has just registered.
+            // Skip instances that own a partition, even newly registered ones, since `partitions` has their pools.
             plan.instances { registered($0).filter { $0.partition == nil } }
         }
     }
@@ -70,7 +70,8 @@ final class UpstreamPool {
         if !exchange.needsNewConnection, let kept = endpoint.takeIdle(notIdleSince: now - age) {
             return exchange.attach(kept, kept: true, at: now)
         }
-        // At the limit, close an idle connection to make room. This is fair, since nothing queues while one is idle.
+        // At the connection limit, close an idle connection to make room. This overtakes no exchange in `pending`,
+        // because that queue is empty whenever a connection is idle.
         if !hasRoom { set.endpoints.first { $0.hasIdle }?.closeOldest() }
         if hasRoom { return connect(exchange, to: endpoint) }
         guard pending.count < plan.limits.maxPendingRequests ?? Self.maxPending else { return exchange.overflowed() }

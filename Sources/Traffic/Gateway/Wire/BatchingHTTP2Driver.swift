@@ -16,7 +16,7 @@ class BatchingHTTP2Driver: HTTP2Driver, BatchWriter {
     final func willSend() {
         guard !hasBatch else { return }
         hasBatch = true
-        // Update the clock of `http2` first. It would otherwise time a stall of this output from an outdated time.
+        // Update the clock of `http2` first, so that its stalled-output timeout does not start from a stale time.
         http2.tick(now: TimeSource.continuous.now())
         batch.add(self)
     }

@@ -2,7 +2,8 @@ import NIOCore
 import NIOSSL
 
 extension Channel {
-    /// Closes the socket without TLS's `close_notify`, which would declare the data complete and await a reply.
+    /// Closes the socket without TLS's `close_notify`, which would tell the peer that the data is complete and make the
+    /// close wait for the peer's reply.
     func closeBelowTLS() {
         let tls = try? pipeline.syncOperations.context(handlerType: NIOSSLHandler.self)
         if let tls { tls.close(promise: nil) } else { close(promise: nil) }
@@ -16,12 +17,12 @@ extension Channel {
 }
 
 extension ChannelHandlerContext {
-    /// Closes after all writes. A plain close of a channel whose input is shut would drop the unwritten bytes.
+    /// Closes once all pending writes are done. On a half-closed channel, a plain `close` would drop unwritten bytes.
     func closeAfterWrites(mode: CloseMode) {
         afterWrites { self.close(mode: mode, promise: nil) }
     }
 
-    /// Calls `body` when the kernel has taken all that was written, and never if the channel closes earlier.
+    /// Calls `body` once all earlier writes have reached the kernel. It is not called if the channel closes first.
     func afterWrites(_ body: @escaping () -> Void) {
         writeAndFlush(NIOAny(ByteBuffer())).assumeIsolated().whenSuccess { body() }
     }

@@ -18,14 +18,14 @@ protocol BatchReader: AnyObject {
 /// Collects a connection's short writes, and sends them straight to the socket once all ready sockets have been read.
 ///
 /// This wakes the peer once for many messages, and avoids NIO's write queue, which costs as much as parsing a request.
-/// Long writes and bytes that do not fit the socket still use that queue. Under load, a `ReadBatch` does the reads.
+/// Long writes, and bytes that the socket cannot take, still use that queue. Under load, a `ReadBatch` does the reads.
 final class DirectSocket: ChannelOutboundHandler, BatchWriter {
     typealias OutboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer
 
     /// The most bytes that one connection may keep in the `WriteBatch`, where NIO's back-pressure does not count them.
     static let maxBytes: Int = 16 << 10
-    /// The sizes of the buffer for `receive`, which grows when a read fills it.
+    /// The minimum and maximum size of the buffer for `receive`, which grows when a read fills it.
     static let inputBytes: ClosedRange<Int> = (2 << 10)...(16 << 10)
 
     let descriptor: CInt
@@ -42,8 +42,8 @@ final class DirectSocket: ChannelOutboundHandler, BatchWriter {
     /// Whether the channel may still have unwritten bytes, which a direct write to the socket must not overtake.
     private var mayBeQueued: Bool = true
 
-    /// Adds a `DirectSocket` at the socket's end of the pipeline. Do not add a handler that transforms outbound bytes,
-    /// such as TLS, in front of it later, because direct writes would bypass that handler.
+    /// Adds a `DirectSocket` at the socket's end of the pipeline. Never insert a handler that transforms outbound
+    /// bytes, such as TLS, between it and the socket, because direct writes would bypass that handler.
     ///
     /// - Parameter reader: the last handler of the pipeline; nil leaves all reads to the channel.
     /// - Returns: nil for a channel without a socket.
@@ -117,7 +117,7 @@ final class DirectSocket: ChannelOutboundHandler, BatchWriter {
         input.writeWithUnsafeMutableBytes(minimumWritableBytes: max(size, Self.inputBytes.lowerBound)) {
             [descriptor] room in
             let count = recv(descriptor, room.baseAddress, room.count, 0)
-            // Keep the error: the kernel reports it only once, so the channel would mistake a reset for a clean end.
+            // Save the error. The kernel reports it only once, so NIO's own read would mistake a reset for EOF.
             if count < 0, errno != EAGAIN, errno != EINTR { readError = errno }
             return max(0, count)
         }

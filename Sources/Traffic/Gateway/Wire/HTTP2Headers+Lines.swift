@@ -89,7 +89,7 @@ extension HTTP2Headers {
         name.withUTF8Buffer { append(name: UnsafeRawBufferPointer($0), value: value, indexing: indexing) }
     }
 
-    /// Adds the fields of valid HTTP/1.1 header lines. Their names are converted to lower case in `lines` too.
+    /// Appends the fields in `lines`, which must be valid HTTP/1.1 header lines. It lowercases their names in place.
     /// - Parameter indexing: returns the HPACK indexing for a field name, or nil to omit the field.
     mutating func append(lines: inout ByteBuffer, indexing: (UnsafeRawBufferPointer) -> Indexing?) {
         lines.withUnsafeMutableReadableBytes { text in

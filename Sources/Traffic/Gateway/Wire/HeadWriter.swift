@@ -1,7 +1,7 @@
 import NIOCore
 
-/// Collects the many short parts of a message head on the stack, since each write to a `ByteBuffer` has checks that
-/// cost ten times as much as copying a few bytes.
+/// Collects the many short parts of a message head in a stack buffer before writing them to a `ByteBuffer`. The checks
+/// in each `ByteBuffer` write cost ten times as much as copying a few bytes.
 struct HeadWriter: ~Copyable {
     /// The size of the stack buffer. Whenever it fills up, its contents are moved to `buffer`.
     static var capacity: Int { 1024 }

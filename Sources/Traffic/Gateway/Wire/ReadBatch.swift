@@ -11,7 +11,7 @@
     ///
     /// Reading through NIO costs about as much as all of the gateway's other work on a request. Making all system calls
     /// first and handling the input afterwards also keeps the handlers' code in the CPU's caches. The sockets stay
-    /// registered with NIO's selector, which handles what this class leaves: the end of a stream, the rest of a long
+    /// registered with NIO's selector, which handles the remaining cases: the end of a stream, the rest of a long
     /// message, and input that a handler does not accept yet.
     final class ReadBatch {
         /// The most sockets that one call of `read` serves.
@@ -41,21 +41,21 @@
             sockets[index] = socket
         }
 
-        /// Ends the registration of a socket that is still open.
+        /// Removes a socket that is still open from the epoll instance.
         func unregister(_ socket: DirectSocket) {
             epoll_ctl(epoll, EPOLL_CTL_DEL, socket.descriptor, nil)
         }
 
-        /// Removes a closed socket. Its epoll registration ends when all copies of the descriptor are closed too.
+        /// Forgets a closed socket. The kernel removes it from epoll once all duplicates of its descriptor are closed.
         func remove(_ socket: DirectSocket) {
             let index = Int(socket.descriptor)
             if index < sockets.count, sockets[index] === socket { sockets[index] = nil }
         }
 
-        /// Reads the sockets that have new input, without waiting, and passes it to their pipelines.
+        /// Reads the sockets that have new input, without waiting, and passes that input to their pipelines.
         ///
-        /// - Returns: the number of sockets that had input. It is 0 if any of them has unread input left, so that the
-        ///   caller yields to the selector, which reads the rest.
+        /// - Returns: the number of sockets that had input, or 0 if any socket may have more to read. A result of 0
+        ///   makes the caller yield to NIO's selector, which reads the rest.
         func read() -> Int {
             for index in 0..<max(0, Int(epoll_wait(epoll, events, CInt(Self.maxSockets), 0))) {
                 let descriptor = Int(apus_epoll_socket(events + index))

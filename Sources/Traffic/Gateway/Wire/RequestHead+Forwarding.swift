@@ -5,7 +5,7 @@ import NIOCore
 struct ForwardedFacts {
     var clientAddress: String
     var via: String
-    /// Whether the client's own `X-Forwarded-*` are kept.
+    /// Whether the client is a trusted proxy, whose `X-Forwarded-*` headers are kept.
     var trustsForwarded: Bool
     /// The instance's host and port, which replace a missing or empty `Host`.
     var instanceAuthority: String
@@ -23,12 +23,12 @@ struct ForwardedFacts {
     var isLocal = false
     /// The value of `apus-gateway-rules`, which tells the service which paths this request may not reach.
     var rules: String?
-    /// The complete value of `X-Forwarded-For`. With nil, `clientAddress` follows any trusted values of that header.
+    /// The complete value of `X-Forwarded-For`. If nil, `clientAddress` is appended to a trusted proxy's values.
     var forwardedFor: String?
 }
 
 extension RequestHead {
-    /// Writes the head for an instance: in origin form, and without hop-by-hop headers.
+    /// Writes the HTTP/1.1 head to send to an instance, with the target in origin form and no hop-by-hop headers.
     func write(to out: inout HeadWriter, _ facts: ForwardedFacts) {
         bytes.withUnsafeReadableBytes { out.writeBytes($0[Span(0, Int(methodSpan.end) + 1)]) }
         writeTarget(to: &out)
@@ -105,7 +105,7 @@ extension RequestHead {
 }
 
 extension Field {
-    /// Copies the lines whose kind `keeps` accepts, with one write for adjacent lines.
+    /// Copies the header lines whose kind `keeps` accepts. Adjacent lines are copied in a single write.
     @inline(__always)
     static func writeKept(
         _ fields: [Field], of bytes: UnsafeRawBufferPointer, to out: inout HeadWriter, keeps: (FieldKind) -> Bool

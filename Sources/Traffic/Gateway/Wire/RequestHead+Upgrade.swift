@@ -5,13 +5,13 @@ extension RequestHead {
     /// The `Upgrade` protocols that are never forwarded, as HTTP requests inside them would bypass the access rules.
     private static let declinedProtocols: Set<Substring> = ["h2", "h2c", "http", "tls"]
 
-    /// Whether the client offers to switch protocols. The parser sets it for WebSocket, and `noteUpgrade` for the rest.
+    /// Whether the client offers to switch protocols. The parser sets it for WebSocket, and `noteUpgrade` otherwise.
     var wantsUpgrade: Bool {
         get { wantsWebSocket }
         set { wantsWebSocket = newValue }
     }
 
-    /// The offered protocols that are passed on to the service.
+    /// The protocols in the client's `Upgrade` header that are forwarded to the service.
     var upgradeOffers: [String] {
         upgradeProtocols.filter { offer in
             offer.utf8.allSatisfy { ASCII.isToken($0) || $0 == ASCII.slash }

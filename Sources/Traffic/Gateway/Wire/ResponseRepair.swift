@@ -3,8 +3,8 @@ import NIOCore
 
 /// Repairs the responses of services that deviate from the syntax of HTTP/1.1.
 ///
-/// A head is rewritten and must then pass the strict parser, so a client only ever sees valid HTTP. Headers that frame
-/// the body are not repaired, and the connection is not reused, so no byte can end up in another response.
+/// A repaired head must still pass the strict parser, so a client only ever sees valid HTTP. To keep bytes from leaking
+/// into another response, body framing headers are never repaired, and the connection is not reused after a repair.
 struct ResponseRepair {
     private typealias Line = ArraySlice<UInt8>
 
@@ -15,7 +15,7 @@ struct ResponseRepair {
     /// Whether the current head has a line that ends with LF alone.
     var hasBareLineFeed: Bool { scanned > 0 }
 
-    /// Returns the length of a head whose lines end with LF or CR LF, once it is complete.
+    /// Returns the length of the head in `input`, whose lines may end with LF or CR LF; nil if it is incomplete.
     mutating func headLength(in input: ByteBuffer) -> Int? {
         let start = max(1, scanned)
         scanned = input.readableBytes
@@ -28,7 +28,7 @@ struct ResponseRepair {
         }
     }
 
-    /// Returns the head in strict syntax, or nil if its meaning is in doubt.
+    /// Returns the head in strict syntax, or nil if it is ambiguous and so cannot be repaired safely.
     mutating func rewrite(_ head: ByteBuffer) -> ByteBuffer? {
         wasNeeded = true
         scanned = 0
@@ -46,7 +46,8 @@ struct ResponseRepair {
         return out
     }
 
-    /// Recovers from an error of the chunked decoder `body` if a line ended with a bare LF. Returns true if it did.
+    /// Recovers from an error of the chunked decoder `body` that a bare LF caused, by feeding the decoder CR LF
+    /// instead. Returns whether the recovery succeeded.
     mutating func endChunkLine(of body: inout BodyDecoder, after input: ByteBuffer) -> Bool {
         var consumed = input
         consumed.moveReaderIndex(to: input.readerIndex - 1)

@@ -4,13 +4,13 @@ protocol BatchWriter: AnyObject {
     func writeBatch()
 }
 
-/// Defers writes until the event loop has read all ready sockets. One task performs them all, and a peer is woken once
-/// for many messages. While the loop is busy, that task keeps alternating between reads and writes.
+/// Defers writes until the event loop has read all ready sockets. One task then performs all the writes, so a peer is
+/// woken once for many messages. While the loop is busy, that task keeps alternating between reads and writes.
 final class WriteBatch {
     /// The most bytes that all `DirectSocket`s together keep here. Further bytes are written through the channels.
     static let capacity: Int = 256 << 10
 
-    /// The number of writers in one iteration from which the loop counts as busy, and so polls for more input itself.
+    /// With at least this many writers in one iteration, the loop counts as busy, and the batch also reads the sockets.
     static let busyWriters: Int = 4
     /// The number of reads after which the batch's task yields, so that the event loop can serve timers and sockets.
     static let maxReads: Int = 256
@@ -29,7 +29,7 @@ final class WriteBatch {
 
     deinit { storage.deallocate() }
 
-    /// Stores `bytes` directly after those in `earlier`. They stay valid until all writers have been called.
+    /// Appends `bytes` to the stored range `earlier`, moving it if needed. The storage is reset after all writers run.
     ///
     /// - Returns: the range in the storage of the earlier and the new bytes together; nil if there is no room.
     func store(_ bytes: UnsafeRawBufferPointer, after earlier: Range<Int>) -> Range<Int>? {

@@ -19,11 +19,11 @@ extension SQLConnection {
     /// let outcomes = try connection.barrier(each: debits.map(\.call)) { index in balances.take(debits[index]) }
     /// ```
     ///
-    /// The result is the same as with a transaction and `barrier(_:)` for each call. Several calls may concern one
-    /// branch. The database needs `Barrier.migrations`.
+    /// The result is the same as if each call ran `barrier(_:)` in its own transaction. Several calls may belong to the
+    /// same branch. The database needs `Barrier.migrations`.
     ///
-    /// - Parameter accept: gets the index of each call whose work must be done. Return false to reject an action or a
-    ///   try; with `barrier(_:)` you would throw instead.
+    /// - Parameter accept: gets the index of each call whose work must be done. Return false to decline an action or
+    ///   a TCC try. This corresponds to throwing in a transaction that called `barrier(_:)`.
     /// - Returns: one outcome for each call.
     /// - Throws: `SQLError`, and what `accept` throws.
     public func barrier(
@@ -38,7 +38,7 @@ extension SQLConnection {
         each calls: [BranchCall], prepare: ([Int]) throws -> Void, accept: (Int) throws -> Bool
     ) throws -> [BarrierOutcome] {
         var rows: [BarrierRow] = []
-        // IDs are compared by bytes, as in the database. `String` treats canonically equivalent IDs as equal.
+        // Key by bytes, as the database does. `String` would treat different Unicode forms of an ID as equal.
         var positions: [[UInt8]: Int] = [:]
         let lookups = calls.map { call -> Result<Int, BarrierError> in
             do throws(BarrierError) { try call.validate() } catch { return .failure(error) }

@@ -12,7 +12,7 @@ final class EndpointLocator {
     let healthScope: HealthTable.Scope?
     /// Whether any of the latest instances had a DNS name as its host.
     private(set) var hasNames: Bool = false
-    /// Whether all endpoints failed their health check, and get requests anyway because the check has `failsOpen`.
+    /// Whether all endpoints are unhealthy, but get requests anyway because the health check sets `failsOpen`.
     private(set) var isFailingOpen: Bool = false
 
     init(_ plan: UpstreamCluster, worker: Worker) {
@@ -35,7 +35,7 @@ final class EndpointLocator {
         return targets
     }
 
-    /// Returns the endpoints of one instance, without their health.
+    /// Returns the endpoints of `instance`, one for each address to be used, without applying health check results.
     func resolve(_ instance: ServiceInstance) -> [UpstreamTarget] {
         var target = UpstreamTarget(instance: instance)
         guard isNamed(instance) else { return identified(target).map { [$0] } ?? [] }
@@ -48,7 +48,7 @@ final class EndpointLocator {
         let ipv6: [IPAddress] = all.filter { !$0.isIPv4 }
         let addresses: [IPAddress] = ipv6.count == all.count ? all : all.filter(\.isIPv4)
         if !plan.zoneShares.isEmpty, !addresses.isEmpty {
-            // Divide the weight among the addresses, so that a zone's share of traffic does not grow with their number.
+            // Split the instance's weight among its addresses, so that more addresses do not raise its zone's share.
             target.instance.weight = (instance.weight + addresses.count - 1) / addresses.count
         }
         return addresses.enumerated().compactMap { index, address in
@@ -60,7 +60,8 @@ final class EndpointLocator {
 
     private func isNamed(_ instance: ServiceInstance) -> Bool { !plan.isPassthrough && HostPort.isName(instance.host) }
 
-    /// Adds the SPIFFE ID that the endpoint must present in mutual TLS. Returns nil if it must not be called now.
+    /// Adds the SPIFFE ID that the endpoint must present in mutual TLS. Returns nil to exclude the endpoint: it does
+    /// not satisfy the cluster's `meshPeers`, or the gateway has no certificate yet.
     private func identified(_ target: UpstreamTarget) -> UpstreamTarget? {
         guard let tls = worker.settings.mutualTLS else { return plan.meshPeers == nil ? target : nil }
         var identity: String? = target.instance.metadata[MutualTLS.metadataKey]
@@ -70,7 +71,7 @@ final class EndpointLocator {
             }
         }
         guard let named = identity ?? plan.meshPeers?.assumed else { return plan.meshPeers == nil ? target : nil }
-        // Omit the endpoint until the gateway has its own certificate, or failed handshakes would get it ejected.
+        // Omit the endpoint until the gateway has a certificate. Handshakes would fail and get the endpoint ejected.
         guard let own = tls.identity else { return nil }
         let trustDomain = own.trimmingPrefix("spiffe://").prefix { $0 != "/" }
         func complete(_ id: String) -> String { id.hasPrefix("/") ? "spiffe://\(trustDomain)\(id)" : id }

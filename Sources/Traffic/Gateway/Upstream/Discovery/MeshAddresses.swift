@@ -37,8 +37,8 @@ final class MeshAddresses: Sendable {
 }
 
 extension ServiceDirectory {
-    /// Returns the instances of a service. Members of the mesh register without their namespace, so `payment.shop`
-    /// also means the instances of `payment` whose identity is in `shop`.
+    /// Returns the instances of a service. Mesh services register without their namespace, so if no instance is found
+    /// for `payment.shop`, this returns the instances of `payment` whose SPIFFE ID has the namespace `shop`.
     package func instances(named name: String) -> [ServiceInstance] {
         let exact: [ServiceInstance] = instances(of: name)
         guard exact.isEmpty, let dot = name.lastIndex(of: ".") else { return exact }

@@ -3,7 +3,7 @@ import CoreMetrics
 import Logging
 import NIOCore
 
-/// The latest addresses of the DNS names that a gateway's endpoints have, shared by its event loops.
+/// Caches the IP addresses of the DNS names of a gateway's endpoints. All event loops share it.
 ///
 /// Reading never blocks: it returns the cached addresses, and starts a background lookup if they are out of date.
 /// Connection pools read their names at least once a second, so the addresses stay current even without requests.
@@ -73,7 +73,7 @@ final class NameCache: Sendable {
         var found: [IPAddress] = []
         var failure: String?
         do {
-            // Sort the addresses, because name servers rotate them, which must not count as a change.
+            // Name servers rotate the addresses. Sort them, so that a different order does not count as a change.
             found = Array(
                 Set(try await resolver.addresses(name)).sorted { $0.bits < $1.bits }.prefix(Self.maxAddresses))
             if found.isEmpty { failure = "the name has no address" }

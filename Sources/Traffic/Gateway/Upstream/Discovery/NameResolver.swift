@@ -19,7 +19,7 @@ package struct NameResolver: Sendable {
     /// Dedicated threads for lookups, so that an unresponsive name server cannot block the threads that do file I/O.
     private static let queue: BlockingQueue = BlockingQueue("apus-dns", count: maxConcurrentLookups)
 
-    /// Uses `getaddrinfo`, and with it `/etc/hosts` and the search domains.
+    /// The system's resolver, `getaddrinfo`, which also consults `/etc/hosts` and the search domains.
     package static let system: NameResolver = NameResolver { name in try await queue.run { try lookUp(name) } }
 
     /// Returns the IP addresses of `name`, in any order.

@@ -4,7 +4,7 @@ import NIOCore
 
 /// Probes one endpoint at intervals, one probe at a time, and publishes its health in the `HealthTable`.
 final class EndpointMonitor: AlarmTarget {
-    /// The endpoint to probe. Its mesh identity may change, but its location does not.
+    /// The endpoint to probe. Its mesh identity may change, but its host, port and address do not.
     var target: UpstreamTarget
     /// The pool that opens the connections. A reload replaces it, so that probes use the current certificates.
     var pool: UpstreamPool

@@ -3,9 +3,10 @@ import ApusPrimitives
 import ApusTraffic
 import NIOCore
 
-/// One health probe of one endpoint. It opens a new connection, so it also tests that the endpoint accepts them.
+/// One health probe of one endpoint. Each probe opens a new connection, so it also tests that connecting works.
 final class EndpointProbe: AlarmTarget {
-    /// The most response bytes that a probe reads. It reads a shorter response fully, so closing causes no TCP reset.
+    /// The maximum number of response bytes that a probe reads. Up to this size, the response is read to its end,
+    /// because closing a socket with unread bytes would send a TCP reset.
     static let maxResponseBytes: Int = 32 << 10
 
     let scope: HealthTable.Scope

@@ -12,13 +12,13 @@ final class HTTP2ProbeHandler: HTTP2Driver {
     private let probe: EndpointProbe
     /// The request headers; nil once they have been sent.
     private var request: HTTP2Headers?
-    /// The gRPC request; nil for a `GET`.
+    /// The body of the gRPC request; nil for a `GET`.
     private let message: ByteBuffer?
     private var status: Int?
     private var grpcStatus: Int?
     private var body: [UInt8] = []
 
-    /// - Parameter lines: further fields, in the form of HTTP/1.1.
+    /// - Parameter lines: additional request headers, as HTTP/1.1 header lines.
     init(_ probe: EndpointProbe, host: String, lines: String, channel: any Channel) {
         var path: String = "/grpc.health.v1.Health/Check"
         var fields = ByteBuffer(string: lines)

@@ -30,9 +30,9 @@ final class HealthChecker: AlarmTarget {
     /// Switches to the pools of a new configuration. Endpoints that remain keep their health and their schedule.
     func follow(_ pools: [UpstreamPool]) {
         self.pools = pools
-        // Only add monitors now. Other event loops may still use the old pools, so the next `sync` stops the old ones.
+        // Leave obsolete monitors running until the next `sync`, because other event loops may still use the old pools.
         _ = startMonitors()
-        // A new monitor inherits its endpoint's health from the previous check. Reload, so that the pools apply it.
+        // A new monitor starts with its endpoint's health under the old configuration. Reload the pools to apply it.
         for set in pools.flatMap(\.allSets) { set.reload(at: .now()) }
         schedule()
     }
@@ -60,7 +60,7 @@ final class HealthChecker: AlarmTarget {
         updateGauges()
     }
 
-    /// Starts a monitor for each new endpoint, and returns all endpoints that the pools have now.
+    /// Starts a monitor for each new endpoint. Returns the keys of all current endpoints, both new and existing.
     private func startMonitors() -> Set<Key> {
         var wanted: Set<Key> = []
         for pool in pools {

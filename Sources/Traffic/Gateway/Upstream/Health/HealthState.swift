@@ -1,6 +1,5 @@
 import ApusTraffic
 
-/// The health of one endpoint, as its probes have shown it.
 struct HealthState: Hashable, Sendable {
     /// Whether the endpoint is healthy; nil until a probe has ended, unless the state was inherited from another check.
     private(set) var isHealthy: Bool?
@@ -15,7 +14,7 @@ struct HealthState: Hashable, Sendable {
         failure = previous?.failure
     }
 
-    /// - Parameter failure: nil if the probe passed.
+    /// Records a probe's result, where a nil `failure` means that the probe passed.
     mutating func record(failure: String?, by check: UpstreamHealthCheck) {
         let passed = failure == nil
         self.failure = failure

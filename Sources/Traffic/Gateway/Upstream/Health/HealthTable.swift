@@ -1,10 +1,10 @@
 import ApusPrimitives
 import ApusTraffic
 
-/// The results of a gateway's health checks. One event loop writes them, and all read them.
+/// The results of a gateway's health checks. One event loop writes them, and all event loops read them.
 final class HealthTable: Sendable {
-    /// The settings that decide the result of a probe. Routes, subsets and failover tiers with the same scope share
-    /// their probes.
+    /// The settings that determine a probe's result. Pools with equal scopes, such as those of different routes,
+    /// subsets or failover tiers of one service, share the probes of an endpoint.
     struct Scope: Hashable, Sendable {
         let service: String
         let check: UpstreamHealthCheck
@@ -30,13 +30,13 @@ final class HealthTable: Sendable {
     /// Returns the health of each endpoint in `scope`, keyed by `UpstreamTarget.location`.
     func states(in scope: Scope) -> [String: HealthState] { table.withLock { $0[scope] } ?? [:] }
 
-    /// Returns the state of an endpoint in any scope, preferably an unhealthy one.
+    /// Returns an endpoint's state under any health check that has a result for it. An unhealthy result wins.
     func anyState(at location: String) -> HealthState? {
         let states: [HealthState] = table.withLock { $0.values.compactMap { $0[location] } }
         return states.first { $0.isHealthy == false } ?? states.first { $0.isHealthy == true }
     }
 
-    /// - Parameter state: nil removes the endpoint.
+    /// Stores an endpoint's health, or removes the endpoint from `scope` if `state` is nil.
     func set(_ state: HealthState?, at location: String, in scope: Scope) {
         table.withLock { table in
             table[scope, default: [:]][location] = state
