@@ -1,6 +1,6 @@
 import Foundation
 
-/// What reflection tells of health and of itself: a FileDescriptorSet, which scripts/generate-grpc writes.
+/// The `FileDescriptorSet` that describes the gRPC health and reflection services. scripts/generate-grpc writes it.
 enum StandardDescriptors {
     static let bytes = Array(Data(base64Encoded: text, options: .ignoreUnknownCharacters) ?? Data())
 
