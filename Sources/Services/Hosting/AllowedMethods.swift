@@ -4,7 +4,7 @@ import Hummingbird
 struct AllowedMethods: Sendable {
     private let responder: RouterResponder<ServiceContext>
 
-    /// Builds a second router whose handlers return each path's methods, so that paths match as in the real router.
+    /// Builds a second router, which matches paths like the real one. Each handler returns its path's HTTP methods.
     init(_ routes: [Router<ServiceContext>.RouteDescription]) {
         var paths: [(path: RouterPath, methods: Set<String>)] = []
         for route in routes {
@@ -22,7 +22,7 @@ struct AllowedMethods: Sendable {
         responder = router.buildResponder()
     }
 
-    /// Returns the methods of the request's path; empty if there is no such path.
+    /// Returns the HTTP methods that the request's path supports; empty if no route has that path.
     func methods(at request: Request, context: ServiceContext) async -> [String] {
         var head = request.head
         head.method = .get

@@ -51,7 +51,6 @@ struct RequestMetrics: Sendable {
         }.recordNanoseconds(took.nanoseconds)
     }
 
-    /// Returns the duration timer for the RPC method named `call` on the protocol `wire`.
     func timer(call: String, wire: String, status: Int) -> Timer {
         Timer(
             label: Self.callDuration,

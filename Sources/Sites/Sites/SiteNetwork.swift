@@ -65,7 +65,7 @@ public final class SiteNetwork: Service {
     /// The failover drill that is in progress at this process's site, if any.
     public var drill: SiteDrill? { state.withLock { $0.drill } }
 
-    /// Probes until graceful shutdown or cancellation.
+    /// Probes the endpoints of the sites until graceful shutdown or cancellation.
     ///
     /// - Throws: `SiteError` `.invalidRequest` if the map lacks the local site.
     public func run() async throws {
@@ -86,7 +86,7 @@ public final class SiteNetwork: Service {
         }
     }
 
-    /// The wall-clock time, in microseconds since 1970.
+    /// The wall-clock time in microseconds since 1970, plus the simulated clock skew `clockError`.
     var microseconds: Int64 { Int64(Date().timeIntervalSince1970 * 1e6) + settings.clockError.nanoseconds / 1000 }
 
     var otherSites: [String] { map.sites.map(\.name).filter { $0 != local } }

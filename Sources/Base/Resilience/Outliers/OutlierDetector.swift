@@ -10,9 +10,9 @@ public struct OutlierPermit: Hashable, Sendable {
 /// Why a host was ejected.
 public enum EjectionReason: Hashable, Sendable {
     case failuresInARow(Int)
-    /// The first call after an ejection failed.
+    /// The host failed its trial call, which is the first call after an ejection.
     case probe
-    /// The host's success rate, and the limit that it fell below.
+    /// The host's success rate was below `limit`, a threshold that is computed from the rates of the healthy hosts.
     case successRate(Double, limit: Double)
 }
 
@@ -20,8 +20,8 @@ public enum EjectionReason: Hashable, Sendable {
 ///
 /// This follows Envoy's outlier detection and slow start. A host is ejected after consecutive failures, or if its
 /// success rate is several standard deviations below the mean. Repeated ejections last longer, and only a share of the
-/// hosts can be out. A returning host must pass one probe, and then regains its weight gradually. This is a pure value
-/// with constant state per host. Once per interval, `record` scans all hosts.
+/// hosts can be ejected. A returning host must pass one trial call (probe), and then regains its weight gradually. This
+/// is a value type that keeps a fixed amount of state per host. Once per interval, `record` scans all hosts.
 public struct OutlierDetector<Host: Hashable & Sendable>: Sendable {
     public typealias Configuration = OutlierConfiguration
     public typealias Permit = OutlierPermit
@@ -29,8 +29,8 @@ public struct OutlierDetector<Host: Hashable & Sendable>: Sendable {
     /// How a call ended.
     public enum Outcome: Hashable, Sendable {
         case success
-        /// The host returned an error. Errors eject at most `maxEjectedShare` of the hosts, because one bad request
-        /// that is sent often enough could otherwise eject them all.
+        /// The host returned an error. Errors can eject `maxEjectedShare` of the hosts, or one host if that is more.
+        /// Without this cap, one bad request that is sent often enough could eject all hosts.
         case failure
         /// The host did not respond. This outcome ignores `maxEjectedShare`, and can eject all hosts but one.
         case unreachable
@@ -102,7 +102,7 @@ public struct OutlierDetector<Host: Hashable & Sendable>: Sendable {
 
     /// Records the outcome of a call.
     ///
-    /// - Returns: the hosts that were just ejected, by this outcome or by the comparison at the end of an interval.
+    /// - Returns: the hosts that were just ejected, by this outcome or by the periodic comparison of success rates.
     @specialized(where Host == Int)
     public mutating func record(_ host: Host, _ permit: Permit, _ outcome: Outcome, at now: MonotonicTime) -> [Ejection]
     {

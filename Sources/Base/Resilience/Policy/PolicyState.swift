@@ -31,8 +31,8 @@ struct PolicyState: Sendable {
     }
 
     /// Tries to admit a new call without waiting. `outer` is the caller's deadline. If `call.isAdmitted` is false
-    /// afterwards, the call must wait for a bulkhead permit. If it has a rate-limit `reservation`, it must first wait
-    /// until that is due, and then call `takeLimitPermit`.
+    /// afterwards, the call must wait for a bulkhead permit. Before that, a call that got a rate-limit `reservation`
+    /// must wait until the reserved time, and then run `takeLimitPermit`.
     mutating func arrive(
         _ call: inout PolicyCall, _ outer: Deadline?, at now: MonotonicTime
     ) throws(PolicyRejection) {
@@ -103,7 +103,8 @@ struct PolicyState: Sendable {
         return nil
     }
 
-    /// Takes a permit from each enabled breaker. `failure`, the last attempt's error, becomes a rejection's `cause`.
+    /// Takes a permit from each enabled breaker. If one rejects the call, the rejection's `cause` is `failure`, which
+    /// is the previous attempt's error.
     mutating func askBreakers(
         after failure: (any Error)?, at now: MonotonicTime
     ) throws(PolicyRejection) -> PolicyCall.BreakerPermits {
@@ -114,7 +115,7 @@ struct PolicyState: Sendable {
             }
             if let permit = try breaker.part?.acquire(at: now) { permits.breaker = breaker.tag(permit) }
         } catch {
-            // `adaptive` may have issued a permit before `breaker` rejected the call. Release it without counting it.
+            // If `adaptive` issued a permit before `breaker` rejected the call, release the permit as `.ignored`.
             _ = record(permits, .ignored, at: now)
             var error = error
             error.cause = failure

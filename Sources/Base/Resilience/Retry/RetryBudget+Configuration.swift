@@ -5,7 +5,8 @@ extension RetryBudget {
     public struct Configuration: Hashable, Sendable {
         /// The retries allowed per first attempt: 0 to 10. For example, 0.2 allows one retry for every five calls.
         public let share: Double
-        /// The retries allowed per second on top of `share`: 0 to 10,000. A burst may use a whole `window`'s allowance.
+        /// The retries allowed per second on top of `share`: 0 to 10,000. They are counted per `window`, so 10 per
+        /// second with a 10 s window allows a burst of 100 retries.
         public let floorPerSecond: Double
         /// The period over which calls and retries are counted: 1 s to an hour.
         public let window: Duration

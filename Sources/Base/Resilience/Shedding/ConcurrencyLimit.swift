@@ -3,11 +3,11 @@ public import ApusPrimitives
 /// An adaptive limit on concurrent requests, which admits only as many as can run without long queueing.
 ///
 /// It combines the gradient of Netflix's concurrency-limits (`Gradient2Limit`, 2018) with the measured baseline of
-/// Envoy's adaptive concurrency. The limit doubles until queueing first appears. After that, each adjustment multiplies
-/// the limit by `min(1, tolerance × baseline ÷ current latency)` and adds the limit's square root as headroom. The
-/// baseline is the latency without queueing, and is measured whenever less than half of the limit is in use. Under more
-/// load, queueing would inflate it, so an occasional probe halves the limit until the latency is steady, and measures
-/// the baseline then. This type is a plain value whose owner passes in the time.
+/// Envoy's adaptive concurrency. The limit doubles until queueing first appears. After that, each adjustment moves it
+/// towards `limit × gradient + √limit`. The gradient is `tolerance × baseline ÷ current latency`, clamped to 0.5...1.
+/// The baseline is the latency without queueing. It is measured whenever less than half of the limit is in use. Under
+/// more load, an occasional probe halves the limit until the latency is steady, so that queueing does not inflate the
+/// baseline. This is a value type, and its owner passes in the time.
 ///
 /// Call `acquire` before each request and `release` once after it, even if it failed. `Locked<ConcurrencyLimit>.run`
 /// does both.
@@ -22,7 +22,7 @@ public struct ConcurrencyLimit: Sendable {
         case ignored
     }
 
-    /// Permission for one request.
+    /// Permission to run one request. Pass it to `release` when the request ends.
     public struct Permit: Hashable, Sendable {
         let started: MonotonicTime
         /// The number of the baseline measurement (`Probe`) that was running when the request was admitted; 0 if none.
@@ -54,7 +54,7 @@ public struct ConcurrencyLimit: Sendable {
     struct Probe: Sendable {
         let number: UInt64
         var limit: Int
-        /// `loaded` is the latency before the probe first halved the limit. `last` is that before the latest halving.
+        /// The latency before the probe's first halving of the limit (`loaded`), and before its latest one (`last`).
         let loaded: Duration?
         let last: Duration?
     }
@@ -66,7 +66,7 @@ public struct ConcurrencyLimit: Sendable {
     public internal(set) var inFlight = 0
     /// The latency without a queue, as last measured; nil before the first measurement.
     public internal(set) var baseline: Duration?
-    /// The median latency of the last window; nil before there was one.
+    /// The median latency of the last measurement window; nil until a window has measured one.
     public internal(set) var latency: Duration?
     /// The latency that is always acceptable: the limit is not lowered because of a latency below it. This suits a
     /// callee that batches its work, where queued requests make the batches larger.
@@ -130,7 +130,7 @@ public struct ConcurrencyLimit: Sendable {
     @discardableResult
     public mutating func release(_ permit: Permit, _ outcome: Outcome, at now: MonotonicTime) -> Int? {
         inFlight = max(inFlight - 1, 0)
-        // While `probe` measures the latency under a lowered limit, ignore requests that were admitted before it began.
+        // A probe measures the latency under its lowered limit, so it ignores requests admitted before it began.
         guard outcome != .ignored, probe == nil || permit.probe == probe?.number else { return nil }
         if outcome == .dropped {
             window.dropped += 1

@@ -243,7 +243,7 @@ struct AccessControlService: Sendable {
 }
 
 extension EtcdError {
-    /// etcd 3.5 returns this error without a specific status code.
+    /// The code is `.unknown` because etcd 3.5 gives this error no specific status code.
     static let passwordForUserWithoutPassword = EtcdError(
         .unknown, "auth: authentication failed, password was given for no password user")
 }

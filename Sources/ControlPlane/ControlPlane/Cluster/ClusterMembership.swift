@@ -23,7 +23,6 @@ struct ClusterMembership: Hashable, Sendable {
     private(set) var members: [Member]
     /// The IDs of removed members, oldest removal first.
     var removed: [UInt64] = []
-    /// The target version of the downgrade in progress, if any.
     var downgradeTarget: String?
 
     init(_ members: [Member] = []) {

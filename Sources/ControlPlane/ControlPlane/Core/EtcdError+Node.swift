@@ -23,7 +23,6 @@ extension EtcdError {
             }
     }
 
-    /// Runs a gRPC method's body, and rethrows an `EtcdError` as the status of the call.
     static func asStatus<Value>(_ body: () async throws -> Value) async throws -> Value {
         do {
             return try await body()

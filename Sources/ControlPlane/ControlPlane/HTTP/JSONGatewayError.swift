@@ -9,7 +9,7 @@ struct JSONGatewayError {
     let code: GRPCCode
     let message: String
 
-    /// Converts an error. As in etcd, invalid JSON gets the code `invalidArgument`, or `unknown` if `isStream` is set.
+    /// Converts an error. As in etcd, invalid JSON is `unknown` in a stream, and `invalidArgument` in a unary call.
     init(_ error: any Error, isStream: Bool = false) {
         switch error {
         case let error as JSONValueScanner.SyntaxError:

@@ -27,7 +27,6 @@ enum ReadinessCheck: String, CaseIterable, Sendable {
         return [check]
     }
 
-    /// Runs the check on `member`. If the check fails, throws an error that gives the reason.
     func run(_ member: LocalMember) async throws {
         switch self {
         case .dataCorruption:

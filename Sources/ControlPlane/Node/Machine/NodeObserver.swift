@@ -18,6 +18,7 @@ public protocol NodeObserver<Machine>: AnyObject, Sendable {
 
     /// Handles a `ReplicatedNode.askLeader` request from any node. It is only called on the leader.
     ///
-    /// - Parameter reply: Call it once, on any thread, now or later, before `NodeSettings.timeoutTicks` have passed.
+    /// - Parameter reply: Call it once, on any thread, now or later. The sender times out after
+    ///   `NodeSettings.timeoutTicks`.
     func answer(_ request: [UInt8], _ reply: @escaping @Sendable (Result<[UInt8], NodeError>) -> Void)
 }

@@ -18,7 +18,7 @@ extension Raft {
 
     private mutating func forward(_ commands: [Bytes]) throws(RaftError) -> Proposed {
         guard let leader else { throw RaftError(.noLeader, "no known leader in term \(term)") }
-        // Until the term is on disk, `send` holds messages in memory with no byte limit, so reject proposals meanwhile.
+        // `send` holds messages in memory until the term is on disk. Nothing limits their size, so reject proposals.
         guard isVoteDurable else { throw RaftError(.busy, "term \(term) is not on disk yet", leader: leader) }
         send(.proposal(commands), to: leader)
         return .forwarded(to: leader)
@@ -112,7 +112,8 @@ extension Raft {
         return true
     }
 
-    /// Sends each follower a heartbeat, with the commit index capped at the last index that the follower acknowledged.
+    /// Sends each follower a heartbeat. Its commit index is capped at the follower's `matchIndex`, because the
+    /// follower's later entries may be missing or differ from the leader's.
     mutating func heartbeat() {
         let round = reads.startRound(tick: ticks, index: hasCommittedInTerm ? commitIndex : nil)
         for peer in peers where peer.id != id {
@@ -162,7 +163,7 @@ extension Raft {
         releaseConfirmedReads()
     }
 
-    /// Resends to a follower that responds to heartbeats but acknowledges no new entries, as an append may be lost.
+    /// Calls `resend` if the follower is not replicating, or has acknowledged no new entry since the last heartbeat.
     private mutating func resendIfStalled(_ position: Int) {
         let match = peers[position].matchIndex
         let isStuck = peers[position].matchAtHeartbeat == match
@@ -170,8 +171,8 @@ extension Raft {
         if isStuck || !peers[position].isReplicating { resend(position) }
     }
 
-    /// Recovers from a possibly lost append. A follower in the `probe` state is sent its last append again. One in
-    /// `replicate` with unacknowledged entries is sent an empty append, which it rejects if it lacks any of them.
+    /// Recovers from a possibly lost append. In the `probe` state, this repeats the last append. In `replicate`, it
+    /// sends an empty append if entries are unacknowledged. The follower rejects that append if it lacks an entry.
     mutating func resend(_ position: Int) {
         switch peers[position].state {
         case .snapshot: break

@@ -31,7 +31,7 @@ final class ClientConnection: HTTP2Driver, @unchecked Sendable {
     private var isGoingAway = false
     private var isOver = false
     private var failure: (any Error)?
-    /// No call on this connection has an earlier deadline than this, so `endLateCalls` need not run before it.
+    /// A lower bound on the deadlines of this connection's calls. `endLateCalls` need not run before this time.
     var earliestDeadline = MonotonicTime.distantFuture
 
     init(
@@ -140,7 +140,7 @@ final class ClientConnection: HTTP2Driver, @unchecked Sendable {
         switch post {
         case .start(let call): start(call)
         case .cancel(let call):
-            // Ignore a cancellation that arrives before the call's `.start`; the caller posts it again afterwards.
+            // Ignore a `.cancel` that arrives before the call's `.start`. The calling task posts another one later.
             guard call.isStarted else { return }
             cancel(call, GRPCError(.cancelled, "the call was cancelled", cause: CancellationError()))
         case .outgoing(let call):

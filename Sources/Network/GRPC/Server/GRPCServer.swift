@@ -151,7 +151,6 @@ public final class GRPCServer: Service {
 }
 
 extension ServerConnection {
-    /// Makes `channel` a connection of the server, or closes it when there are too many.
     static func add(to channel: any Channel, _ core: ServerCore) throws {
         guard core.admit(channel) else {
             channel.close(promise: nil)

@@ -22,8 +22,8 @@ package struct HostMesh: Sendable {
         /// Receives the response changes that `HostMesh.decide` asks for; nil unless the request came by HTTP.
         package var reply: Locked<Reply>?
 
-        /// A copy of the call with the empty path segments removed, or nil if there are none. The router skips empty
-        /// segments, so a rule for `/admin` must also apply to `/admin/`.
+        /// A copy of the call without empty path segments, or nil if the path has no empty segment. The router skips
+        /// empty segments, so a rule for `/admin` must also apply to `/admin/`.
         var asRouted: Call? {
             let path = target.utf8.prefix { $0 != UInt8(ascii: "?") }
             let routed = "/" + path.split(separator: UInt8(ascii: "/")).map(Substring.init).joined(separator: "/")
@@ -38,9 +38,9 @@ package struct HostMesh: Sendable {
     package struct Reply: Sendable {
         package typealias HeaderEdits = (removed: [String], added: [(name: String, value: String)])
 
-        /// The headers that are added to any response.
+        /// The headers to add to the response, whether the request is allowed or denied.
         package var headers: [(name: String, value: String)] = []
-        /// Returns further header changes. Its argument checks whether the response has a header of a given name.
+        /// Returns further header changes. `has(name)` tells the closure whether the response has the header `name`.
         package var headerEdits: (@Sendable (_ has: (String) -> Bool) -> HeaderEdits)?
         /// The response to send for a denied request, instead of the default `Problem`.
         package var denial: (status: Int, body: [UInt8])?

@@ -6,7 +6,7 @@ public struct RPCCall<Input: Sendable>: Sendable {
     public let input: Input
     /// The caller's verified SPIFFE ID; nil outside the service mesh. See `CallingWorkload.id`.
     public let caller = CallingWorkload.id
-    /// The user or program that made the call. `Caller.current` is anonymous in a batch handler.
+    /// The user or program that made the call. Use this in a batch handler, where `Caller.current` is anonymous.
     public let principal: Caller = .current
     /// The priority that the caller sent.
     public let priority = RequestPriority.current

@@ -6,13 +6,13 @@ struct RPCMethodTable: Sendable {
         handlers = Dictionary(services.flatMap(\.handlers).map { ($0.signature.name, $0) }) { first, _ in first }
     }
 
-    /// The hash of each method's name and its input and output schemas, in ascending order.
+    /// One hash per method, sorted in ascending order. Each covers the method's name and its input and output schemas.
     var fingerprints: [UInt64] { handlers.map { $1.fingerprint.combined(with: $0) }.sorted() }
 
     subscript(name: String) -> RPCHandler? { handlers[name] }
 
-    /// - Throws: 501 for an unknown method (a 404 would look like a "not found" from the method's handler). Throws 400
-    ///   for a streaming call (`withStreams`) of a unary method, or a unary call of a streaming method.
+    /// - Throws: 400 if `withStreams` is set for a unary method, or is not set for a streaming method. 501 for an
+    ///   unknown method, because a 404 would look like a "not found" from the method's handler.
     func find(_ name: String, withStreams: Bool) throws(Problem) -> RPCHandler {
         guard let handler = handlers[name] else {
             throw Problem(

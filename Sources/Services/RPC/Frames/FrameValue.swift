@@ -61,7 +61,7 @@ struct FrameValue: RPCPayload {
         return try marked(.protobuf, message)
     }
 
-    /// Encodes a call's input. An encoding error is thrown as `Problem` 400, so it does not count as a server failure.
+    /// Encodes a call's input. An encoding error becomes a `Problem` 400, so that it is not blamed on the server.
     static func input(_ value: some Encodable, of method: String, byName: Bool) throws -> ByteBuffer {
         do { return try encode(value, byName: byName) } catch {
             throw Problem.badRequest("The input of \(method) cannot be encoded: \(error).")

@@ -40,7 +40,7 @@ package final class LocalEndpoint: Sendable {
     /// - Throws: `CancellationError`.
     package func waitUntilDrained() async throws { try await drained.value }
 
-    /// - Returns: nil if the endpoint is closed.
+    /// Calls the method `name` and returns its output, or returns nil if the endpoint is closed.
     /// - Throws: the `Problem` of the handler, `CancellationError`.
     @inline(__always)
     func call<Input: Encodable, Output>(_ name: String, _ input: Input, returning output: Output.Type) async throws -> (
@@ -80,7 +80,8 @@ package final class LocalEndpoint: Sendable {
 }
 
 private final class LocalMethods: Sendable {
-    /// A method whose input and output contain no class references, so they need not be encoded to make a copy.
+    /// A method whose input and output contain no class references. The caller and the handler cannot share mutable
+    /// state through such values, so they are passed without encoding.
     private struct Direct {
         let input: ObjectIdentifier
         let output: ObjectIdentifier
@@ -91,7 +92,7 @@ private final class LocalMethods: Sendable {
     private static let skipped: any Error = Problem(status: 500, detail: "A middleware did not run the call.")
 
     private let methods: RPCMethodTable
-    /// The methods whose values are passed without encoding. A linear search by type is faster than hashing a name.
+    /// An array, because a linear search by input and output type is faster than hashing the method's name.
     private let direct: [Direct]
 
     init(_ services: [RPCService]) {

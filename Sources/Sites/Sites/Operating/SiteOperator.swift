@@ -14,7 +14,7 @@ public struct SiteOperator: Sendable {
         self.map = map
     }
 
-    /// Queries all endpoints concurrently. The result names those that do not respond.
+    /// Queries the status of all endpoints concurrently. The result also lists the endpoints that did not respond.
     public func survey() async -> SiteSurvey { await withLinks { await survey($0).survey } }
 
     /// Returns the service instances of every site, as known to the one site that is asked.

@@ -27,7 +27,7 @@ struct AccessState: Sendable {
         return filters
     }
 
-    /// Returns the state for a new configuration. It has no effect until `takeOver` is called.
+    /// Returns the state for a new configuration. Counters that it reuses keep their old limits until `takeOver` runs.
     func prepared(for routes: GatewayPolicy, _ settings: GatewaySettings, logger: Logger) throws(GatewayError) -> Self {
         var next = AccessState(time: time)
         next.identityHeaders.formUnion(routes.listenerPolicies.providers.values.flatMap(\.check.reservedHeaders))
@@ -58,7 +58,6 @@ struct AccessState: Sendable {
         }
     }
 
-    /// Validates and returns the distinct access policies that the routes use.
     static func policies(of routes: GatewayPolicy, _ settings: GatewaySettings) throws(GatewayError) -> [AccessPolicy] {
         var (seen, limits) = (Set<AccessPolicy>(), [String: RateLimit]())
         let policies = routes.routes.compactMap { $0.options.access ?? settings.access }.filter {

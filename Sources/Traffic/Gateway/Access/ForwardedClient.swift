@@ -15,7 +15,8 @@ final class ForwardedClient {
     private(set) var isSecure: Bool?
     private(set) var authority: String?
     private(set) var port: Int?
-    /// True if the peer is trusted because `trustedProxies` lists it; false if no such list is configured.
+    /// Whether `trustedProxies` lists the peer that sent the request. If false, no list is configured and every peer is
+    /// trusted, so `address` may be forged.
     let isListed: Bool
 
     /// Parses the forwarding headers in `head`. Returns nil if they say nothing about a client.

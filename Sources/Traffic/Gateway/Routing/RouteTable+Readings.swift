@@ -62,8 +62,8 @@ extension RouteTable {
                 paths($0)
             }
         }
-        // Some servers strip `;parameters`, so the path was also checked without them. If the rule's own path contains
-        // `;`, the stripped path is allowed to match no route.
+        // Some servers strip `;parameters`, so the stripped path was checked too, and normally must match a route. That
+        // is not required if the rule's own path contains `;`: a rule for `/a;v=1` needs no route for `/a`.
         if isUnrouted, own.match.path.bytes.contains(UInt8(ascii: ";")), overrides.isEmpty { isUnrouted = false }
         guard !isUnrouted, !others.contains(where: { guards[$0].rejectsAll }) else {
             return .reply(.forbiddenReading, route: own.route)
@@ -71,8 +71,9 @@ extension RouteTable {
         return others.isEmpty ? resolution : .ambiguous(rule: index, routes: others)
     }
 
-    /// Returns the rules for the same service that match the request's path after the rule `own` has rewritten it. A
-    /// rule is left out if it also matches the target path configured in the rewrite, since that access is intended.
+    /// Returns the rules that the request would match after the rule `own` has rewritten its path. Only rules for the
+    /// same service that have no rewrite themselves count. A rule is left out if it matches `/`, or if it matches the
+    /// rewrite's configured target, since that access is intended.
     private func rulesReached(byRewriting head: RequestHead, _ view: RequestView, of own: RuleTable.Rule) -> [Int] {
         guard let guardedRules, case let rewrites = traffic[own.route].pathRewrites, !rewrites.isEmpty else {
             return []

@@ -54,8 +54,8 @@
 
         /// Reads the sockets that have new input, without waiting, and passes that input to their pipelines.
         ///
-        /// - Returns: the number of sockets that had input, or 0 if any socket may have more to read. A result of 0
-        ///   makes the caller yield to NIO's selector, which reads the rest.
+        /// - Returns: the number of sockets that had input. If any socket may have more to read, it returns 0 instead,
+        ///   so that the caller yields to NIO's selector, which reads the rest.
         func read() -> Int {
             for index in 0..<max(0, Int(epoll_wait(epoll, events, CInt(Self.maxSockets), 0))) {
                 let descriptor = Int(apus_epoll_socket(events + index))
@@ -71,7 +71,7 @@
         }
     }
 #else
-    /// Without epoll, only the event loop's selector reads.
+    /// A stub for platforms without epoll, where NIO's selector does all the reading.
     final class ReadBatch {
         init?() { nil }
 

@@ -4,7 +4,7 @@ extension SagaRecord {
     /// The error of a cancelled saga. End users may see it, so it names neither the operator nor the operator's reason.
     private static let cancellation: String = "cancelled by an operator"
 
-    /// Applies an operator's action to the record. A signal is only validated here, and the caller stores it.
+    /// Applies an operator's action to the record. For `.signal`, it only validates; the caller stores the signal.
     ///
     /// - Throws: `notFound` or `wrongPhase` if the action is not possible now.
     mutating func apply(_ request: RunIntervention, plans: [String: SagaMachine.Plan]) throws(SagaError) {
@@ -34,7 +34,6 @@ extension SagaRecord {
         }
     }
 
-    /// Returns the actions that `apply` accepts.
     func possibleActions(plans: [String: SagaMachine.Plan]) -> [RunAction] {
         let perStep: [RunAction] = steps.flatMap {
             [RunAction(.signal, step: $0.name), .init(.resolve, step: $0.name)]
@@ -80,7 +79,8 @@ extension SagaRecord {
             // program version does not define.
             steps[index].isUncertain = steps[index].phase != .pending || plans[steps[index].name] != nil
             steps[index].end(.failed, at: now)
-            // The step of a stuck saga keeps its error, because `readCrashes` checks it to reset the crash count.
+            // In a stuck or skipped saga, keep the step's error. If that error says that the saga was stopped after
+            // repeated crashes, `readCrashes` resets the crash count.
             if mayBeInFlight || steps[index].error == nil { steps[index].error = Self.cancellation }
         }
         phase = .compensating
@@ -121,7 +121,6 @@ extension SagaStepRecord {
         }
     }
 
-    /// Adds the attempt to `failedAttempts` if it failed or was aborted. Other outcomes change nothing.
     mutating func note(_ outcome: SagaMachine.Outcome, of work: SagaMachine.Work, at now: Int64) {
         switch outcome {
         case .failed(let message, _), .notSent(let message, _), .aborted(let message, _):
@@ -139,7 +138,7 @@ extension RunDetail.Step {
             name: step.name, role: step.role?.rawValue, status: status, attempts: step.attempts,
             compensationAttempts: step.compensationAttempts, startedAt: step.startedAt,
             endedAt: status.isUnfinished ? nil : step.endedAt,
-            // While a step awaits a signal, `retryAt` is set even if the wait has no timeout, so it is not shown.
+            // Hide the `retryAt` of a step that awaits a signal, because it is set even if the wait has no timeout.
             dueAt: step.awaitsSignal ? nil : step.retryAt,
             error: [.running, .waiting].contains(status) ? nil : step.error, failedAttempts: step.failedAttempts ?? [])
     }

@@ -6,9 +6,9 @@ package protocol WorkflowGate: Sendable {
     func enter(_ id: String) -> (any SagaPass)?
     /// Calls `body`, which executes the run `id`. The gate can wrap the call, for example to set task-local values.
     func execute(_ id: String, _ body: () async -> Void) async
-    /// Called in the transaction that creates a run.
+    /// Called in the transaction that creates the run `id`, so that the gate can store its own data about the run.
     func didInsert(_ id: String, in connection: any SQLConnection) throws
-    /// Returns the idempotency key of a step, given the text that identifies the step.
+    /// Returns the idempotency key to use for a step. `step` is the default key, used when there is no gate.
     func idempotencyKey(for step: String) -> String
 }
 
@@ -22,13 +22,14 @@ struct WorkflowAdmission: Sendable {
         var isHeldBack: Bool = false
     }
 
-    /// The interval between attempts to claim runs while `gate` rejects a due run.
+    /// The time that a worker waits before it tries to claim runs again, after `gate` has rejected a due run.
     static let retryMilliseconds: Int64 = 250
 
     let gate: any WorkflowGate
     /// The maximum number of concurrent runs of each workflow, across all workers of the database.
     var limits: [String: Int] = [:]
 
+    /// Selects up to `limit` due runs of the workflows `names`, and takes a pass from `gate` for each.
     /// - Parameters:
     ///   - isRunning: the SQL condition for the runs that count toward `limits`.
     ///   - due: gets workflow names and a maximum count, and returns the query for the IDs of their due runs.

@@ -17,7 +17,6 @@ struct PeerFrameReader {
         let description: String
     }
 
-    /// Returns a copy of this reader, including its buffered bytes, with a new frame size limit.
     func allowing(_ maximumBytes: Int) -> PeerFrameReader {
         var reader = self
         reader.maximumBytes = maximumBytes
