@@ -39,7 +39,7 @@ extension ServiceHost {
 
         var limits = NetRPCSettings()
         limits.maxMessageBytes = settings.maxBodyBytes
-        // Keep one connection's calls below the host's concurrency limit, so that excess calls wait instead of failing.
+        // Calls above `maxCalls` wait, but calls above the host's concurrency limit fail. So keep `maxCalls` lower.
         limits.maxCalls = max(1, settings.minConcurrentRequests * 3 / 4)
         limits.stalledOutputTimeout = settings.readTimeout
         limits.handlersOnEventLoop = settings.callsOnEventLoop
@@ -116,7 +116,7 @@ extension ServiceHost {
             }
         }
         all.append(rpcHealth.service)
-        // If no descriptors can be built for the message types, reflection omits them. The methods remain callable.
+        // If building the descriptors fails, reflection omits the message types. The methods remain callable.
         let descriptors = (try? ProtoFiles(described).descriptors).map { [$0] } ?? []
         let reflection = try GRPCReflection(services: all, descriptors: [StandardDescriptors.bytes] + descriptors)
         return all + reflection.services

@@ -30,7 +30,7 @@ public final class SiteEndpoint: Service {
         var lastReady: MonotonicTime?
     }
 
-    /// The time limit of the health check, and the age of its last result at which the site counts as not ready.
+    /// The time limit of the health check. The site also counts as not ready once its last report is this old.
     private static let reportTimeout = Duration.seconds(5)
 
     let network: SiteNetwork
@@ -107,8 +107,8 @@ public final class SiteEndpoint: Service {
         }
     }
 
-    /// The site's latest health report. Its replication lags are increased by the age of the report, and the
-    /// replication progress of `settings` and `registry` is added.
+    /// The site's latest health report, plus the replication progress of `settings` and `registry`. The report's age is
+    /// added to each replication lag in it, because those lags were measured when the report was made.
     var currentReport: SiteReport {
         let (last, knowsDrill) = state.withLock { ($0.report, $0.knowsDrill) }
         var report = last?.value ?? SiteReport(isReady: false)

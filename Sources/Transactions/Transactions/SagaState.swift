@@ -26,8 +26,8 @@ enum SagaState {
     /// Returns the prefix of the error message for a saga that is stuck because the signal `name` does not decode.
     static func unreadableSignal(_ name: String) -> String { "cannot decode the signal \(name):" }
 
-    /// Returns the error message for a state that does not decode. `SagaStore.isStuckByVersion` uses the message to
-    /// find sagas that another program version could run. No version reads invalid JSON, so that has its own wording.
+    /// Returns the error message for a state that does not decode. If the state is valid JSON, another program version
+    /// may decode it, so the message matches `SagaStore.isStuckByVersion`. For invalid JSON, it must not match.
     static func unreadableState(_ state: [UInt8], of saga: String, error: any Error) -> String {
         "cannot decode the stored state\(isJSON(state) ? " of the saga \(saga)" : ", which is not JSON"): \(message(of: error))"
     }
@@ -38,7 +38,7 @@ enum SagaState {
         message(String(describing: error))
     }
 
-    /// Truncates `text` and removes U+0000. The database rejects that character, so the saga could never be saved.
+    /// Truncates `text` and removes U+0000, because the database would reject a saga with that character.
     static func message(_ text: String) -> String {
         String(String.UnicodeScalarView(text.prefix(maxMessageLength).unicodeScalars.filter { $0 != "\0" }))
     }

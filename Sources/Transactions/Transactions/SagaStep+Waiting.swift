@@ -49,7 +49,7 @@ extension SagaStep {
                 return try receive(&state, payload)
             }
             let end = timeout.map { waiting.since + $0.milliseconds } ?? .max
-            // No payload has arrived. `waiting.signal` is empty, not nil, if an earlier attempt has ended the wait.
+            // No payload has arrived. If an earlier attempt saw the timeout expire, `waiting.signal` is empty, not nil.
             if waiting.signal == nil, waiting.now < end { throw pause("waiting for the signal", until: end, waiting) }
             guard let onTimeout else { throw SagaAbort("the signal did not come in time") }
             try onTimeout(&state)
@@ -64,8 +64,8 @@ extension SagaStep {
     {
         waiting(name, as: .timer) { state, waiting in
             let end = end(state, waiting)
-            // `lead` is how far the wall clock was set back. If that clock is corrected, the timer can be due up to
-            // `lead` sooner. So the step wakes that much early, and then checks every `recheckMilliseconds`.
+            // The wall clock was set back by `waiting.lead`. If it is set forward again, a timer for a date is due that
+            // much sooner. So wake `lead` before `end`, and from then on check every `recheckMilliseconds`.
             let next = min(end, max(end - waiting.lead, waiting.now + recheckMilliseconds))
             if waiting.now < end { throw pause("waiting for the timer", until: next, waiting) }
         }

@@ -9,7 +9,8 @@ enum CertificateName {
         (try? certificate.toDERBytes()).flatMap { commonName(inDER: $0) }
     }
 
-    /// Returns the subject's common name; nil if it is missing or empty. Of several, the last is used, as Go does.
+    /// Returns the subject's common name, or nil if it is missing or empty. If there are several, the last one wins, as
+    /// in Go.
     static func commonName(inDER bytes: [UInt8]) -> String? {
         var outer = DER(content: bytes[...])
         guard var certificate = outer.next(0x30), var body = certificate.next(0x30) else { return nil }

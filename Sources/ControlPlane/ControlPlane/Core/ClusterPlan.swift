@@ -57,8 +57,8 @@ struct ClusterPlan: Hashable, Sendable {
             do {
                 plan = try await joining(settings, addresses, timeout, logger)
             } catch let error as ControlPlaneError {
-                // If old etcd data still await migration, report that instead of the join error. The check is not made
-                // before the join, because a member that joins gets its data from the cluster.
+                // If old etcd data still await migration, report that instead of the join error. Such data matter only
+                // if the join fails, because a member that has joined gets its data from the cluster.
                 try folder.checkIsCarriedOver(for: settings)
                 throw error
             }

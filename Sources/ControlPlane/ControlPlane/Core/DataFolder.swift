@@ -21,8 +21,8 @@ package struct DataFolder {
         self.path = path.count > 1 && path.hasSuffix("/") ? String(path.dropLast()) : path
     }
 
-    /// Returns the manifest that lists the files this directory must have. `wayOut` determines whether the error for a
-    /// missing file advises the operator to continue without that file or to start with a new directory.
+    /// Returns the manifest that lists the files this directory must have. If a missing file cannot be restored, the
+    /// error offers the operator `wayOut`: continuing without that file, or starting with a new directory.
     package func installation(wayOut: Installation.WayOut = .newDirectory) -> Installation {
         let advice =
             wayOut == .withoutPart
@@ -134,7 +134,7 @@ package struct DataFolder {
     /// The existing directories `<path>.etcd`, `<path>.etcd2` and so on, to which migrations have moved etcd's data.
     fileprivate var setAsides: [String] { (1...).lazy.map(setAside).prefix { !Self.isMissing($0) } }
 
-    /// The first unused path for etcd's data in a migration. If it existed, `mv` would move the data inside it.
+    /// The path to which the next migration moves etcd's data. It must not exist yet, or `mv` would nest the data.
     fileprivate var nextSetAside: String { setAside(setAsides.count + 1) }
 
     private func setAside(_ number: Int) -> String { "\(path).etcd\(number == 1 ? "" : "\(number)")" }

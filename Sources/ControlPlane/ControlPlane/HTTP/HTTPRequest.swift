@@ -4,7 +4,6 @@ import Foundation
 import NIOCore
 import NIOHTTP1
 
-/// A fully buffered request.
 struct HTTPRequest: Sendable {
     let head: HTTPRequestHead
     let body: ByteBuffer
@@ -68,7 +67,6 @@ extension HTTPRequestHead {
     }
 }
 
-/// A fully buffered response.
 struct HTTPResponse: Sendable {
     var status: HTTPResponseStatus
     var headers: HTTPHeaders = [:]

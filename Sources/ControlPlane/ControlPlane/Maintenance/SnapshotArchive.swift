@@ -11,7 +11,7 @@ public enum SnapshotArchive {
     public struct Status: Hashable, Sendable {
         /// The CRC-32C of all bucket names, keys and values, as `etcdctl snapshot status` computes it.
         public let hash: UInt32
-        /// The revision of the last change of a key.
+        /// The latest revision at which any key was changed.
         public let revision: Int64
         /// The number of keys in all buckets, including etcd's internal ones.
         public let totalKeys: Int

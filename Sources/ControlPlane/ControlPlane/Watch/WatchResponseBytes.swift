@@ -1,7 +1,7 @@
 /// Limits the size of watch responses. etcd puts up to 1,000 past revisions in one response, regardless of its size.
 /// This server does the same while unread large responses fit in a memory budget, and then sends smaller responses.
 struct WatchResponseBytes {
-    /// The response size limit once the `maximumHeld` budget is used up. A revision above this size is not split.
+    /// The response size limit once `maximumHeld` is used up. A single revision that is larger is still sent whole.
     private static let usual = 256 << 10
     /// The approximate memory budget, in bytes, for the large responses that clients have not read yet.
     private static let maximumHeld = 128 << 20
@@ -11,7 +11,7 @@ struct WatchResponseBytes {
     /// Whether a response of this size counts against `maximumHeld`. `share` is the buffer limit of one stream.
     static func isLarge(_ bytes: Int, share: Int) -> Bool { bytes > min(usual, share) }
 
-    /// Returns the size limit for a stream's next response.
+    /// Returns the size limit for a stream's next response. `share` is the buffer limit of one stream.
     func limit(share: Int) -> Int {
         max(min(Self.usual, share), Self.maximumHeld - held)
     }

@@ -59,7 +59,7 @@ struct RaftLog: Sendable {
     }
 
     /// Finds the last entry at or before `index` whose term is at most `term`, by binary search, and returns its index.
-    /// If another node's entry at `index` has `term`, that node's log cannot match this log beyond the returned index.
+    /// If another node has an entry of `term` at `index`, its log cannot match this log beyond the returned index.
     func lastPossibleMatch(upTo index: LogIndex, notAfter term: Term) -> LogIndex {
         let index = min(index, lastIndex)
         guard index > compactedIndex else { return index }

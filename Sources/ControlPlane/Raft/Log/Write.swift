@@ -1,4 +1,4 @@
-/// A disk write. Writes must be persisted in order. A crash may lose an unfinished write, or store only its start.
+/// A disk write. Writes must be persisted in order. A crash may lose an unfinished write, or keep only a prefix of it.
 public struct Write: Hashable, Sendable {
     /// The number of this write, counting from 1. Pass it to `Raft.persisted(through:)` once the write is on disk.
     public let sequence: UInt64

@@ -23,7 +23,7 @@ final class RequestGate: ChannelDuplexHandler {
         let idleTimeout: TimeAmount
         /// The limit for buffered pipelined requests. Beyond it, reading pauses until they are processed.
         let pipelinedBytes = 64 << 10
-        /// How long a client has to read the last response before the connection closes, unless it is still sending.
+        /// How long a closing connection stays open for the client to read the last response. More input extends it.
         let lingerTimeout = TimeAmount.seconds(2)
         /// How long a response may still take after the client has half-closed the connection.
         let halfCloseGrace = TimeAmount.seconds(1)
@@ -58,7 +58,6 @@ final class RequestGate: ChannelDuplexHandler {
         var isHead = false
         /// Whether the request is HTTP/1.0: no chunks, and explicit keep-alive (RFC 9112, sections 6.1 and 9.3).
         var isOld = false
-        /// Whether the connection may be reused after this request.
         var isReusable = false
         var isFromService = false
         /// Whether the response has a body. It has none for a HEAD request, or with a status such as 204.
@@ -68,7 +67,6 @@ final class RequestGate: ChannelDuplexHandler {
 
     /// The progress of a direct request, whose handler is started from the event loop, not Hummingbird's request loop.
     enum Direct {
-        /// The body is being read.
         case reading(HTTPRequest, body: ByteBuffer?)
         /// The handler is queued or running on the event loop.
         case starting
@@ -99,7 +97,7 @@ final class RequestGate: ChannelDuplexHandler {
     var isDraining = false
     var inputEnded = false
     var isFinishing = false
-    /// When the last response was written. From then on, the connection only waits for the client to close its side.
+    /// The time at which the final response was written. After it, the connection only waits for the client to close.
     var lingeringSince: NIODeadline?
     /// Whether an abort sends a TCP reset. It is set while writing a body that has no length and ends with the
     /// connection, because after a normal close the client would take a truncated body to be complete.
@@ -126,7 +124,7 @@ final class RequestGate: ChannelDuplexHandler {
             maxTargetBytes: limits.targetBytes, maxHeaderBytes: limits.headerBytes, maxBodyBytes: limits.bodyBytes)
     }
 
-    /// Starts Hummingbird's request loop for this connection, unless it is already running.
+    /// Starts Hummingbird's request loop, unless it is already running. `Direct` requests do not need that loop.
     func beginConversation(on channel: any Channel) throws {
         guard !hasConversation else { return }
         hasConversation = true
@@ -251,7 +249,7 @@ final class RequestGate: ChannelDuplexHandler {
         case is ChannelShouldQuiesceEvent:
             isDraining = true
             if exchange == nil { finish(context, lingers: false) }
-        // The parser's limits are fixed. If the settings change them, close the connection after the next response.
+        // `reader` cannot adopt new limits. So if they have changed, close the connection after the next response.
         case let changed as Limits: isDraining = isDraining || changed != limits
         case is MutualPeer.RetireEvent: isDraining = true
         default: context.fireUserInboundEventTriggered(event)
@@ -264,10 +262,11 @@ final class RequestGate: ChannelDuplexHandler {
         if lingeringSince != nil { return context.close(mode: .all, promise: nil) }
         guard let exchange else { return finish(context) }
         if reading == .paused {
-            // A client that stops sending has probably left, but may still read. Cancel its handler after a delay.
+            // The client has probably gone, but may still be reading. So cancel the handler only after a grace period.
             let grace = exchange.isFromService ? limits.serviceCloseGrace : limits.halfCloseGrace
             context.eventLoop.scheduleTask(in: grace) { [control] in control.clientDisconnected() }
-            // Hold the event back during a `direct` request: Hummingbird's loop is idle and would close the connection.
+            // Do not forward `inputClosed` during a `direct` request. Hummingbird's request loop does not know about
+            // that request, so it would close the connection.
             if reader.bufferedBytes == 0, direct == nil {
                 context.fireUserInboundEventTriggered(ChannelEvent.inputClosed)
             }

@@ -8,9 +8,10 @@ public protocol RPCMiddleware: Sendable {
     ) async throws -> Answer
 }
 
-/// A one-method middleware that allocates less than `RPCMiddleware`: `run` is not generic and `call` does not escape.
+/// A middleware for a single method. It allocates less than an `RPCMiddleware`, because `run` is not generic and `call`
+/// does not escape.
 package protocol MethodMiddleware: AnyObject, Sendable {
-    /// See `RPCMiddleware.run`. A streaming call returns an empty buffer.
+    /// Runs around one call, like `RPCMiddleware.run`. For a streaming method, `call` returns an empty buffer.
     func run(_ call: @Sendable () async throws -> ByteBuffer) async throws -> ByteBuffer
 }
 

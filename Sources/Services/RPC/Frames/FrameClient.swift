@@ -16,8 +16,7 @@ public final class FrameClient: Sendable {
         package let reason: String
     }
 
-    /// An executor for the connection's event loop. Using it as a task's executor preference saves two thread hops per
-    /// call.
+    /// An executor for the connection's event loop. A task with this executor preference saves two thread hops a call.
     public let taskExecutor: any TaskExecutor
     private let handler: FrameClientHandler
     private let loop: any EventLoop
@@ -102,7 +101,7 @@ public final class FrameClient: Sendable {
         return FrameValue(bytes: begun.output)
     }
 
-    /// - Throws: `WireFailure` if the stream cannot be opened, but never after `sending` and `receiving` have begun.
+    /// - Throws: `WireFailure` only if the stream cannot be opened, in which case neither closure has run.
     func stream<Input: Encodable, Output: Decodable, Result: Sendable>(
         _ head: FrameCallHead, _ sending: @escaping @Sendable (RPCSender<Input>) async throws -> Void,
         _ receiving: (RPCValues<Output>) async throws -> Result

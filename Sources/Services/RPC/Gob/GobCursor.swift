@@ -1,4 +1,3 @@
-/// The error for a malformed gob stream, or for a malformed value in a stream.
 struct GobMalformed: Error, Equatable, CustomStringConvertible {
     let description: String
 
@@ -68,7 +67,8 @@ struct GobCursor {
         return Int(count)
     }
 
-    /// Advances the index `field` to the next field sent of a structure with `count` fields. Returns false at the end.
+    /// Sets `field` to the index of the next field on the wire, or returns false at the end of the structure. `count`
+    /// is the number of fields that the structure's type has.
     mutating func next(_ field: inout Int, of count: Int) throws(GobMalformed) -> Bool {
         let delta = try uint()
         guard delta > 0 else { return false }

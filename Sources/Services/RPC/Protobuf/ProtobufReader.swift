@@ -132,7 +132,7 @@ final class ProtobufReader {
                 debugDescription: "it is not written as \(field.pointee.schema.word)."))
     }
 
-    /// Decodes a scanned message. Its slot is at stack index `own`, and the slots of its fields start at `own + 1`.
+    /// Decodes a message after `scan`. The message's slot is at stack index `own`, followed by its fields' slots.
     private func fields<Value: Decodable>(
         _ type: Value.Type, _ field: ProtobufField.Pointer, _ own: Int
     ) throws -> Value {
@@ -141,7 +141,7 @@ final class ProtobufReader {
         return try Value(from: ProtobufDecoder(reader: self, field: field, own: own))
     }
 
-    /// Scans a nested message and calls `body` with the stack index of the message's slot. Its fields' slots come next.
+    /// Pushes a slot for a nested message, then one for each of its fields. `body` gets the first slot's stack index.
     func message<Result>(
         _ slot: ProtobufSlot, _ field: ProtobufField.Pointer, _ body: (Int) throws -> Result
     ) throws -> Result {

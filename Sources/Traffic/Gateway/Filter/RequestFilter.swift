@@ -25,7 +25,8 @@ protocol ExchangeObserver: AnyObject {
     func requestEnded()
     /// Called with the response head, also for local replies.
     func responseBegan(_ response: inout Response)
-    /// Called for each body chunk, except in a tunnel. To change the chunk, first call `Response.forgetLength`.
+    /// Called for each body chunk, except in a tunnel. An observer that changes the chunks must call
+    /// `Response.forgetLength` in `responseBegan`.
     func responseContinued(_ chunk: inout ByteBuffer)
     /// Called when the body is complete. Returns bytes to append to it.
     func responseEnding() -> ByteBuffer?

@@ -84,7 +84,7 @@ struct HeaderVariables {
         return id
     }
 
-    /// Returns a request header as the service will receive it, so that a forged `X-Forwarded-*` value is never used.
+    /// Returns a request header as the service will receive it. Untrusted `X-Forwarded-*` values are not used.
     private func requestHeader(_ name: String) -> String? {
         let kept = request.trustsForwarded ? request.header(name) : nil
         switch FieldKind(name) {

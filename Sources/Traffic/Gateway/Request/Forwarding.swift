@@ -12,11 +12,12 @@ final class Forwarding {
     /// The service's name for a sidecar's metrics. A suffix that names a subset of instances, as in `/v1`, is removed.
     var peer: String
     var filters: [any RequestFilter] = []
-    /// The time until the response must begin; nil uses `streamIdleTimeout`.
+    /// The time limit for the response to begin. If it is nil, `streamIdleTimeout` applies.
     var timeout: TimeAmount?
     var limits: RouteLimits.Resolved
     var retries = RetryPlan()
-    /// Whether the route seems to name a nonexistent service. If so, having no endpoints causes 500 instead of 503.
+    /// Whether the route's service is missing from configuration files that define other services of its namespace. If
+    /// such a service has no endpoints, requests get 500 instead of 503.
     var isUndefined: Bool = false
     var cors: CORSPolicy?
     var partitionKey: PartitionKeySource?

@@ -52,7 +52,7 @@ extension ClientHandler {
     }
 
     /// Accepts a CONNECT to an HTTP service without opening a tunnel, so that later requests are routed individually.
-    /// - Returns: whether `request` was such a CONNECT. If so, the connection is reset to await its first request.
+    /// - Returns: whether `request` was such a CONNECT. If so, the connection's state is reset as if it were new.
     func takesOver(_ request: Request, at now: NIODeadline) -> Bool {
         guard peer.role == .proxy, peer.destination == nil, !state.closesAfter, let authority = request.authority,
             worker.router?.leadsToHTTP(request) == true

@@ -7,7 +7,7 @@ import NIOCore
 /// The destination to which a sidecar sends its service's traffic for one host.
 package struct OutboundDestination: Hashable, Sendable {
     package enum Kind: Hashable, Sendable {
-        /// A service in the registry, or one of its instances, that speaks HTTP or plain TCP respectively.
+        /// A service in the registry, or one of its instances. The case says whether it speaks HTTP or plain TCP.
         case http, tcp
         /// A host outside the mesh. Its traffic is passed on unchanged.
         case foreign

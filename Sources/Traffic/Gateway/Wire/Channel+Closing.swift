@@ -2,8 +2,8 @@ import NIOCore
 import NIOSSL
 
 extension Channel {
-    /// Closes the socket without TLS's `close_notify`, which would tell the peer that the data is complete and make the
-    /// close wait for the peer's reply.
+    /// Closes the socket without sending TLS's `close_notify`. That alert would tell the peer that the data is
+    /// complete, and the close would have to wait for the peer's reply.
     func closeBelowTLS() {
         let tls = try? pipeline.syncOperations.context(handlerType: NIOSSLHandler.self)
         if let tls { tls.close(promise: nil) } else { close(promise: nil) }
@@ -17,7 +17,7 @@ extension Channel {
 }
 
 extension ChannelHandlerContext {
-    /// Closes once all pending writes are done. On a half-closed channel, a plain `close` would drop unwritten bytes.
+    /// Closes once all pending writes are done. If the input is already closed, a plain `close` would drop them.
     func closeAfterWrites(mode: CloseMode) {
         afterWrites { self.close(mode: mode, promise: nil) }
     }

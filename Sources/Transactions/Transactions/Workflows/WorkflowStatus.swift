@@ -22,9 +22,9 @@ public struct WorkflowStatus: Hashable, Sendable, Codable {
     public struct Pending: Hashable, Sendable, Codable {
         public let kind: WorkflowHistory.Event.Kind
         public let name: String
-        /// When the attempt or the wait began.
+        /// The time at which the attempt or the wait began.
         public var since: Int64
-        /// When a timer fires, the wait for a signal times out, or the next attempt is due.
+        /// The time at which the timer fires, the wait for a signal times out, or the next attempt is due.
         public var until: Int64?
         /// The number of attempts that have begun, if this is a step.
         public var attempts = 0
@@ -41,7 +41,7 @@ public struct WorkflowStatus: Hashable, Sendable, Codable {
     public let pending: Pending?
     /// The reason why the run is stuck, has failed or was cancelled.
     public let error: String?
-    /// The ID of the run that started this one, as long as that run can still ask for the result.
+    /// The ID of the run that started this one. It is nil once that parent can no longer ask for this run's result.
     public let parent: String?
     /// The worker that has claimed the run.
     public let owner: String?

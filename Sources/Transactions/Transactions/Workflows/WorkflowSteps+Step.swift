@@ -88,8 +88,8 @@ extension WorkflowSteps {
         return try outcome(of: event, by: coding)
     }
 
-    /// Saves the attempt before it is made. If a newer version of the workflow replays the run after a crash, the
-    /// history then shows that this step may have taken effect.
+    /// Saves the attempt as pending before it is made. After a crash, a replay then knows that this step may have taken
+    /// effect, even if the workflow's code has changed in the meantime.
     private func beginAttempt(of name: String, key: String, in execution: WorkflowExecution) async throws
         -> WorkflowStepContext
     {
@@ -134,7 +134,7 @@ extension WorkflowSteps {
         progress.pending?.error = message
         let attempt: Int = progress.pending?.attempts ?? 1
         let event: Int = progress.position + progress.events.count + 1
-        // The prefix "parked after" matches `CrashLog.isParkingReason`, which keeps workers from retrying the run.
+        // Workers do not retry a stuck run whose error begins with "parked after" (see `CrashLog.isParkingReason`).
         let reason: String = "parked after \(attempt) attempt\(attempt == 1 ? "" : "s"): \(message)"
         if due == nil { execution.logger.error("the job has no attempt left", metadata: ["error": "\(message)"]) }
         try await commit(in: execution) { row in

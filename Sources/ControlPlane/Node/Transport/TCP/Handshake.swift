@@ -8,7 +8,7 @@ enum Lane: UInt8 {
     case snapshots = 2
     /// Requests to the leader and their responses. A separate connection keeps them from queuing behind log entries.
     case calls = 3
-    /// A joining node's request for the cluster's description. The peer sends it after the handshake, and disconnects.
+    /// A joining node's request for the cluster's description. The peer responds after the handshake, then disconnects.
     case inquiry = 4
 }
 

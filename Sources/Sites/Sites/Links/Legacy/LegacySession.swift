@@ -5,7 +5,7 @@ import NIOCore
 
 /// The server side of one connection between sites that uses the legacy handshake instead of TLS.
 ///
-/// An attacker can replay a handshake message, so the caller is authenticated only by its first encrypted call.
+/// The handshake does not authenticate the caller, because it could be a replay. The first valid encrypted call does.
 struct LegacySession: Sendable {
     private struct State {
         var cipher: LinkCipher?
