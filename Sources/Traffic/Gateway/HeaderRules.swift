@@ -4,7 +4,7 @@ import ApusTraffic
 /// Changes to the headers of the requests or responses of a route.
 ///
 /// Values can contain variables, such as `$remote_addr` and `${http_user_agent}`; docs/guides/traffic/gateway.md lists
-/// them. A header is not sent if its value is empty after the variables are expanded.
+/// them. If a value contains variables and expands to an empty string, the header is not sent.
 public struct HeaderRules: Hashable, Sendable {
     private(set) var changes: HeaderChanges = HeaderChanges()
 

@@ -5,7 +5,7 @@ import Logging
 
 /// One attempt at a step or at its compensation.
 ///
-/// It is a class, and its synchronous methods are not inlined, to keep the frames of its async methods small.
+/// To keep the stack frames of its async methods small, it is a class, and its synchronous methods are not inlined.
 final class SagaAttempt: Sendable {
     let work: SagaMachine.Work
     let context: SagaContext
@@ -38,7 +38,8 @@ final class SagaAttempt: Sendable {
             fencingToken: saga.fencingToken)
         context.writes = SagaWrite.Collector(list: execution.writes, ticket: work.ticket)
         if role == .timer || role == .signal {
-            // The time is read before the signal is looked up, so a signal sent before the timeout is never missed.
+            // Read the time before `receiveSignal` looks for the signal. In the other order, a signal could arrive just
+            // after the lookup and before the timeout, and the step would still time out.
             context.waiting = .init(since: step.startedAt ?? 0, now: coordinator.clock.now())
             context.waiting.lead = coordinator.clock.lead
         }
@@ -59,8 +60,8 @@ final class SagaAttempt: Sendable {
         self.context = context
     }
 
-    /// Whether the saga has run in this process since its creation. If so, no other program version can have added
-    /// fields to its state.
+    /// Whether the saga has stayed in this process's memory since its creation. If so, no other program version can
+    /// have added fields to its state.
     var hasOwnState: Bool { saga.begun != nil }
 
     /// Returns the state that the attempt starts from.
@@ -160,7 +161,7 @@ final class SagaAttempt: Sendable {
         case let abort as SagaAbort: return .aborted(reason: SagaState.message(abort.reason), isFinal: abort.isFinal)
         case let wait as SagaWait: return .waits(reason: SagaState.message(wait.reason), pause: wait.pause)
         default:
-            // A `CancellationError` stops the saga only if its task was cancelled. Otherwise it is a failed attempt.
+            // Stop only if the saga's own task was cancelled. Any other `CancellationError` is a failed attempt.
             if isCancelled { throw CancellationError() }
             return error is CancellationError ? .failed(message: "cancelled", decision: .retry) : failure(error)
         }

@@ -30,9 +30,9 @@ extension SagaContext {
     /// Runs `body` on the coordinator's database, in the commit that stores the success of this attempt.
     ///
     /// Either the writes and the success are both stored, or neither is. Nothing is written if the attempt throws or
-    /// times out, or if the coordinator has lost its claim. If `body` throws, the attempt fails with that error, and
-    /// the step may have taken effect. A step with writes is always saved before the next one begins, even if
-    /// `Saga.checkpoints` would skip that save.
+    /// times out, or if the coordinator has lost its claim. If `body` throws, the attempt fails with that error. The
+    /// step has already run by then, so the saga assumes that it may have taken effect. A step with writes is always
+    /// saved before the next one begins, even if `Saga.checkpoints` would skip that save.
     ///
     /// Call it before the step returns, and only on a context that a coordinator has passed to a step.
     ///

@@ -71,7 +71,7 @@ struct TimeWindow<Count: AdditiveArithmetic & Sendable>: Sendable {
         }
     }
 
-    /// Returns a copy with another length. Counts are re-added at the end of their old bucket, so none expires early.
+    /// Returns a copy with another length. Each count is dated to the end of its old bucket, so none expires early.
     func resized(to length: Duration, buckets count: Int, at now: MonotonicTime) -> TimeWindow {
         var other = TimeWindow(length, buckets: count)
         for (last, count) in contents(at: now) { other.add(count, at: last) }

@@ -62,9 +62,9 @@ public struct Hedge: Sendable {
 
     /// Records how long the first call took to succeed, or how long it ran until an extra call overtook it.
     ///
-    /// An overtaken call's true latency is unknown, so its running time is recorded instead. Both values are above the
-    /// hedging delay, so the substitution does not change the quantile that sets the delay. Leaving these slow calls
-    /// out would make the quantile too low.
+    /// The true latency of an overtaken call is unknown, so its running time is recorded instead. The running time and
+    /// the true latency are both above the hedging delay, so either gives the same quantile, which sets that delay.
+    /// Leaving these slow calls out would make the quantile too low.
     public mutating func recordFirstCall(_ latency: Duration, wasOvertaken: Bool = false) {
         if wasOvertaken { wins += 1 }
         latencies.record(latency)

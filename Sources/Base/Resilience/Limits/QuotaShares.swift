@@ -74,7 +74,7 @@ public struct QuotaShares: Sendable {
     var demand: QuotaDemand
     /// The local rate limiter that enforces this instance's share; nil while the share is zero.
     var limiter: RateLimiter?
-    /// When the usable share next changes as the grant expires. `acquire` recomputes the share once this has passed.
+    /// When `standing(at:)` next changes. `acquire` then recomputes the share, so that it never uses an expired one.
     var nextChange: MonotonicTime?
 
     /// - Parameter lifetime: how long a granted share stays valid after the last contact with the shared store.
@@ -175,7 +175,8 @@ public struct QuotaShares: Sendable {
         apply(at: now)
     }
 
-    /// Changes the limit. The instances together obey a lower limit only once each has it and has updated its share.
+    /// Changes the limit. After a decrease, the instances together can exceed the new limit until every instance has
+    /// been reconfigured and has updated its share.
     public mutating func reconfigure(_ configuration: Configuration, at now: MonotonicTime) {
         self.configuration = configuration
         apply(at: now)
@@ -188,7 +189,7 @@ public struct QuotaShares: Sendable {
         return now < expires + lifetime ? .cautious : .alone
     }
 
-    /// Returns the usable share, in thousandths of a permit.
+    /// Returns the share that this instance may use at `now`, in thousandths of a permit per period.
     public func share(at now: MonotonicTime) -> Int {
         let even = total / max(instances, configuration.expectedInstances)
         switch standing(at: now) {

@@ -33,7 +33,7 @@ struct HostHealth: Sendable {
     private(set) var successes = 0
     private var nextProbe: UInt64 = 0
 
-    /// Whether the host is healthy and gets its full share of traffic, with no ramp-up after an ejection under way.
+    /// Whether the host is healthy and gets its full share of traffic.
     var isSettled: Bool {
         if case .healthy = phase { backSince == nil } else { false }
     }
@@ -111,7 +111,7 @@ struct HostHealth: Sendable {
         consecutiveFailures = settings.consecutiveFailures - 1
     }
 
-    /// Starts a new interval: clears the call counts, and lowers a healthy host's `ejections` by `count` intervals.
+    /// Clears the call counts after `count` intervals have ended. A healthy host's `ejections` drops by `count`.
     mutating func intervalsEnded(_ count: Int64, at now: MonotonicTime, _ settings: OutlierConfiguration) {
         calls = 0
         successes = 0
@@ -135,7 +135,8 @@ struct HostHealth: Sendable {
         permit.period == period && probe != nil && permit.probe == probe?.id
     }
 
-    /// Returns whether a new probe may start: none is running, or `probe` is presumed lost after `maxEjection`.
+    /// Returns true if no probe is running, or if `probe` has run for `maxEjection`, so that its permit is presumed to
+    /// have leaked. In both cases a new probe may start.
     private func isLost(_ probe: Probe?, at now: MonotonicTime, _ settings: OutlierConfiguration) -> Bool {
         probe.map { now - $0.started >= settings.maxEjection } ?? true
     }

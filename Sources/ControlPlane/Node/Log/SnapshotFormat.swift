@@ -33,7 +33,6 @@ enum SnapshotFormat {
         let bytes: Int
     }
 
-    /// Returns nil if the file has no valid snapshot header.
     static func head(of file: DiskFile) throws(DiskError) -> Head? {
         guard let payload = try frame(of: file, at: 0, index: 0), payload.starts(with: magic) else { return nil }
         var reader = ByteReader(payload[magic.count...])
@@ -52,7 +51,7 @@ enum SnapshotFormat {
     static func frame(of file: DiskFile, at offset: Int, index: UInt64) throws(DiskError) -> [UInt8]? {
         let head = try file.read(at: offset, count: DiskFrame.headerBytes)
         guard let header = DiskFrame.header(of: head[...]), header.index == UInt32(truncatingIfNeeded: index),
-            // Reject an impossible length. No frame is longer, not even the metadata of thousands of members.
+            // A longer frame is damaged. Even the metadata of thousands of members fits in `fullFrameBytes`.
             header.length <= fullFrameBytes
         else { return nil }
         let payload = try file.read(at: offset + DiskFrame.headerBytes, count: header.length)
@@ -60,7 +59,6 @@ enum SnapshotFormat {
     }
 }
 
-/// Writes a snapshot file sequentially.
 struct SnapshotFileWriter {
     let metadata: SnapshotMetadata
     let source: NodeID?
@@ -99,8 +97,8 @@ struct SnapshotFileWriter {
         try file.truncate(to: restOffset)
     }
 
-    /// Appends snapshot data. A full-disk error can leave a part of `content` accepted, which advances `self.bytes`. A
-    /// retry must pass only the remaining part.
+    /// Appends snapshot data. If the disk is full, this may throw after accepting a prefix of `content`. `bytes` then
+    /// includes that prefix, and a retry must pass only the rest.
     mutating func append(_ content: ArraySlice<UInt8>) throws(DiskError) {
         var content = content
         while true {

@@ -15,7 +15,8 @@ extension Raft {
         }
         if message.term < term { return rejectStale(message) }
         if message.term > term {
-            // A node with a live leader ignores vote requests and does not adopt their term (dissertation, 4.2.3).
+            // With `checkQuorum`, a node that has a live leader ignores a vote request and keeps its own term
+            // (dissertation, 4.2.3). A vote request for a leadership transfer is exempt.
             if case .voteRequest(_, _, isTransfer: false) = message.body, withholdsVote { return }
             becomeFollower(in: message.term, leader: nil)
         }

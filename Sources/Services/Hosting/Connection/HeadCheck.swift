@@ -27,7 +27,7 @@ enum HeadCheck {
                         }
                         count += 1
                     } else if let name = HTTPField.Name(bytes[field.name].text) {
-                        // Do not assign in place: that keeps the old name if the new name differs only in case.
+                        // Do not assign to `fields[count]`: it would keep its old name if the two differ only in case.
                         if count < fields.count { fields.removeSubrange(count..<fields.count) }
                         fields.append(HTTPField(name: name, value: value.text))
                         count += 1

@@ -45,7 +45,7 @@ extension RequestGate {
     func close(context: ChannelHandlerContext, mode: CloseMode, promise: EventLoopPromise<Void>?) {
         // Hummingbird's request loop closes the output when done. Close gracefully, as the client may still be reading.
         if mode == .output, exchange == nil { finish(context) }
-        // If `finish` has not been called, a response was aborted or the service is being cancelled.
+        // A close without `finish` means that a response was aborted or the service is being cancelled, so do not wait.
         guard isFinishing else { return abort(context, promise: promise) }
         if mode != .output, lingeringSince == nil { expire(in: limits.lingerTimeout, context) }
         promise?.succeed()

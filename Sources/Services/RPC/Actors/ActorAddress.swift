@@ -6,11 +6,11 @@ public struct ActorAddress: Hashable, Codable, Sendable, CustomStringConvertible
     public let service: String
     /// The actor's type with its module, such as "Shop.Cart".
     public let type: String
-    /// Distinguishes the actor from others of its type, such as a customer's ID or the name of a singleton.
+    /// The key that tells actors of the same type apart. It can be a customer's ID or the name of a singleton.
     public let key: String
 
     public var description: String { "\(service)/\(type)/\(key)" }
 
-    /// The key that is hashed to choose the actor's instance. It is in Unicode NFC, so equal strings hash alike.
+    /// The key that is hashed to choose the actor's host. It is in Unicode NFC, so equal strings hash alike.
     var routingKey: String { "\(type)/\(key)".nfc }
 }

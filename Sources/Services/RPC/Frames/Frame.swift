@@ -26,7 +26,8 @@ struct Frame: Equatable, Sendable {
         case failure
         /// Announces that the server has not started, and will not start, any call with an ID above `call`.
         case goAway
-        /// Begins several calls of one method. The payload is a `FrameEnvelope`, and call IDs count up from `call`.
+        /// Begins several calls of one method. The payload is a `FrameEnvelope`. The calls have consecutive IDs,
+        /// starting with the frame's call ID.
         case envelope
     }
 

@@ -5,7 +5,7 @@ import NIOCore
 /// A client sends envelopes only if the server has announced a maximum envelope size in its `hello` frame.
 struct FrameEnvelope {
     static let maxCalls = 256
-    /// The maximum payload size. A larger call input gains nothing from sharing a frame, and would delay other calls.
+    /// The maximum payload size. A call with a larger input gains nothing from an envelope, and would delay the others.
     static let maxBytes = 64 * 1024
 
     private(set) var payload = ByteBuffer()

@@ -9,7 +9,7 @@ struct NetRPCMethods: Sendable {
         self.services = Set(services.map(\.name))
     }
 
-    /// - Throws: `NetRPCError` if the method is a streaming method or is unknown. An unknown method gets Go's message.
+    /// - Throws: `NetRPCError` for a streaming method, and for an unknown method (with the message of Go's net/rpc).
     func find(_ name: String) throws(NetRPCError) -> @Sendable (any RPCPayload) async throws -> ByteBuffer {
         guard let method = methods[name] else {
             // Search `unicodeScalars`: a backward search by `Character` takes quadratic time on a run of flag emoji.

@@ -10,7 +10,7 @@ extension SiteOperator {
     ///
     /// - Parameters:
     ///   - drill: The drill to start, or nil to end the current drill and return the site to service.
-    ///   - force: Proceeds even if no site would be up afterwards.
+    ///   - force: Proceeds even if no site would be up afterwards, or if a `.fail` drill would leave no majority.
     ///   - timeout: How long to wait for the drill to take effect; see `DrillReport.waitingFor`.
     /// - Throws: `SiteError`: `.invalidRequest`, `.unreachable`, `.refused`; `CancellationError`.
     public func run(
@@ -64,7 +64,7 @@ extension DrillReport {
             if !status.report.isReady {
                 copying.append("\(site) is not ready, so its report may omit unreplicated keys")
             }
-            // The backlog may refill, because writes keep arriving until all other sites see this site as draining.
+            // Do not count the keys as copied yet. New writes arrive until all other sites see this site as draining.
             if copying.isEmpty, !disagreeing.isEmpty { return waitingFor = disagreeing }
         case nil:
             // If no other site is alive, do not measure catching up: the returning site has no peer to sync with.
@@ -109,7 +109,7 @@ extension SiteSurvey {
             .map { "\($0.name) sees \(site) as \($0.condition.rawValue)" }
     }
 
-    /// Describes each store that `site` and another live site have not synchronized within the last `time` interval.
+    /// Describes each store that `site` and another live site have not fully synchronized since `time` ago.
     fileprivate func lagging(around site: String, by time: Duration) -> [String] {
         let names = alive.map(\.name)
         return alive.flatMap { name, status in

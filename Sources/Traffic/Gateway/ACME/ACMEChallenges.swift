@@ -15,8 +15,8 @@ final class ACMEChallenges: Sendable {
         try await body()
     }
 
-    /// Returns the response to a pending challenge, or nil to route the request normally. An unknown token is routed
-    /// too, because a service behind the gateway may be running ACME challenges of its own.
+    /// Returns the response to a pending challenge, or nil to route the request normally. The result is also nil for an
+    /// unknown token, because a service behind the gateway may be running ACME challenges of its own.
     func response(to head: RequestHead) -> LocalReply? {
         let token: String? = head.withView { view in
             guard view.path.starts(with: Self.prefix.utf8) else { return nil }

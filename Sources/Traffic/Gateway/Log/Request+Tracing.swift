@@ -16,7 +16,7 @@ extension Request {
     /// Ends the request's span, and returns it if it is recorded.
     func endSpan(took: TimeAmount) -> TraceContext? {
         guard TelemetryRecorder.isOn, let forwarding, var span = (exchange?.newTrace ?? makeSpan())?.context,
-            // Record a stream only if it is sampled or has failed. Streams last long, so all would be recorded as slow.
+            // Skip a stream that is neither sampled nor failed. Otherwise its long duration would get it kept as slow.
             !isStream || span.isSampled || callStatus >= 500
         else { return nil }
         span.origin = worker.core.origin

@@ -5,7 +5,7 @@ extension Request {
     /// Returns a 403 reply if `CrossSiteGuard` rejects the request as cross-site or as DNS rebinding, and otherwise
     /// nil. Services rely on this check: they skip their own check if a request has `Via`, which the gateway adds.
     func crossSiteRejection(_ decision: Router.Decision?) -> LocalReply? {
-        // The check concerns only browsers, which never present a mesh certificate or send gRPC or CONNECT to a server.
+        // Check only requests that a web page could send. A page cannot use a mesh certificate, gRPC or CONNECT.
         guard peer.mutual?.identity == nil, !isGRPC, head.method != .connect else { return nil }
         let forwarding: Forwarding? = if case .forward(let forwarding) = decision { forwarding } else { nil }
         let isRead = head.method == .get || head.method == .head

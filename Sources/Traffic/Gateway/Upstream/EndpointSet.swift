@@ -50,7 +50,7 @@ final class EndpointSet {
         return Selection(endpoint: selection.endpoint, lease: lease)
     }
 
-    /// Returns whether there is an instance that is not in `tried`, not ejected, and not excluded by its health check.
+    /// Returns whether an instance outside `tried` is ready for requests and not ejected by outlier detection.
     func hasAlternative(to tried: [EndpointTable.ID], at now: NIODeadline) -> Bool {
         table.alternative(to: tried, at: MonotonicTime(now)) == .healthy
     }
@@ -72,7 +72,6 @@ final class EndpointSet {
 
     var inFlight: Int { table.inFlight }
 
-    /// Credits the retry budget for a new request.
     func requestBegan(at now: NIODeadline) {
         budget.recordCall(at: MonotonicTime(now))
     }

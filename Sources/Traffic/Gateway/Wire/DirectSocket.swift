@@ -11,7 +11,6 @@ import NIOCore
 
 /// A channel handler that lets a `ReadBatch` read its socket, instead of waiting for NIO to read it.
 protocol BatchReader: AnyObject {
-    /// Whether the handler accepts more input.
     var takesInput: Bool { get }
 }
 
@@ -97,7 +96,8 @@ final class DirectSocket: ChannelOutboundHandler, BatchWriter {
         batch.reads?.add(self)
     }
 
-    /// Removes the socket from the `ReadBatch`. Call it before closing if a duplicate of the descriptor stays open.
+    /// Removes the socket from the `ReadBatch`. Call it before closing if a duplicate of the descriptor stays open,
+    /// because epoll keeps watching a socket until all of its descriptors are closed.
     func leaveReadBatch() {
         if isInReadBatch { batch.reads?.unregister(self) }
     }

@@ -1,8 +1,9 @@
 import ApusObservability
 import ApusPrimitives
 
-/// The IDs of the span that the gateway creates for a request. While telemetry is not recorded, the span is not sent to
-/// services, and is created only for requests without `traceparent`, to link an error response to its log line.
+/// The IDs of the span that the gateway creates for a request. The span is sent to services only if telemetry is on. If
+/// telemetry is off, only a request without `traceparent` gets a span, whose trace ID links an error response to its
+/// log line.
 struct NewTrace {
     private let high, low, span: UInt64
     /// The parent span's ID; 0 for none.

@@ -8,7 +8,8 @@ extension SagaStore {
         var skipped: [String: String?] = [:]
     }
 
-    /// The minimum interval between `claim` calls during a resharding, when most due rows may be copies to be ignored.
+    /// The minimum interval between `claim` calls during a resharding. Most due rows may then be copies of another
+    /// partition's sagas, which cannot be claimed.
     static let movingIntervalMilliseconds: Int64 = 50
 
     var gate: (any SagaGate)? { gating.withLock { $0.gate } }

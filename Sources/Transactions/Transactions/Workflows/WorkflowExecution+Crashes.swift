@@ -10,8 +10,8 @@ extension WorkflowExecution {
     func playUnlessParked(_ definition: WorkflowDefinition) async throws -> WorkflowDefinition.Pass {
         let past: CrashLog.History = claim.fencingToken > 1 ? await crashes.history(of: crashName) : .init()
         let history: WorkflowHistory = try await worker.history(of: claim.id)
-        // At startup, a worker claims all stuck runs, even parked ones, which must wait for an operator. A parked run
-        // is not executed: it is marked as stuck again, and its crash count is reset again.
+        // A parked run must wait for an operator, but a worker claims all stuck runs at startup, even parked ones. So
+        // park such a run again instead of executing it. Parking also resets its crash count.
         let isParked: Bool =
             history.status.phase == .stuck && history.status.error.map(CrashLog.isParkingReason) == true
         if let reason = isParked ? history.status.error : past.parkingReason {

@@ -32,7 +32,7 @@ final class HealthChecker: AlarmTarget {
         self.pools = pools
         // Leave obsolete monitors running until the next `sync`, because other event loops may still use the old pools.
         _ = startMonitors()
-        // A new monitor starts with its endpoint's health under the old configuration. Reload the pools to apply it.
+        // A new monitor inherits its endpoint's health from the old health check. Reload, so that the pools see it.
         for set in pools.flatMap(\.allSets) { set.reload(at: .now()) }
         schedule()
     }

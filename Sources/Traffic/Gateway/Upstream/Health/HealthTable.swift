@@ -11,7 +11,6 @@ final class HealthTable: Sendable {
         let tls: UpstreamTLS?
         let usesHTTP2: Bool
 
-        /// Returns nil for a cluster without a health check.
         init?(_ plan: UpstreamCluster) {
             guard let check = plan.healthCheck else { return nil }
             self.check = check
@@ -36,7 +35,6 @@ final class HealthTable: Sendable {
         return states.first { $0.isHealthy == false } ?? states.first { $0.isHealthy == true }
     }
 
-    /// Stores an endpoint's health, or removes the endpoint from `scope` if `state` is nil.
     func set(_ state: HealthState?, at location: String, in scope: Scope) {
         table.withLock { table in
             table[scope, default: [:]][location] = state
