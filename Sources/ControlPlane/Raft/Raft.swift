@@ -77,7 +77,7 @@ public struct Raft: Sendable {
     ///   - state: The state on disk; empty for a joining node.
     ///   - applied: The index that the state machine has already applied. If it is behind `state.snapshot`, the first
     ///     `Ready` asks to restore that snapshot.
-    ///   - random: Must have a different seed at every start, except in a simulation.
+    ///   - random: The source of election timeouts and read IDs. Outside simulations, use a new seed at every start.
     public init(
         id: NodeID, state: PersistentState, applied: LogIndex, options: RaftOptions = RaftOptions(),
         random: SeededRandom
@@ -99,8 +99,8 @@ public struct Raft: Sendable {
         handedIndex = appliedIndex
         if applied < log.compactedIndex { pendingRestore = state.snapshot }
         incoming = state.partialSnapshot.map(IncomingSnapshot.init)
-        // The leader's read lease relies on followers not voting for `electionTicks` after a heartbeat. Unless this
-        // node is the only voter, assume that a heartbeat arrived just before the restart.
+        // The leader's read lease relies on followers not voting for `electionTicks` after a heartbeat. This node may
+        // have received one just before it restarted, so it waits that long too, unless it is the only voter.
         let isAlone =
             log.configuration.voters == [id] && !log.configuration.isJoint && log.configurationIndex <= commitIndex
         ticksSinceLeader = term > .zero && !isAlone ? 0 : self.options.electionTicks
@@ -124,7 +124,8 @@ extension Raft {
     /// Returns the term of the entry at `index`, or nil if it is compacted or not yet appended.
     public func term(at index: LogIndex) -> Term? { log.term(at: index) }
 
-    /// Returns the entries from `first` on that fit in `bytes`, but at least one; none if `first` is not in the log.
+    /// Returns as many entries as fit in `bytes`, starting at `first`. The entry at `first` is included even if it is
+    /// larger. The result is empty if `first` is not in the log.
     public func entries(from first: LogIndex, upTo bytes: Int = .max) -> [Entry] {
         guard first >= log.firstIndex, first <= log.lastIndex else { return [] }
         return log.copy(from: first, through: log.last(from: first, through: log.lastIndex, upTo: bytes))

@@ -7,8 +7,8 @@ extension SiteNetwork {
         await repeating(what, every: interval) { try await gate.run(work) }
     }
 
-    /// Repeats `work` until the task is cancelled, and logs when it starts failing and when it recovers. No backoff is
-    /// needed, because a call to an unreachable site fails without sending anything.
+    /// Repeats `work` until the task is cancelled, and logs when it starts failing and when it recovers. It needs no
+    /// backoff: a call to an unreachable site fails without sending anything, so retries cause no traffic.
     func repeating(_ what: String, every interval: Duration? = nil, _ work: () async throws -> Void) async {
         let task = PeriodicTask(what, time: time, logger: logger) { [settings] _ in interval ?? settings.interval }
         // Do not log a 503, which means that a site is unavailable: `LinkProber` has already logged the reason.

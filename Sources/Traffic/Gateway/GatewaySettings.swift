@@ -13,11 +13,11 @@ public struct GatewaySettings: Sendable {
     public var listeners: [GatewayListener] = []
     /// The ACME certificate authority that issues the certificates declared with `ACMESettings.certificate(for:)`.
     public var acme: ACMESettings?
-    /// Whether a missing or invalid TLS file disables only the listener, server name or service that needs it, until
-    /// the file is fixed. Otherwise `run` and `update` throw.
+    /// Whether the gateway tolerates a missing or invalid TLS file. If true, the listener, server name or service that
+    /// needs the file is disabled until the file is fixed. If false, `run` and `update` throw.
     public var waitsForCertificates: Bool = false
 
-    /// The number of threads if `eventLoopGroup` is nil. Two are enough for most machines.
+    /// The number of threads to create if `eventLoopGroup` is nil. Most machines need no more than two.
     public var threads: Int = 1
     /// The event loops to run on. With nil, the gateway creates `threads` event loops, which end with the gateway.
     public var eventLoopGroup: (any EventLoopGroup)?
@@ -31,8 +31,8 @@ public struct GatewaySettings: Sendable {
     public var parkingThreshold: Int = 512
     /// The maximum number of requests in flight on one HTTP/2 connection; further ones get REFUSED_STREAM.
     public var maxConcurrentStreams: Int = 128
-    /// The limits on how many resets, settings, pings and similar frames an HTTP/2 peer may send. The HTTP/2 header
-    /// limits are derived from `maxHeaderBytes` and `maxHeaderFields`.
+    /// The limits on how many resets, settings, pings and similar frames an HTTP/2 peer may send. The gateway derives
+    /// the header limits in this value from `maxHeaderBytes` and `maxHeaderFields`.
     public var http2Limits = HTTP2Limits()
     /// The maximum size of a request line with its headers; a longer one gets 431.
     public var maxHeaderBytes: Int = 16 << 10
@@ -119,13 +119,13 @@ public struct GatewaySettings: Sendable {
     /// Additional origins whose web pages are exempt from the gateway's check for cross-site requests. `*` matches any
     /// text. Origins that a route's CORS policy allows need not be listed.
     public var allowedOrigins: [String] = []
-    /// The policy of routes that have none of their own; nil allows every request.
+    /// The access policy for routes that have none of their own. With nil, those routes allow every request.
     public var access: AccessPolicy?
-    /// The store through which several gateways share rate limits and the state of canaries. The caller must run it.
+    /// The store through which several gateways share rate limits and canary state. The gateway does not run the store.
     public var quotaStore: (any CoordinationStore)?
     /// Where the state of canaries is kept across restarts.
     package var stateDirectory: String?
-    /// The gateway's name in `Via`.
+    /// The name with which the gateway identifies itself in the `Via` header.
     public var via: String = "apus"
     /// Where the access log is written; nil disables it.
     public var accessLog: AccessLog?

@@ -29,7 +29,8 @@ public struct SagaContext: Sendable, Hashable {
     /// The key that identifies this call in all its attempts. It is `<sagaID>/<step>` for an action or a try; the other
     /// operations append `/compensate`, `/confirm` or `/cancel`.
     public let idempotencyKey: String
-    /// The number of this attempt, from 1. It includes attempts that `RetryPolicy.maxAttempts` does not count.
+    /// The number of this attempt, from 1. It can exceed `RetryPolicy.maxAttempts`, because that limit does not count
+    /// attempts that a restart interrupted, or that could not be sent during an outage.
     public let attempt: Int
     /// Increases each time another coordinator takes the saga over, so that a service can reject outdated calls.
     public let fencingToken: Int64
@@ -58,7 +59,7 @@ public struct SagaContext: Sendable, Hashable {
         idempotencyKey = key
     }
 
-    /// Creates the context of an action, or of a compensation if the key is `<sagaID>/<step>/compensate`.
+    /// Creates a context. `operation` is `.compensation` if the key is `<sagaID>/<step>/compensate`, or else `.action`.
     public init(sagaID: String, step: String, idempotencyKey: String, attempt: Int = 1, fencingToken: Int64 = 1) {
         self.sagaID = sagaID
         self.step = step

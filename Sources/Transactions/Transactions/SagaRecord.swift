@@ -1,9 +1,9 @@
-/// The stored record of a saga, without its claim. Times are in milliseconds since 1970.
+/// The stored record of a saga. It omits which coordinator has claimed the saga. Times are in milliseconds since 1970.
 struct SagaRecord: Hashable, Sendable {
     let id: String
     let name: String
     var phase: SagaPhase = .running
-    /// The phase to which a stuck saga returns.
+    /// The phase that the saga was in when it got stuck. `resumeIfStuck()` restores this phase.
     var stuckPhase: SagaPhase?
     var steps: [SagaStepRecord]
     /// The saga's state as JSON.
@@ -50,7 +50,6 @@ struct SagaStepRecord: Hashable, Sendable, Codable {
     /// The history of failed attempts of the action and the compensation, shown to operators; nil if there are none.
     var failedAttempts: [FailedAttempts]?
 
-    /// Whether the step may have taken effect, and has a compensation.
     var needsCompensation: Bool {
         guard hasCompensation else { return false }
         switch phase {

@@ -14,7 +14,7 @@ struct SlidingWindowLimit: Sendable {
 
     static let entriesPerWindow = 64
 
-    /// The admitted calls in the window, oldest first. A call that still waits is entered with the time it is due.
+    /// The admitted calls in the window, oldest first. A waiting call is recorded with the future time when it may run.
     private var entries: [Entry] = []
     private var total = 0
 
@@ -27,7 +27,7 @@ struct SlidingWindowLimit: Sendable {
 
     var entryCount: Int { entries.count }
 
-    /// Returns the wait in nanoseconds for `count` permits, and takes them if the wait is at most `limit`.
+    /// Returns the nanoseconds until `count` permits are free, and reserves the permits if that is at most `limit`.
     mutating func reserve(_ count: Int, _ rate: LimitRate, at now: MonotonicTime, limit: Int64) -> Int64 {
         // Do not overtake the calls that are already waiting.
         let earliest = max(now, entries.last?.last ?? now)

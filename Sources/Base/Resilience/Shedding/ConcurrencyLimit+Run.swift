@@ -3,7 +3,7 @@ public import ApusPrimitives
 extension Locked where State == ConcurrencyLimit {
     /// Calls `body` if the limit allows it, and records the outcome.
     ///
-    /// A cancelled request counts as `.dropped` if `Deadline.current` has passed. Otherwise it is ignored by default.
+    /// A cancelled call counts as `.dropped` if `Deadline.current` has passed. Otherwise `outcome` classifies it.
     ///
     /// - Parameter outcome: classifies an error. By default, a timeout or a downstream overload is `.dropped`. Any
     ///   other error is `.ignored`, because a call that fails immediately would make the callee look fast.

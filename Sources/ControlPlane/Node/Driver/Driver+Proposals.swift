@@ -7,7 +7,8 @@ import NIOCore
 // uses to skip all but the first copy.
 extension Driver {
     private static let commandsPerBatch = 4_096
-    /// The maximum range of sequence numbers in flight. It limits how many numbers `Sessions` must store per session.
+    /// The maximum distance from the oldest outstanding sequence number to the next new one. This limits how many
+    /// sequence numbers `Sessions` must store per session.
     private static let window = 65_536
 
     func arrived(_ proposals: [ProposalWaiter]) {
@@ -23,7 +24,7 @@ extension Driver {
         }
     }
 
-    /// Proposes queued commands until `raft` rejects them or `window` proposals are outstanding.
+    /// Proposes queued commands until `raft` rejects them or the outstanding sequence numbers fill the `window`.
     func sendProposals() {
         guard raft.standing.leader != nil else { return }
         if isRepeatDue { repeatToNewLeader() }
@@ -178,7 +179,7 @@ extension Driver {
         if isOutstanding || queue.remove(waiter) { finish(waiter) { $0.fail(.cancelled) } }
     }
 
-    /// Completes the proposal by calling `answer`, and counts it in `finished`, which frees its slot in the inbox.
+    /// Completes the proposal by calling `answer`. The next `inbox.take` then frees the proposal's slot in the inbox.
     func finish(_ waiter: ProposalWaiter, _ answer: (ProposalWaiter) -> Void) {
         finished += 1
         finishedBytes += waiter.size

@@ -36,7 +36,7 @@ extension Driver {
         inBackground {
             var writer = try storage.beginSnapshot(metadata)
             do {
-                // An escaping closure writes to `writer`, so it is kept in a reference box, and copied back afterwards.
+                // The escaping closure below writes through `sink`, a box that holds `writer` until the output ends.
                 let sink = Sink(writer)
                 var size = 0
                 var output = SnapshotOutput { bytes in

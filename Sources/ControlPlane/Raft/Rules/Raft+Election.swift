@@ -14,7 +14,7 @@ extension Raft {
     /// Starts an election without a pre-vote, because the leader is handing over to this node (dissertation, 3.10).
     mutating func campaignForTransfer() {
         guard role == .follower, isPromotable else { return }
-        // Treat the old leader as gone, so that this node may vote. This is safe, as it gave up its read lease.
+        // Treat the old leader as gone, so that this node may vote. That leader has already given up its read lease.
         ticksSinceLeader = options.electionTicks
         startElection(isTransfer: true)
     }
@@ -22,7 +22,8 @@ extension Raft {
     var isPromotable: Bool { isNeededAsVoter && !isDiskStalled && isWritable }
 
     /// Whether this node is a voter, or its removal as a voter is not committed yet. A node being removed must still
-    /// campaign, without counting its own vote: it may be the only one whose log can win (dissertation, 4.2.2).
+    /// campaign, because its log may be the only one that is up to date enough to win an election. It does not count
+    /// its own vote (dissertation, 4.2.2).
     private var isNeededAsVoter: Bool {
         let configurationIndex = log.configurationIndex
         return configuration.isVoter(id)
@@ -130,7 +131,7 @@ extension Raft {
             if votedFor != candidate { isVoteUnwritten = true }
             votedFor = candidate
             electionElapsed = 0
-            // Treat the old leader as gone. This is safe: it stopped serving lease reads when it began the transfer.
+            // Treat the old leader as gone. This is safe, because that leader gave up its read lease for the transfer.
             if isTransfer { ticksSinceLeader = options.electionTicks }
         }
         send(.vote(granted: granted), to: candidate)

@@ -38,7 +38,6 @@ extension Raft {
             .max { ($0.matchIndex, $1.id) < ($1.matchIndex, $0.id) }?.id
     }
 
-    /// Starts transferring leadership to the most up-to-date active voter, if there is one.
     mutating func handOver() {
         guard role == .leader, transferTarget == nil, let successor else { return }
         // This cannot throw, because the guard ensures that this node is the leader and `successor` is another voter.

@@ -103,7 +103,7 @@ final class ClientStream: @unchecked Sendable, MessagePort {
 /// The connection that the load balancer chose for one attempt of a call.
 struct PickedConnection: Sendable {
     let handle: ClientHandle
-    /// The balancer's record that this attempt is in flight, which `release` ends; nil if the balancer keeps none.
+    /// The balancer's record that this attempt is in flight; nil if the balancer keeps none. `release` ends the lease.
     private let lease: (core: ClientCore, lease: EndpointTable.Lease)?
 
     init(_ handle: ClientHandle) {

@@ -5,9 +5,8 @@ import NIOCore
 struct MessageDecoder {
     /// The maximum size of a message in bytes, before and after decompression.
     let limit: Int
-    /// The value of `grpc-encoding`.
     var encoding = MessageEncoding.identity
-    /// Whether the `grpc-encoding` header is `deflate`. The server accepts that in requests, but never sends it.
+    /// Whether the `grpc-encoding` header is `deflate`. Only requests may use it: responses are never deflated.
     var isDeflated: Bool = false
     private var pending = ByteBuffer()
 
@@ -27,7 +26,7 @@ struct MessageDecoder {
         }
         var data = data
         if pending.readerIndex > 0 {
-            // `pending` starts with messages that were already read. Copy only the unread bytes, to free the rest.
+            // `pending` starts with bytes that were already read. To free them, move the unread ones to a new buffer.
             var rest = ByteBuffer()
             rest.reserveCapacity(pending.readableBytes + data.readableBytes)
             rest.writeBuffer(&pending)

@@ -28,7 +28,7 @@ final class ServerConnection: HTTP2Driver, @unchecked Sendable {
     private var retainedSelf: ServerConnection?
 
     var clock: ServerClock
-    /// No call on this connection has an earlier deadline than this, so `endLateCalls` need not run before it.
+    /// A lower bound on the deadlines of this connection's calls. `endLateCalls` need not run before this time.
     var earliestDeadline = MonotonicTime.distantFuture
 
     init(core: ServerCore, channel: any Channel, opened: MonotonicTime) {

@@ -8,7 +8,6 @@ struct RPCRoute: Hashable, Sendable, CustomStringConvertible {
         case member(String)
     }
 
-    /// The HTTP method, in upper case.
     let method: String
     let segments: [Segment]
 

@@ -13,7 +13,6 @@ struct GobPlan: Sendable {
 
     struct Node: Sendable {
         var kind: Kind
-        /// The gob type ID.
         let id: Int
         /// For a structure, the indices of its fields in `GobPlan.fields`.
         var fields = 0..<0
@@ -23,7 +22,7 @@ struct GobPlan: Sendable {
         /// The name of the coding key.
         let name: String
         let node: Int
-        /// Whether the field is optional. An optional zero is sent explicitly, because an omitted field decodes as nil.
+        /// Whether the field is optional. If so, a zero value is still sent, since an omitted field decodes as nil.
         let isOptional: Bool
     }
 
@@ -55,7 +54,7 @@ struct GobPlan: Sendable {
 
     private static let known = Locked(Known())
 
-    /// - Throws: `TypeSchema.Unknown`.
+    /// Returns the cached plan for `type`, or builds one. Throws `TypeSchema.Unknown` if gob cannot encode the type.
     static func of(_ type: any Encodable.Type) throws -> GobPlan {
         let key = ObjectIdentifier(type)
         if let plan = known.withLock({ $0.byType[key] }) { return plan }
@@ -149,8 +148,9 @@ private struct GobPlanBuilder {
         return node
     }
 
-    /// Appends the gob message that defines the type at `node` to `plan.definitions`. `kind` is a field index in gob's
-    /// `wireType` struct, `parts` are the nodes of the key and element types, and `rest` is an encoded field list.
+    /// Appends the gob message that defines the type at `node` to `plan.definitions`. `kind` selects the field of gob's
+    /// `wireType` struct: 1 for a slice, 2 for a struct, 3 for a map, 4 for a time. `parts` are the nodes of the key
+    /// and element types. `rest` is a struct's encoded field list.
     private mutating func define(_ node: Int, _ kind: Int, _ name: String, _ parts: [Int], _ rest: [UInt8] = []) {
         var message: [UInt8] = []
         message.gob(int: Int64(-plan.nodes[node].id))

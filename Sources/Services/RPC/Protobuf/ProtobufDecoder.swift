@@ -5,7 +5,7 @@ struct ProtobufDecoder: Decoder {
     /// The index of the value's `ProtobufSlot` on the reader's stack. For a message, the slots of its fields follow.
     let own: Int
 
-    /// Always empty. An error gets its path as it propagates instead: each enclosing container adds its own key.
+    /// Always empty. An error's path is built as the error propagates: each enclosing container adds its own key.
     var codingPath: [any CodingKey] { [] }
     var userInfo: [CodingUserInfoKey: Any] { [:] }
 

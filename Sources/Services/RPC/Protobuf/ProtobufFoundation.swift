@@ -86,7 +86,6 @@ extension Date: ProtobufScalar {
     }
 }
 
-/// A Foundation type that is encoded as a string.
 protocol ProtobufText: ProtobufScalar {
     var protobufText: String { get }
     init?(protobufText text: String)

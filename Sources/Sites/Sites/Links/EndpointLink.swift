@@ -5,7 +5,8 @@ import ApusSiteHealth
 
 /// Carries calls to one site endpoint, and reconnects if the connection is lost. Probes use separate connections.
 final class EndpointLink: Sendable {
-    /// A connection is replaced if a call on it fails after at least this long, and no call got a response meanwhile.
+    /// If a call fails after at least this long, and its connection received no response to any call in that time, the
+    /// connection is replaced.
     private static let suspectAfter = Duration.seconds(2)
 
     private let dialer: LinkDialer

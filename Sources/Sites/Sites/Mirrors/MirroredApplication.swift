@@ -3,7 +3,8 @@ import ApusKV
 import ApusPrimitives
 import Crypto
 
-/// Replicates one application's settings in this site's store, where a `SettingRecord` holds each setting's version.
+/// Synchronizes one application's settings between this site's store and the other sites. A `SettingRecord` in the
+/// store holds each setting's version.
 ///
 /// A transaction succeeds only if its keys are unchanged since they were read, so several endpoints may share a store.
 struct MirroredApplication: Sendable {
@@ -14,9 +15,9 @@ struct MirroredApplication: Sendable {
         var incoming: SharedSetting?
     }
 
-    /// `stamps` is the key that holds the time at which each setting was written, and `files` is the key prefix of
-    /// config files. Both must match the names in `ConfigLayout`.
+    /// The key that holds the time at which each setting was written. It must match the name in `ConfigLayout`.
     private static let stamps: Bytes = ".written"
+    /// The key prefix of config files. It must match the name in `ConfigLayout`.
     private static let files: Bytes = ".files/"
 
     /// The application's key prefix, with its trailing slash.
@@ -60,10 +61,10 @@ struct MirroredApplication: Sendable {
         return true
     }
 
-    /// Returns the next transaction to run, or nil if there is nothing to do. The transaction gives versions to local
-    /// changes or, if there are none, applies newer settings from `others`, the other sites' newest versions.
+    /// Returns the next transaction to run, or nil if there is nothing to do. If there are local changes, it gives them
+    /// versions. Otherwise it applies any newer settings from `others`, which holds the other sites' newest versions.
     ///
-    /// `wasWatched` means that the store was also read moments ago, so a local change with no write time is recent.
+    /// `wasWatched` means that the previous read of the store was moments ago, so any change found since is recent.
     func next(
         site: String, others: [Bytes: SharedSetting], at now: SharedClock.Reading, wasWatched: Bool
     ) throws -> TxnRequest? {
@@ -82,9 +83,9 @@ struct MirroredApplication: Sendable {
         return steps.isEmpty ? nil : try transaction(steps, at: now)
     }
 
-    /// Returns the version timestamp for a change made at this site. A change with no recorded write time counts as
-    /// made `now` if the store was watched without a break (`wasWatched`). After a break, such a change may come from a
-    /// restored backup, so it gets the lowest timestamp that is still above that of the version it replaced.
+    /// Returns the version timestamp for a change made at this site, which is normally its write time. A change with no
+    /// recorded write time gets `now` if `wasWatched` is true. If not, the change may come from a restored backup, so
+    /// it gets the lowest possible timestamp: one more than that of the version it replaced.
     private func stamp(ofChangeTo entry: Bytes, at now: SharedClock.Reading, wasWatched: Bool) -> Int64 {
         let own = release(values.entries[entry]?.value, at: entry).map { $0.serial &* 1000 } ?? written[entry.text] ?? 0
         let time =
@@ -111,7 +112,7 @@ struct MirroredApplication: Sendable {
         for var step in steps {
             if let incoming = step.incoming {
                 let value = try localized(incoming, at: step.entry, now)
-                // Advance the setting's write time. A running `ConfigCenter` ignores a new value without a later time.
+                // A running `ConfigCenter` accepts a new value only if its write time is later, so advance that time.
                 if !step.entry.hasPrefix(Self.files) {
                     step.record.written = max(now.machine, written[step.entry.text, default: 0] &+ 1)
                     written[step.entry.text] = step.record.written
@@ -129,9 +130,9 @@ struct MirroredApplication: Sendable {
         return request
     }
 
-    /// Returns the value to store for a setting from another site. A config file is stored as a `ConfigRelease`, which
-    /// has a timestamp (`serial`) and a `version`. Both are raised above those of the release that it replaces, because
-    /// a `ConfigCenter` would otherwise take the file for an outdated copy and revert it.
+    /// Returns the value to store for a setting from another site. Only a config file, which is a `ConfigRelease`, is
+    /// modified: its `serial` (a timestamp) and `version` are raised above those of the local release. Otherwise a
+    /// `ConfigCenter` would treat the file as an outdated copy and revert it.
     private func localized(_ setting: SharedSetting, at entry: Bytes, _ now: SharedClock.Reading) throws -> Bytes? {
         guard var incoming = release(setting.value, at: entry) else { return setting.value }
         let old = release(values.entries[entry]?.value, at: entry)

@@ -33,7 +33,7 @@ struct CacheControl: Sendable {
         split(value).map { String(decoding: $0.filter { $0 > 0x20 }, as: UTF8.self) }.filter { !$0.isEmpty }
     }
 
-    /// Splits a comma-separated header value into trimmed elements. Inner whitespace is kept, so it can be validated.
+    /// Splits a comma-separated header value into trimmed elements. Unlike `elements(of:)`, it keeps inner whitespace.
     static func members(of value: String) -> [String] {
         split(value).map { part in
             let rest = part.drop { $0 <= 0x20 }
@@ -41,7 +41,6 @@ struct CacheControl: Sendable {
         }
     }
 
-    /// Splits at the commas that are not between quotes.
     private static func split(_ value: String?) -> [Substring.UTF8View] {
         var isQuoted = false
         let parts = value?.utf8.split { byte in

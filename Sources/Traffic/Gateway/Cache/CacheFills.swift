@@ -1,4 +1,5 @@
-/// The `CacheFill`s in progress, and the responses that were recently found to be uncacheable, by `CacheLookup.key`.
+/// Lets concurrent cache misses with the same `CacheLookup.key` share one fetch from the service (a `CacheFill`). It
+/// also remembers which keys recently had an uncacheable response, so that their requests do not wait for a fetch.
 struct CacheFills {
     enum Role {
         case fetch(CacheFill)
@@ -9,7 +10,7 @@ struct CacheFills {
     /// How long requests for a key go straight to the service after its response was uncacheable, instead of waiting
     /// for each other. A cacheable response ends this period early.
     static let bypassSeconds: Int64 = 120
-    /// The number of slots in `bypassed`. If a hash collision evicts a key, its requests wait for each other again.
+    /// The number of hash slots in `bypassed`. A key that loses its slot to another key stops bypassing early.
     private static let bypassSlots: Int = 4096
 
     /// The fetches in progress, by cache key. It needs no size limit, since each entry belongs to an active request.
@@ -29,7 +30,7 @@ struct CacheFills {
         return running[key]
     }
 
-    /// Records whether the latest response for `key` was reusable. If not, requests for `key` stop waiting for a fill.
+    /// Records whether the latest response for `key` was reusable. If not, later requests skip waiting for a fill.
     mutating func note(_ key: String, isReusable: Bool, now: Int64) {
         let hash = key.hashValue
         bypassed[hash & (Self.bypassSlots - 1)] = isReusable ? nil : (hash, now + Self.bypassSeconds)

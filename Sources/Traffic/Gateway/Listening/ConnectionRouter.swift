@@ -2,7 +2,8 @@ import ApusHTTP
 import ApusJSON
 import ApusTraffic
 
-/// Handles what precedes HTTP routing on one event loop: TCP routes, misdirected requests and ACME challenges.
+/// Makes the decisions that come before HTTP routing, for one event loop. It selects TCP routes, responds to ACME
+/// challenges, and rejects misdirected requests, whose host does not belong to the server name of their TLS connection.
 final class ConnectionRouter {
     private struct Listener {
         let table: ServerNameTable

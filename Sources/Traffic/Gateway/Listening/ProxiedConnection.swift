@@ -11,7 +11,7 @@ struct ProxiedConnection: Equatable {
     /// Whether the client used TLS to the load balancer. Only version 2 of the PROXY protocol reports this.
     private(set) var isTLS: Bool = false
 
-    /// - Parameter header: a complete `ProxyHeader` that names a source.
+    /// - Parameter header: the bytes of a complete PROXY protocol header that includes the client's address.
     init(_ header: [UInt8]) {
         guard header.first == ASCII.carriageReturn else {
             let words = header.dropLast(2).split(separator: ASCII.space)

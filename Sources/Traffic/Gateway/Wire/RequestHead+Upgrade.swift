@@ -2,10 +2,11 @@ import ApusHTTP
 import NIOCore
 
 extension RequestHead {
-    /// The `Upgrade` protocols that are never forwarded, as HTTP requests inside them would bypass the access rules.
+    /// The `Upgrade` protocols that are never forwarded. After a switch to one of them, the client could send further
+    /// HTTP requests through the tunnel, and the gateway would not apply its access rules to them.
     private static let declinedProtocols: Set<Substring> = ["h2", "h2c", "http", "tls"]
 
-    /// Whether the client offers to switch protocols. The parser sets it for WebSocket, and `noteUpgrade` otherwise.
+    /// Whether the client offers to switch protocols. Set by the parser for WebSocket, and by `noteUpgrade` for others.
     var wantsUpgrade: Bool {
         get { wantsWebSocket }
         set { wantsWebSocket = newValue }

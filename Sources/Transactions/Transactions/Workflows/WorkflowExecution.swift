@@ -26,7 +26,7 @@ struct WorkflowExecution: Sendable {
         self.logger = logger
     }
 
-    /// - Parameter claimed: a time taken just before the run was claimed, from which the claim's expiry is counted.
+    /// - Parameter claimed: the time just before the run was claimed. The first `claimTTL` is counted from this time.
     func run(_ definition: WorkflowDefinition, claimed: MonotonicTime) async {
         await withTaskGroup(of: Void.self) { group in
             group.addTask {
@@ -139,7 +139,7 @@ struct WorkflowExecution: Sendable {
         case .stuck(let reason):
             try await markStuck(pass, reason, until: retry)
         case .runaway:
-            // `write` cannot be used, because it needs the claim, which the run may have released in order to wait.
+            // Do not use `write`, which needs the claim. The run may have released its claim when it began to wait.
             logger.error("the workflow is stuck", metadata: ["error": "\(Self.runaway)"])
             try await worker.store.markStuck(claim, because: Self.runaway)
         case .abandoned(let error):
