@@ -5,7 +5,7 @@ import HTTPTypes
 import Hummingbird
 
 extension GatewayRules {
-    /// Hides gRPC reflection from clients that came through a gateway's catch-all route (one that matches every path).
+    /// Hides gRPC reflection from clients that came through a gateway's catch-all route (one that may match any path).
     /// To expose reflection, the gateway needs a route that names it.
     struct ReflectionGuard: GRPCServerMiddleware {
         func began(_ head: inout GRPCRequestHead) throws {
@@ -20,7 +20,7 @@ extension GatewayRules {
 
     init?(_ request: Request) { self.init(request.headers[values: Self.field]) }
 
-    /// Throws 404 if the request came through a gateway's catch-all route, which must not expose paths like `/metrics`.
+    /// Throws 404 if the request came through a gateway's catch-all route. This hides paths such as `/metrics`.
     static func requireNamedRoute(_ request: Request) throws(Problem) {
         if GatewayRules(request)?.isCatchAll == true { throw .notFound("There is no resource at this path.") }
     }

@@ -36,13 +36,14 @@ public struct HostSettings: Sendable {
     public var advertisedHost: String?
     /// The data centre or rack of this instance, which is stored in the service registry.
     public var zone: String?
-    /// The partition of a partitioned service that this host serves; it is published in the host's registry entry.
-    /// Setting it caps `deregistrationDelay` at 50 ms, as no other process can take the partition while this host runs.
+    /// The partition of a partitioned service that this host serves. It is published in the host's registry entry.
+    /// Setting it caps `deregistrationDelay` at 50 ms, because no other process can take over the partition until this
+    /// host has stopped.
     public var partition: PartitionAnnouncement?
     /// Extra domain names allowed in the `Host` header of a plaintext loopback request. Unknown names get 403, which
     /// prevents DNS rebinding. `*` stands for any text, as in `*.shop.example`. See docs/guides/network/security.md.
     public var allowedHosts: [String] = []
-    /// Further origins whose pages may send requests, such as `https://app.example`; other cross-site requests get 403.
+    /// Extra origins whose pages may send requests, such as `https://app.example`. Other cross-site requests get 403.
     /// `*` stands for any text. Origins that the service's own CORS middleware allows need no entry.
     public var allowedOrigins: [String] = []
     /// Verifies the bearer token of a call, on every protocol; handlers get the result as `Caller.current`. If the
@@ -64,10 +65,11 @@ public struct HostSettings: Sendable {
     /// The lowest value to which the host lowers its concurrency limit, from 1 to `maxConcurrentRequests`. Set the two
     /// to the same value for a fixed limit.
     public var minConcurrentRequests = 64
-    /// How many requests may wait for the concurrency limit, 0 to 1,000,000, for as long as their deadlines allow.
+    /// How many requests may wait for the concurrency limit, 0 to 1,000,000. Each waits as long as its deadline allows.
     ///
-    /// With 0, no request waits. Otherwise reads, writes, uploads and each method of `rpcPort` have their own limit and
-    /// queue, clients are served round-robin, and the limit grows while requests take less than 250 ms.
+    /// With 0, no request waits. Otherwise there is a separate limit and queue for reads, for writes, for uploads and
+    /// for each method of `rpcPort`. Each queue serves its clients round-robin, and its limit grows while requests take
+    /// less than 250 ms.
     public var maxWaitingRequests: Int = 0
     /// The rate limit, above which requests get 429 with Retry-After; nil for no limit.
     public var rateLimit: RateLimiter.Configuration?
@@ -111,7 +113,7 @@ public struct HostSettings: Sendable {
     /// entries, so a host that registers a loopback address also records the network in which that address is valid.
     package var sharedRegistry: ServiceRegistry?
 
-    /// Returns the CORS headers for an origin: none if the origin is not allowed, or nil to let the middleware decide.
+    /// Returns the CORS headers for an origin. An empty result denies the origin, and nil lets the middleware decide.
     package var corsHeaders: (@Sendable (_ origin: String) -> HTTPFields?)?
     /// Replaces the explanation in the 403 for a request from another origin.
     package var foreignOriginDetail: String?
@@ -133,7 +135,7 @@ public struct HostSettings: Sendable {
     /// The process-wide environment variables, such as `PORT`, as `init(environment:)` found them.
     var processVariables: ProcessVariables = ProcessVariables()
 
-    /// Invalid values in the configuration; logged at startup.
+    /// Descriptions of the invalid values in the configuration. They are logged at startup.
     public internal(set) var warnings: [String] = []
     @available(*, deprecated, renamed: "warnings") public var complaints: [String] { warnings }
 

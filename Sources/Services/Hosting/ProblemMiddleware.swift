@@ -1,7 +1,7 @@
 package import Hummingbird
 
-/// The first middleware of every router. It wraps errors in `Thrown`, so that Hummingbird does not turn them into its
-/// own error responses. It also percent-decodes path parameters, which saves the cost of a second middleware.
+/// The first middleware of every router. It wraps each error in a `Thrown`, so that Hummingbird does not turn the error
+/// into a response. It also percent-decodes path parameters, which saves the cost of a second middleware.
 package struct ProblemMiddleware: RouterMiddleware {
     package typealias Context = ServiceContext
 

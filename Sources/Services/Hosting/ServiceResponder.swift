@@ -154,7 +154,6 @@ final class ServiceResponder: Sendable {
                 if TargetSpelling.hasEscapes(request.head.path ?? "") { request = try spelling.respelled(request) }
                 result = try await admitted(request, context, terms)
             }
-            // If the handler returned an error status with an empty body, send a `Problem` as the body.
             guard result.status.code >= 400, result.body.contentLength == 0, request.method != .head else {
                 return result
             }
@@ -235,7 +234,7 @@ final class ServiceResponder: Sendable {
     }
 
     private func problem(of error: any Error, _ request: Request, _ context: ServiceContext) async -> Problem {
-        // Hummingbird's CORS middleware wraps errors in an internal type that turns a `Problem` into 500. Unwrap it.
+        // Hummingbird's CORS middleware wraps errors in an internal type. Unwrap them, or a `Problem` would become 500.
         if error is any HTTPResponseError, String(describing: type(of: error)) == "EditedHTTPError",
             let inner = Mirror(reflecting: error).descendant("originalError") as? any Error,
             let fields = Mirror(reflecting: error).descendant("additionalHeaders") as? HTTPFields
@@ -269,7 +268,8 @@ final class ServiceResponder: Sendable {
     private func response(_ problem: Problem, to request: Request, context: ServiceContext) -> Response {
         var problem = problem
         if problem.instance == nil { problem.instance = "urn:trace:\(context.trace.traceID)" }
-        // A span records the status but not the problem's detail, so log a 5xx of a sampled trace at notice level.
+        // A trace span has the status but not `problem.detail`. So if a sampled trace ends in a 5xx, log the detail at
+        // notice level, where it is visible by default.
         context.logger.log(
             level: problem.status >= 500 && context.trace.isSampled && TelemetryRecorder.isOn ? .notice : .debug,
             "rejected",

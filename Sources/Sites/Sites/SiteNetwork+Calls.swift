@@ -34,7 +34,7 @@ extension SiteNetwork {
             let lastHash: Locked<Int?> = Locked(nil)
             return CRDTPeer(site) { [self] method, cursor in
                 let page: [UInt8] = try await call(method, cursor, at: site)
-                // A peer without changes sends the same page each time, so only a different page counts as activity.
+                // Keep the sites awake only if the page differs. A peer without changes sends the same page each time.
                 let hash: Int = page.withUnsafeBytes { bytes in
                     var hasher: Hasher = Hasher()
                     hasher.combine(bytes: bytes)

@@ -1,7 +1,7 @@
 import Metrics
 
 extension Meter {
-    /// Adds `change` to the gauge. Unlike `set`, this keeps the counts of other coordinators or workers that share it.
+    /// Adds `change` to the gauge. Coordinators or workers may share a gauge, so `set` would erase the others' counts.
     func add(_ change: Int) {
         if change < 0 { decrement(by: Double(-change)) } else { increment(by: Double(change)) }
     }

@@ -14,14 +14,16 @@ extension SagaExecution {
     func readCrashes() async -> CrashLog.History {
         let (log, steps): (CrashLog, [SagaStepRecord]) = (coordinator.store.crashes, saga.record.steps)
         if steps.contains(where: \.isUnderWay) { return await log.history(of: saga.crashName) }
-        // Such an error means that an operator resumed the saga after repeated crashes, so its crash count is reset.
+        // Repeated crashes make a saga stuck, with a `parkingReason` as its step's error. This saga is running again,
+        // so an operator has resumed it. Reset its crash count.
         if steps.contains(where: { $0.error.map(CrashLog.isParkingReason) == true }) {
             await log.forget(saga.crashName)
         }
         return CrashLog.History()
     }
 
-    /// Returns the `CrashScope` that blames this step if the process crashes in an attempt or its `atCommit` writes.
+    /// Returns the `CrashScope` that attributes a process crash to this step. The scope covers the step's attempts and
+    /// its `atCommit` writes.
     func crashScope(step: String, isCompensation: Bool) -> CrashScope? {
         coordinator.store.crashes.recorder { [saga] in
             (saga.crashName, "the \(isCompensation ? "compensation of" : "step") \(step)")

@@ -168,7 +168,8 @@ final class SagaStore: Sendable {
                 ORDER BY due_at_ms LIMIT 1
                 """)
             try clock.synchronize(in: connection, isNeeded: next != nil)
-            // If `times` was narrowed, a saga may be due beyond it, so the caller must search again at its upper bound.
+            // During a backlog, `times` ends soon after `now`. A saga may be due later than that, so tell the caller to
+            // search again when `times` ends.
             guard let next else { return (claimed, times == DueWindow.all ? nil : times.upperBound) }
             guard gate?.isMoving == true else { return (claimed, next) }
             return (claimed, max(next, now + Self.movingIntervalMilliseconds))
@@ -222,8 +223,8 @@ final class SagaStore: Sendable {
         }
     }
 
-    /// Extends the claims on `ids`, the sagas that are executing. This coordinator may hold further claims without
-    /// knowing, if the response to their commit was lost. Nothing executes those sagas, so their claims must expire.
+    /// Extends the claims on `ids`, the sagas that are executing. Other claims of this coordinator must expire, because
+    /// nothing executes their sagas. Such a claim arises if a claim commits but the database's response is lost.
     func renew(_ ids: [String], until expiry: Int64) async throws {
         try await database.transaction { [self] connection in
             try connection.execute(each: ids) {
@@ -268,7 +269,7 @@ final class SagaStore: Sendable {
             return (claims, try connection.execute("UPDATE apus_sagas SET \(retry) WHERE \(isStuck)"))
         }
         if let taken { return taken }
-        // A database with a `SagaGate` has only one coordinator, so the claims of every owner are released.
+        // A database with a `SagaGate` has only one coordinator, so no other owner is running. Release all claims.
         return try await (releaseAdmitted(where: "owner IS NOT NULL", at: now), updateAdmitted(retry, where: isStuck))
     }
 

@@ -16,7 +16,7 @@ extension RateLimiter {
         public let permits: Int
         /// The period: 1 ms to 366 days.
         public let per: Duration
-        /// The maximum burst: 1 to 1,000,000,000 permits. Nil means `permits`, which a sliding window always uses.
+        /// The maximum burst: 1 to 1,000,000,000 permits, or nil to use `permits`. A sliding window ignores this value.
         public let burst: Int?
         /// The longest time that a call may wait for its permits: 0 to 1 day. With zero, calls never wait.
         public let maxWait: Duration

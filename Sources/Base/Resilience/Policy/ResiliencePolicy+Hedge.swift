@@ -62,7 +62,7 @@ extension ResiliencePolicy {
         throw error
     }
 
-    /// Runs `body`. If the policy must cancel it at `cutOff`, it runs in a new task, so the caller is not cancelled.
+    /// Runs `body`. If `cutOff.own` is set, `body` gets its own task, so that deadline cannot cancel the caller.
     private func perform<Value: Sendable>(
         _ attempt: Attempt, _ cutOff: PolicyCall.CutOff, _ body: @Sendable (Attempt) async throws -> Value
     ) async throws -> Value {

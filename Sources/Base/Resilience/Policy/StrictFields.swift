@@ -1,8 +1,8 @@
 import ApusPrimitives
 
 /// Decodes the fields of a configuration strictly. An unknown or invalid field throws a `DecodingError.dataCorrupted`
-/// that names the field and says what is valid. A missing field gets its default. In contrast, a configuration that is
-/// created in code clamps invalid values.
+/// that names the field, any invalid value, and what is valid. A missing field gets its default. In contrast, a
+/// configuration that is created in code clamps invalid values.
 struct StrictFields<Key: CodingKey & CaseIterable> {
     /// The maximum value of a duration setting: one year.
     static var longest: Duration { .seconds(31_536_000) }
@@ -51,7 +51,7 @@ struct StrictFields<Key: CodingKey & CaseIterable> {
         return .milliseconds(try value(key, expected) { (found: Int64) in bounds.contains(found) })
     }
 
-    /// Decodes a duration as `milliseconds` does, but returns nil for the value `false`.
+    /// Decodes a whole number of milliseconds, or returns nil for the value `false`.
     func optionalMilliseconds(
         _ key: Key, in range: ClosedRange<Duration> = .zero...Self.longest,
         absent standard: @autoclosure () -> Duration?
@@ -78,7 +78,7 @@ struct StrictFields<Key: CodingKey & CaseIterable> {
         return try container.decode(Value.self, forKey: key)
     }
 
-    /// Decodes an optional feature's settings. `false` gives nil, `true` gives `standard`, and a missing key `absent`.
+    /// Decodes an optional feature's settings. Returns nil for `false`, `standard` for `true`, and `absent` if missing.
     func part<Value: Decodable>(_ key: Key, standard: Value, absent: Value?) throws -> Value? {
         guard has(key) else { return absent }
         if let isOn = try? container.decode(Bool.self, forKey: key) { return isOn ? standard : nil }

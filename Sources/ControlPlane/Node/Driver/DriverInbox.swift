@@ -96,7 +96,6 @@ final class DriverInbox: Sendable {
         }
     }
 
-    /// Runs `task` on the event loop. If the node has stopped, calls `task.fail` instead.
     func add(_ task: Task) {
         do throws(NodeError) {
             try update { state throws(NodeError) in

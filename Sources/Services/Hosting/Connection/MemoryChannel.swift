@@ -22,7 +22,6 @@ final class MemoryChannel: Channel, ChannelCore, @unchecked Sendable {
     private var isReadWanted = true
     private var isDeliveryDue = false
 
-    /// Returns two connected ends, which both report `address` as their local and their remote address.
     static func pair(at address: SocketAddress, on loop: any EventLoop) -> (MemoryChannel, MemoryChannel) {
         let (first, second) = (MemoryChannel(address, loop), MemoryChannel(address, loop))
         first.peer = second

@@ -37,8 +37,8 @@ public final class ReloadHandler: Service {
         self.init(name, isWatched: false, action: action)
     }
 
-    /// - Parameter isWatched: whether the files are also reloaded without SIGHUP. If so, the gauge for the last reload
-    ///   is not recorded, because it would miss those reloads.
+    /// - Parameter isWatched: whether other code also reloads the files, without SIGHUP. If so, the gauge `metric` is
+    ///   not recorded, because it would miss those reloads.
     package init(_ name: String, isWatched: Bool, action: @escaping @Sendable () async throws -> Void) {
         self.name = name
         self.isWatched = isWatched
@@ -66,14 +66,14 @@ public final class ReloadHandler: Service {
     /// Whether the last reload succeeded; nil before the first.
     package var isSuccessful: Bool? { lastResult.withLock { $0 } }
 
-    /// Returns at graceful shutdown or cancellation.
+    /// Keeps the handler registered for SIGHUP until graceful shutdown or cancellation.
     public func run() async {
         Self.registered.withLock { $0.append(self) }
         try? await gracefulShutdown()
         Self.registered.withLock { $0.removeAll { $0 === self } }
     }
 
-    /// - Returns: the error message, or nil after a success.
+    /// Runs `action` and logs the result. Returns the error message, or nil after a success.
     @discardableResult
     package func reload(logger: Logger) async -> String? {
         var failure: String?
@@ -92,7 +92,7 @@ public final class ReloadHandler: Service {
 }
 
 extension Logger {
-    /// A copy of the logger that never filters out notices. The log is an operator's only way to see a signal's effect.
+    /// A copy of the logger that never filters out notices. Only the log shows an operator what a Unix signal did.
     var withNotices: Logger {
         var logger: Logger = self
         logger.logLevel = min(logLevel, .notice)

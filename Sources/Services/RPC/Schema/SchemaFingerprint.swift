@@ -51,7 +51,7 @@ extension RPCHandler {
 extension TypeSchema {
     /// Returns the text that is hashed for this schema. It lists everything that affects how a value is decoded.
     ///
-    /// - Parameter around: the names of the enclosing structures.
+    /// - Parameter around: the names of the enclosing structures. A recursive reference is written as an index into it.
     fileprivate func layout(within around: [String]) -> String {
         switch self {
         case .decimal: "Decimal"

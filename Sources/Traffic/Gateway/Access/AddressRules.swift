@@ -11,7 +11,7 @@ public struct AddressRules: Hashable, Sendable {
 
     public init() {}
 
-    /// Returns the client's address: that of the nearest hop that is not a trusted proxy. Nil if it is not a valid IP.
+    /// Returns the address of the nearest hop that is not a trusted proxy, or nil if that is not a valid IP address.
     func client(of request: Request) -> IPAddress? {
         let peer = IPAddress(request.peer.address)
         var forwarded = request.isFromTrustedProxy ? request.forwarded : nil
@@ -26,8 +26,8 @@ public struct AddressRules: Hashable, Sendable {
     /// Returns whether the rules allow the request. `client` is the address that `client(of:)` returned for it.
     func admits(_ client: IPAddress?, of request: Request) -> Bool {
         guard trustedProxies.isEmpty, request.forwarded?.isListed == false else { return admits(client) }
-        // Here `client` comes from a header that any peer can forge, so it is checked only against `deny`. The `allow`
-        // list must match the address of the connection itself.
+        // No list of trusted proxies is configured, so `client` comes from a header that any peer can forge. Check it
+        // only against `deny`. The `allow` list must match the address of the connection itself.
         return admits(IPAddress(request.peer.address)) && !denies(client)
     }
 

@@ -75,7 +75,6 @@ struct CredentialCheck: Sendable {
         request.edit(HeadEdits(remove: keys.isEmpty ? [] : [rules.apiKeyHeader], set: fields))
     }
 
-    /// Returns whether `header` is one of the identity or claim headers that `authorize` sets for the service.
     func sets(_ header: String) -> Bool {
         (Principal.headers + rules.claimHeaders.keys).contains { $0.lowercased() == header.lowercased() }
     }

@@ -13,8 +13,8 @@ struct CacheFilter: RequestFilter {
     /// Requests with these headers bypass the cache, because only the service can evaluate them.
     private static let bypassing = ["range", "if-match", "if-unmodified-since"]
     private static let conditions: [String] = ["if-none-match", "if-modified-since"]
-    /// The maximum number of times that a request waits for another request's fetch. Two waits can be needed: the first
-    /// response shows which headers the URL varies by, and the second is the variant that this request needs.
+    /// The maximum number of times that a request waits for another request's fetch. The first response reveals the
+    /// URL's `Vary` headers, but may be another variant. The request then waits again, for its own variant.
     private static let maxWaits: Int = 2
 
     func inspect(_ request: Request) -> Verdict {
@@ -62,8 +62,8 @@ struct CacheFilter: RequestFilter {
         guard request.head.method == .get, left > .zero, waits < Self.maxWaits, !control.has("no-cache"),
             control.seconds("max-age") != 0
         else { return forward(request, lookup) }
-        // Other requests must not wait for this one if it forwards the client's own conditional headers, because the
-        // service might respond with a 304, which has no body to cache.
+        // A fetch that forwards the client's own conditional headers may get a 304, which has no body to cache. So
+        // other requests must not wait for such a fetch.
         let mayFetch =
             lookup.stored?.conditions.isEmpty == false || Self.conditions.allSatisfy { request.header($0) == nil }
         let key = lookup.key

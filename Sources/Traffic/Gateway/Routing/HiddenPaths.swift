@@ -21,7 +21,8 @@ struct HiddenPaths: Sendable {
 
     func contains(anyOf paths: [[UInt8]]) -> Bool { paths.contains { $0.withUnsafeBytes { contains($0) } } }
 
-    /// Returns false if a rewritten path is hidden or has a `.` or `..` segment. Consecutive slashes are allowed.
+    /// Returns whether the result of a route's path rewrite may be forwarded. The path must not be hidden or have a `.`
+    /// or `..` segment. Consecutive slashes are allowed.
     func allows(rewritten path: String) -> Bool {
         let raw = Array(path.utf8.prefix { $0 != UInt8(ascii: "?") })
         guard let readings = raw.withUnsafeBytes(PathReadings.init) else { return !contains(anyOf: [raw]) }

@@ -17,7 +17,7 @@ final class Router {
         /// The variant of `table` for requests from trusted proxies, whose `X-Forwarded-*` headers can be matched.
         let proxied: RouteTable
         let targets: [RouteTarget]
-        /// A lazily filled cache with one entry for each rule of `table`, followed by one for each rule of `proxied`.
+        /// The lazily built `RouteExposure` of each rule: first those of `table`, then those of `proxied`.
         private var exposures: [RouteExposure?]
 
         init(name: String, table: RouteTable, proxied: RouteTable, targets: [RouteTarget]) {
@@ -126,7 +126,7 @@ final class Router {
         return .forward(target.choose(for: request))
     }
 
-    /// Whether a CONNECT to a sidecar names an HTTP service.
+    /// Returns whether the destination of a CONNECT request to a sidecar is known to speak HTTP.
     func leadsToHTTP(_ request: Request) -> Bool {
         guard let authority = request.authority else { return false }
         let kind = outbound?.kind(of: authority, on: request.worker)

@@ -12,8 +12,8 @@ struct RoutingPath {
 
     /// The path as nginx matches it: decoded, with slashes merged and dot segments resolved.
     let bytes: [UInt8]
-    /// The path decoded but with slashes not merged, once with `%2F` as `/` and once as `escapedSlash`. Routes that
-    /// contain `//` or `%2F` are matched against these forms. Empty if the path has `.` or `..` segments.
+    /// Two decoded forms of the path with slashes not merged, for routes that contain `//` or `%2F`. `%2F` becomes `/`
+    /// in the first form and `escapedSlash` in the second. The array is empty if the path has `.` or `..` segments.
     let literal: [[UInt8]]
     /// Whether servers may split the path differently, because it has `%2F`, `//`, `..`, a backslash or the like.
     let isIrregular: Bool

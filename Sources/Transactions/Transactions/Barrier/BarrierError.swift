@@ -8,10 +8,11 @@ public struct BarrierError: Error, Hashable, Sendable, CustomStringConvertible {
             self.rawValue = rawValue
         }
 
-        /// The action arrived after its compensation, or the try after its cancel. Nobody awaits its result any more.
+        /// A saga action arrived after its compensation, or a TCC try after its cancel. Nobody awaits the result.
         public static let late = Code(rawValue: "late")
         /// The calls of a branch form a sequence that no coordinator sends: a confirm without a try, both a confirm and
-        /// a cancel, or a mix of saga and TCC operations. Two transactions share an ID, or the barrier's row was lost.
+        /// a cancel, or a mix of saga and TCC operations. The cause is either that two transactions share an ID, or
+        /// that the barrier's row was lost.
         public static let contradiction = Code(rawValue: "contradiction")
         /// An ID or the operation is missing or malformed.
         public static let invalidCall = Code(rawValue: "invalidCall")

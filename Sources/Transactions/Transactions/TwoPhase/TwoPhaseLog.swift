@@ -7,11 +7,11 @@ struct TwoPhaseLog: Sendable {
     struct Decision: Sendable {
         let branch: String
         let database: String
-        /// The database's `preparingIdentity`. Recovery uses it to detect that the name now refers to another database.
+        /// The database's `preparingIdentity`. A mismatch tells recovery that `database` now names another database.
         let identity: String
     }
 
-    /// A consistent snapshot of the registered runs, and of the decisions for some branches.
+    /// A consistent snapshot of the registered runs, and of which branches passed to `view(of:)` have a decision.
     struct View: Sendable {
         var liveRuns: Set<Int64> = []
         var decided: Set<String> = []
@@ -20,9 +20,9 @@ struct TwoPhaseLog: Sendable {
     /// The maximum number of rows that are read, and of branches that are recovered, in one pass.
     static let batch = 1_000
 
-    // The foreign key and the unique column `run` act as a lock. On PostgreSQL, inserting a decision locks its owner's
-    // row FOR KEY SHARE until the commit, and an eviction waits for that lock because it changes a unique column.
-    // Serializable isolation alone would let a decision see its run as live, and then commit after the eviction.
+    // No decision may commit after its run was evicted, and serializable isolation alone does not ensure that. So the
+    // foreign key and the unique column `run` act as a lock. On PostgreSQL, inserting a decision locks its owner's row
+    // FOR KEY SHARE until the commit. An eviction changes a unique column of that row, so it waits for the lock.
     static let migrations = [
         SQLMigration("1 log", group: "apus.two-phase") { connection in
             let statements: [SQLQuery] = [
@@ -63,7 +63,8 @@ struct TwoPhaseLog: Sendable {
         }
     }
 
-    /// Writes the commit decision, idempotently. It is one statement so that concurrent calls can share a commit.
+    /// Writes the commit decision, idempotently. It uses a single statement, because `SQLDatabase.execute` can then
+    /// combine concurrent calls into one database commit.
     ///
     /// - Parameter branches: at least one.
     /// - Returns: false if `run` was evicted.
@@ -88,8 +89,8 @@ struct TwoPhaseLog: Sendable {
         }
     }
 
-    /// Returns up to `batch` decisions for the database `name` with this `identity`. It adds up to `batch` decisions
-    /// that have the same name but another identity, which recovery reports and never deletes.
+    /// Returns up to `batch` decisions for the database `name` with this `identity`, followed by up to `batch` for a
+    /// different database that had the same name. Recovery reports the second group and never deletes it.
     func decisions(in name: String, identity: String?) async throws -> [Decision] {
         try await database.read { connection in
             let (named, identity): (SQLQuery, String) = (

@@ -98,7 +98,8 @@ final class PeerLink {
         }
     }
 
-    /// Closes the connection and returns true if no write completed for `sendTimeout`, as the peer's host may be down.
+    /// Closes the connection if bytes are queued and no write has completed for `sendTimeout`, because the peer's host
+    /// may be down. Returns whether it closed the connection.
     @discardableResult
     private func closeIfStalled() -> Bool {
         guard queuedBytes > 0, NIODeadline.now() - queuedSince >= TimeAmount(hub.settings.sendTimeout) else {
@@ -152,7 +153,6 @@ final class PeerLink {
         Hello(cluster: hub.cluster, from: hub.id, to: peer.id, lane: lane, address: hub.address)
     }
 
-    /// Handles the established TCP connection, and starts the timeout for the handshake.
     func connected(_ channel: any Channel) {
         guard case .connecting = state else { return channel.close(promise: nil) }
         self.channel = channel
@@ -198,7 +198,6 @@ final class PeerLink {
         lastError = reason
     }
 
-    /// Handles the close of `channel`, unless a newer channel has already replaced it.
     func ended(_ channel: any Channel) {
         guard self.channel === channel else { return }
         self.channel = nil
