@@ -34,7 +34,6 @@ final class NodeMetrics {
         latency = Timer(label: "apus_raft_proposal_duration_seconds", dimensions: labels)
     }
 
-    /// Updates the metrics of the commit index and the applied index, if they changed since the last call.
     func show(_ driver: Driver) {
         let commit = driver.raft.commitIndex
         if commit != shownCommit {

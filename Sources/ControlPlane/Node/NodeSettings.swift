@@ -20,8 +20,8 @@ public struct NodeSettings: Sendable {
     public var maximumWaitingBytes = 64 << 20
     /// The maximum size of a command, in bytes. A larger command is rejected with `.invalidRequest`.
     public var maximumCommandBytes = 1 << 20
-    /// A snapshot is taken once this many bytes of entries were applied since the previous one. If a quarter of the
-    /// previous snapshot's size (capped at 256 MiB) is larger, that size is the threshold instead.
+    /// The number of bytes of applied entries after which the node takes the next snapshot. The threshold rises to a
+    /// quarter of the previous snapshot's size if that is larger, but that quarter is capped at 256 MiB.
     public var snapshotAfterBytes = 64 << 20
     /// How long the node applies commands without a break, before it lets the event loop process messages and ticks.
     public var applySlice = Duration.milliseconds(5)

@@ -58,7 +58,7 @@ final class CallResponder: MethodMiddleware {
     private func newSpan() -> TraceContext {
         // For a call over the network, the protocol's server has begun the span. An in-process call needs its own.
         var span = wire == Self.inProcess ? TraceContext.next() : TraceContext.current ?? .root()
-        // For JSON-RPC the current span covers a whole batch, so each call starts its own trace.
+        // For JSON-RPC, the current span covers a whole batch of calls. Give each call its own trace instead.
         if wire == "json-rpc" { span = .root() }
         span.origin = metrics.origin
         return span
@@ -125,8 +125,9 @@ final class CallResponder: MethodMiddleware {
         let timeout = ownTimeout ?? settings.requestTimeout
         let left = Deadline.current?.remaining(at: start)
         let isHurried = left.map { $0 < min(ServiceResponder.minFairTimeout, timeout) } ?? false
-        // `policy.run` enforces the caller's deadline. Add the host's `timeout` if it ends first, or if the caller's
-        // deadline is so short (`isHurried`) that a miss must be caught here before `policy` counts it as overload.
+        // `policy.run` enforces the caller's deadline, so the host's `timeout` is needed only if it ends first. A very
+        // short deadline (`isHurried`) also takes the `run(_:until:isHurried:)` path. That method turns a missed
+        // deadline into a `Problem`, so that `policy` does not count the miss as overload.
         let needsDeadline = isHurried || left.map { $0 > timeout } ?? true
         return try await policy.run { _ in
             metrics.inFlight.increment()

@@ -20,7 +20,7 @@ struct HostRegistration: Service {
         let partition: PartitionAnnouncement? = host.settings.partition
         defer { partition?.set(.stopped, of: host.name) }
         // A shared registry keeps renewing its lease after this host stops, so the host's entry would never expire. A
-        // host that serves a partition therefore always removes its entry from such a registry, even if cancelled.
+        // host that serves a partition therefore removes its entry on exit, even if this task is cancelled.
         let entry = ServiceInstance(service: host.name, id: host.id, host: "", port: 0)
         defer {
             if partition != nil, host.settings.sharedRegistry != nil { Task { try? await registry.deregister(entry) } }

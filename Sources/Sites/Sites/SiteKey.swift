@@ -35,7 +35,7 @@ public struct SiteKey: Sendable, Equatable {
         secret = SymmetricKey(data: bytes)
     }
 
-    /// Whether the key may be from a release whose links had no TLS.
+    /// Whether the key lacks `prefix`, and so may come from a release that connected sites without TLS.
     var predatesTLS: Bool { !secret.withUnsafeBytes { $0.starts(with: Self.prefix) } }
 
     /// The pre-shared key for TLS. It is derived from `secret`, so that it differs from the legacy handshake's key.

@@ -4,7 +4,7 @@ import ApusResilience
 /// The state machine of a saga: a value that turns events into actions.
 ///
 /// Whatever the order of events, it guarantees that a step is saved as begun, or as "may have run", before it runs.
-/// Only one group of parallel steps runs at a time, and no compensation runs while a step's action does. A late,
+/// Only one group of parallel steps runs its actions at a time, and no compensation runs while an action does. A late,
 /// duplicate or outdated event changes nothing.
 struct SagaMachine: Sendable {
     private enum Stage: Hashable, Sendable {
@@ -106,8 +106,8 @@ struct SagaMachine: Sendable {
         return nil
     }
 
-    /// Begins the attempts that are due, except those in `postponed`, which the retry budget has denied. A postponed
-    /// step uses up no attempt. It waits for the given time plus a random jitter, so that sagas do not retry together.
+    /// Begins the attempts that are due. `postponed` maps each step that the retry budget has denied to a delay. Such a
+    /// step waits for its delay plus a random jitter, so that sagas do not retry together. It uses up no attempt.
     private mutating func retry(
         unless postponed: [Int: Duration], at now: Int64, using random: inout some RandomNumberGenerator
     ) -> [Action] {
@@ -141,7 +141,8 @@ struct SagaMachine: Sendable {
         return damage.map { markStuck($0) } ?? advance(maySkip: maySkip, at: now)
     }
 
-    /// Decides which steps run next. The record is saved before they begin, unless the save may be skipped.
+    /// Decides which steps run next, and saves the record before they begin. `maySkip` allows omitting that save if all
+    /// of those steps are already saved as "may have run".
     private mutating func advance(retrying: [Int] = [], maySkip: Bool = false, at now: Int64) -> [Action] {
         for index in record.steps.indices where record.steps[index].role == .try && !isRunning(index) {
             if record.phase == .running, isTooLate(now, for: index) {
@@ -231,7 +232,8 @@ struct SagaMachine: Sendable {
         case .aborted(let reason, _) where record.steps[index].mustEnd:
             backOff(work, because: reason, decision: .retry, at: now, using: &random)
         case .aborted(let reason, let isFinal):
-            // Unless the rejection is final, a late duplicate of the call could succeed, so the step is compensated.
+            // If the rejection is not final, a delayed duplicate of the call could still succeed. Setting `isUncertain`
+            // makes the saga compensate this step too.
             if !(isFinal ?? (record.steps[index].role != .try)) { record.steps[index].isUncertain = true }
             fail(index, because: reason, at: now)
         case .failed(let message, let decision):
@@ -307,7 +309,7 @@ struct SagaMachine: Sendable {
         due > deadline(of: index) ?? .max
     }
 
-    /// Returns the time after which no attempt of a running action is scheduled.
+    /// Returns the latest time at which the step's action may be retried, or nil if no deadline applies.
     private func deadline(of index: Int) -> Int64? {
         let step = record.steps[index]
         guard step.phase == .running, !step.mustEnd, let start = step.startedAt,

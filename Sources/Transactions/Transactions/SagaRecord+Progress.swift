@@ -6,8 +6,8 @@ extension SagaRecord {
             return stage(of: first).filter { steps[$0].phase != .succeeded }
         }
         guard phase == .compensating, let last = steps.lastIndex(where: \.needsCompensation) else { return [] }
-        // Stages are undone in reverse order, because a step may depend on earlier ones. No step can depend on the try
-        // of a TCC branch, so all tries are cancelled right away.
+        // Groups of parallel steps are undone in reverse order, because a step may depend on earlier ones. No step can
+        // depend on a TCC branch's try, so all tries are cancelled immediately, whichever group they are in.
         let stage = stage(of: last)
         return steps.indices.filter { steps[$0].needsCompensation && (stage.contains($0) || steps[$0].role == .try) }
     }

@@ -69,7 +69,8 @@ struct BulkheadState<Waiter: Sendable>: Sendable {
         return passOn()
     }
 
-    /// Frees a permit that a waiter no longer wants, and returns the next waiter. `releaseInterval` is not updated.
+    /// Frees a permit and returns the waiter that gets it. Unlike `release`, it does not update `releaseInterval`, so
+    /// it suits a permit whose waiter timed out or was cancelled before using it.
     mutating func passOn() -> Waiter? {
         running = max(running - 1, 0)
         return admitNext()

@@ -3,8 +3,8 @@ import ApusPrimitives
 
 /// Runs password checks under a `LoginThrottle`.
 ///
-/// The throttle counts a running check as a failure, so concurrent logins can block an account. A blocked attempt
-/// therefore waits for the account's running checks, so that many clients with the right password can log in together.
+/// The throttle counts a check as a failure until it succeeds, so many concurrent logins can block an account even with
+/// the right password. A blocked attempt therefore waits for the account's running checks, and then tries again.
 public final class LoginGuard: Sendable {
     /// The account has had too many wrong passwords.
     public struct BlockedError: Error {
@@ -29,7 +29,7 @@ public final class LoginGuard: Sendable {
         self.time = time
     }
 
-    /// Runs `check` and returns its result, which is nil for a wrong password. If it throws, no failure is counted.
+    /// Returns the result of `check`, which must be nil for a wrong password. If `check` throws, no failure is counted.
     ///
     /// - Parameter account: the account's canonical name, which must be of bounded length.
     /// - Throws: `BlockedError`, `CancellationError`, or the error of `check`.

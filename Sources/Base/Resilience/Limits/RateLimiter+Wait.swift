@@ -1,7 +1,7 @@
 public import ApusPrimitives
 
 extension Locked where State == RateLimiter {
-    /// Takes `permits` and waits until they are due. If the wait is cancelled, they are given back.
+    /// Reserves `permits` and waits until the rate allows their use. If the wait is cancelled, they are given back.
     ///
     /// - Throws: a `ResilienceError` with the code `.rateLimited`, immediately, if the wait would exceed `maxWait` or
     ///   `Deadline.current`; `CancellationError` if the task is cancelled while it waits.

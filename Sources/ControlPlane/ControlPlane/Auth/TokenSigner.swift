@@ -81,7 +81,7 @@ struct TokenSigner: Sendable {
 }
 
 extension EtcdError {
-    /// etcd returns this error without a specific status code.
+    /// The status is `.unknown` because etcd gives this error no specific gRPC code.
     static let verifyOnly = EtcdError(.unknown, "auth: token signing attempted with verify-only key")
 }
 

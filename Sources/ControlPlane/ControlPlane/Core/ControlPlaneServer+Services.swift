@@ -80,7 +80,7 @@ extension ControlPlaneServer {
     }
 }
 
-/// Reports the client address once all servers listen, and lets gRPC clients in once the member has joined its cluster.
+/// Sends the first server's address to `listening` once all servers listen. Admits gRPC clients once `joined` fires.
 private struct Listening: Service {
     let servers: [GRPCServer]
     let listening: Signal<SocketAddress>

@@ -40,7 +40,6 @@ extension LocalMember {
     }
 
     private func caller(token: String?, _ head: GRPCRequestHead) throws(EtcdError) -> Caller? {
-        // This is the common case: with no token, and with certificate authentication off, the call is anonymous.
         if token == nil, !settings.clientCertAuth { return nil }
         // Tokens are ignored while authentication is disabled, as in etcd since 3.5.10.
         guard tokens.isEnabled else { return nil }

@@ -7,7 +7,7 @@ struct MemberGate: GRPCServerMiddleware {
     let monitor: LeaderMonitor
     let methods: GRPCLocalServices
 
-    /// The methods that a Raft learner serves. The `Range` handler also rejects reads that are not serializable.
+    /// The methods that a Raft learner serves. On a learner, the `Range` handler accepts only serializable reads.
     private static let forLearners: Set<String> = [
         "\(EtcdService.kv)/Range", "\(EtcdService.maintenance)/Status", "\(EtcdService.maintenance)/Snapshot",
     ]

@@ -20,7 +20,7 @@ final class SnapshotStore: Sendable {
     private let onRelease: @Sendable () -> Void
     private let state = Locked(State())
 
-    /// `onRelease` is called when the space reserved for a snapshot is freed, so that the log can try to reserve more.
+    /// `onRelease` is called when a snapshot takes the reserved space, so that the log rechecks whether it has room.
     init(folder: SegmentDirectory, reserveBytes: Int, onRelease: @escaping @Sendable () -> Void) {
         self.folder = folder
         self.onRelease = onRelease
@@ -155,7 +155,7 @@ final class SnapshotStore: Sendable {
         }
     }
 
-    /// Frees the reserved disk space for the unfinished snapshot `name`. Returns false if no space was reserved.
+    /// Deletes the reserve file, so that the snapshot `name` can use its space. Returns false if there is no reserve.
     private func releaseReserve(to name: String) throws(DiskError) -> Bool {
         let had = state.withLock { state in
             guard state.hasReserve else { return false }

@@ -29,9 +29,9 @@ struct ReadQueue: Sendable {
     private var rounds: Deque<Round> = []
     /// The number of the most recent round of heartbeats.
     private(set) var round: UInt64 = 0
-    /// When each unconfirmed heartbeat round was sent, for timing the read lease. Only a tick's first round is kept.
+    /// The send tick of unconfirmed heartbeat rounds, for the read lease. Of one tick's rounds, only the first is kept.
     private var starts: Deque<(round: UInt64, tick: UInt64)> = []
-    /// The tick at which the last heartbeat round that a majority acknowledged was sent. The read lease starts there.
+    /// The start of the read lease: the send tick of the latest heartbeat round that a majority has acknowledged.
     private(set) var confirmedTick: UInt64?
     /// Set once this leader sends `timeoutNow` to transfer leadership. It holds no read lease for the rest of the term.
     var isLeaseForfeited = false

@@ -30,8 +30,7 @@ extension Raft {
         }
     }
 
-    /// Reports that all writes through `sequence` are on disk, which releases the work that was waiting for them into
-    /// the next `Ready`.
+    /// Reports that all writes through `sequence` are on disk. Work that waited for them appears in the next `Ready`.
     public mutating func persisted(through sequence: UInt64) {
         guard sequence > writes.persistedSequence, sequence < writes.nextSequence else { return }
         let wasVoteDurable = isVoteDurable

@@ -92,7 +92,7 @@ extension ClientConnection {
     func send(_ call: ClientStream, _ pipe: MessagePipe) {
         guard call.phase == .open, let stream = call.stream else { return }
         let outgoing: [MessagePipe.Outgoing] = pipe.takeOutgoing()
-        // With nothing to send, `isFull` would stay false and wrongly tell `pipe` that a full send queue has room.
+        // Without this guard, `pipe.sent(isFull: false)` below would report room even if the send queue is still full.
         guard !outgoing.isEmpty else { return }
         var isFull = false
         for item in outgoing {
@@ -128,7 +128,8 @@ extension ClientConnection {
             return cancel(
                 call, GRPCError(GRPCCode(httpStatus: status), "not gRPC: HTTP status \(status), content type \(kind)"))
         }
-        // This is a trailers-only response. Leave `call.headers` nil, so that the call can still be retried (gRPC A6).
+        // This is a trailers-only response. Leave `call.headers` nil, because a call that has received headers is never
+        // retried (gRPC proposal A6).
         if endStream { return responseEnded(call, headers) }
         call.receivedHeaders(headers)
         if headers.contains(.grpcEncoding), !headers.has(.grpcEncoding, "identity") {

@@ -7,7 +7,8 @@ public enum GRPCTimeout {
         (UInt8(ascii: "S"), 1_000_000_000), (UInt8(ascii: "M"), 60_000_000_000), (UInt8(ascii: "H"), 3_600_000_000_000),
     ]
 
-    /// Formats `duration` (at least 1 ns) in the finest unit that fits. It rounds down, so no hop extends a deadline.
+    /// Formats `duration` in the finest unit that fits into eight digits. The minimum is 1 ns. The value is rounded
+    /// down, so that passing a timeout on to another server does not extend the deadline.
     public static func encode(_ duration: Duration) -> String {
         let nanoseconds = max(duration.nanoseconds, 1)
         for unit in units where nanoseconds / unit.nanoseconds <= 99_999_999 {

@@ -2,7 +2,7 @@ import ApusPrimitives
 import DequeModule
 import NIOCore
 
-/// Notifies the connection of a `MessagePipe`, from any thread, that there is work for the connection's event loop.
+/// Lets a `MessagePipe` wake its connection's event loop. The methods may be called from any thread.
 protocol MessagePort: AnyObject, Sendable {
     /// Tells the event loop that the pipe has messages to send, which it fetches with `MessagePipe.takeOutgoing`.
     func postOutgoing()
@@ -24,7 +24,6 @@ final class MessagePipe: Sendable {
         var heldBytes: Int
     }
 
-    /// A serialized message that is ready to send, and whether its bytes are compressed.
     typealias Prepared = (bytes: ByteBuffer, isCompressed: Bool)
 
     enum Outgoing: Sendable {
@@ -38,7 +37,7 @@ final class MessagePipe: Sendable {
         var incomingEnd: Result<Void, GRPCError>?
         var reader: (id: UInt64, continuation: CheckedContinuation<ByteBuffer?, any Error>)?
         var credit = 0
-        /// The flow-control bytes of an incomplete message, which are given back once all earlier messages are read.
+        /// The window bytes that a partly received message occupies. They are freed once `incoming` has been drained.
         var heldOfPartial = 0
 
         var outgoing: [Outgoing] = []
@@ -62,7 +61,7 @@ final class MessagePipe: Sendable {
 
     let state = Locked(State())
     let port: any MessagePort
-    /// Read bytes are given back to the flow-control window in batches of this size, to wake the event loop less often.
+    /// The number of read bytes to collect before calling `postConsumed`, so that the event loop wakes less often.
     private let creditBytes: Int
 
     /// - Parameter window: the stream's flow-control window, in bytes.

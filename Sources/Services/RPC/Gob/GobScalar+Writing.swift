@@ -1,7 +1,7 @@
 import Foundation
 
-/// The gob schema is inferred from a type's `init(from:)`, but the type's `encode(to:)` may write other types. Each
-/// `write` therefore throws if the value is not of the schema's `kind`, because the value would corrupt the stream.
+/// The gob schema is inferred from a type's `init(from:)`, but the type's `encode(to:)` may write other types. A value
+/// that does not match the schema's `kind` would corrupt the stream, so each `write` throws for such a value.
 extension GobScalar {
     func misfit(_ writer: GobWriter, _ kind: GobPlan.Kind) -> EncodingError {
         writer.error(self, "\(Self.self) where the type decodes \(kind)")

@@ -4,7 +4,6 @@ import ApusPrimitives
 struct SettingVersion: Sendable, Comparable {
     /// The time of the change in microseconds on the `SharedClock`; always greater than that of the replaced change.
     var stamp: Int64
-    /// The name of the site at which the change was made.
     var site: String
     /// A random tie-breaker, because a site that was restored from a backup may give two changes the same `stamp`.
     var salt: UInt32
@@ -47,7 +46,7 @@ extension SharedSetting {
     }
 }
 
-/// The stored version of a setting, with a hash of the value to detect later changes. It outlives a deleted setting.
+/// A setting's version, with a hash of its value to detect changes. The record stays after the setting is deleted.
 struct SettingRecord: Sendable {
     var version: SettingVersion
     /// The value's digest, or nil if the setting is deleted.

@@ -6,7 +6,8 @@ import ApusSiteHealth
 import Foundation
 
 /// A clock that all sites agree on: the wall clock of the site that is furthest ahead. Each site computes it from the
-/// clock offsets that probes measure, so changes made during a partition are ordered correctly despite clock skew.
+/// clock offsets that probes measure. During a network partition, a site uses the last known offsets, so its changes
+/// are still ordered correctly despite clock skew.
 struct SharedClock: Sendable {
     /// One moment on both the shared clock and this machine's clock, in microseconds since 1970.
     struct Reading: Sendable {
@@ -17,7 +18,8 @@ struct SharedClock: Sendable {
         init(lead: Int64) { shared = machine &+ lead }
     }
 
-    /// The threshold in microseconds up to which a clock offset counts as zero, and a change in it is not persisted.
+    /// One second, in microseconds. A clock offset of at most this size counts as zero. The offsets are persisted only
+    /// when one of them changes by more than this.
     private static let tolerance: UInt64 = 1_000_000
 
     private let key: Bytes

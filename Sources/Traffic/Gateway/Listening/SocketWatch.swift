@@ -40,7 +40,7 @@
         static func releaseFreePages() { apus_release_free_pages() }
     }
 #else
-    /// A stub for platforms without epoll. Its initializer always fails, so idle connections keep their NIO channels.
+    /// A stub for platforms without epoll. Its initializer returns nil, so idle connections stay on their event loops.
     final class SocketWatch {
         init?(report: @escaping @Sendable (CInt) -> Void) { nil }
 

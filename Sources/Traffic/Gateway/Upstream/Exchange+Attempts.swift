@@ -85,7 +85,7 @@ extension Exchange {
         // because the other instances would most likely fail in the same way.
         let isPassedOn = head.status >= 500 && head.blamesAnother(than: set.service)
         let isError = pool.plan.ejectsForGatewayErrorsOnly ? (502...504).contains(head.status) : head.status >= 500
-        // A 504 does not count against the instance if the client had asked for a shorter timeout than the route's.
+        // Do not blame the instance for a 504 if the client shortened the timeout, which may have caused the 504.
         record(head.status == 504 && !deadlineIsOurs ? .ignored : isError && !isPassedOn ? .failure : .success, at: now)
         return state.responded(wantsRetry: !isPassedOn && forwarding.retries.covers(head) && mayRetryElsewhere(at: now))
     }

@@ -1,4 +1,4 @@
-/// The state machine that decides how the attempts of one request are retried or fail. `Exchange` performs the I/O.
+/// The state machine that decides whether a request is retried or fails. `Exchange` performs the I/O.
 struct ExchangeState: Hashable {
     enum Phase: Hashable {
         /// Choosing or connecting to an instance; this attempt has sent nothing. Leads to `sending` and `finished`.
@@ -32,13 +32,12 @@ struct ExchangeState: Hashable {
         case truncate
     }
 
-    /// The failures for which the client gets a local reply.
+    /// The failures for which the gateway generates the error response itself (a local reply).
     enum Failure: Hashable {
         /// No instance is registered or reachable, so none has received the request.
         case unavailable
-        /// The connection was lost before the response, and the request is unsafe to retry or no instance is left.
+        /// An instance may have executed the request but did not respond, and no further attempt is possible.
         case connectionLost
-        /// The instance's response is malformed.
         case badResponse
         case timedOut
         /// No connection could be made, and the retry budget is exhausted. No instance has received the request.
@@ -46,7 +45,7 @@ struct ExchangeState: Hashable {
         /// The connection was lost before the response, and the retry budget is exhausted.
         case retryDeniedAfterLoss
         case bodyTimedOut
-        /// A limit on the requests to the service is reached.
+        /// The service's connection pool has too many requests in progress, or too many waiting for a connection.
         case overloaded
     }
 
@@ -67,7 +66,7 @@ struct ExchangeState: Hashable {
     var isIdempotent = true
     var retriesConnects = true
     var retriesResets = true
-    /// Whether the instance can reject the request without processing it, as HTTP/2 does with REFUSED_STREAM.
+    /// Whether the attempt uses HTTP/2, where the instance can reject a request unprocessed with REFUSED_STREAM.
     var mayBeRefused = false
     /// Whether a resend is exempt from `maxAttempts` if it follows REFUSED_STREAM or the close of a reused connection.
     var resendsForFree: Bool = false

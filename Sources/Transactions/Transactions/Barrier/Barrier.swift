@@ -2,8 +2,8 @@ import ApusPrimitives
 public import ApusSQL
 
 /// Manages the table that `SQLConnection.barrier(_:)` uses to detect duplicate and out-of-order calls. The table has
-/// one row for each saga step or TCC branch, with its first and last operation. The idea is DTM's sub-transaction
-/// barrier.
+/// one row for each saga step or TCC branch, with its first and last operation. The design follows the sub-transaction
+/// barrier of DTM, a distributed transaction manager.
 public enum Barrier {
     /// Creates the table `apus_barrier` in a participant's database. These migrations form a separate migration group.
     public static let migrations = [
@@ -44,8 +44,8 @@ extension SQLConnection {
     /// guard try connection.barrier(call) else { return }
     /// ```
     ///
-    /// Concurrent calls for one branch are serialized. To reject an action or a try, throw: a transaction that commits
-    /// counts as having done the work. The database needs `Barrier.migrations`.
+    /// Concurrent calls for one branch are serialized. A transaction that commits counts as having done the work, so
+    /// throw an error to reject an action or a try. The database needs `Barrier.migrations`.
     ///
     /// - Returns: false for a call that was carried out before, and for a compensation or cancel with nothing to undo.
     ///   Respond to both with success.
@@ -53,8 +53,8 @@ extension SQLConnection {
     public func barrier(_ call: BranchCall) throws -> Bool {
         try call.validate()
         let operation = call.operation
-        // This is a single upsert, because on PostgreSQL a prior SELECT would lock a whole index page, and make the
-        // transactions of unrelated branches conflict.
+        // Use a single upsert instead of a SELECT and a write. Under PostgreSQL's serializable isolation, the SELECT
+        // would lock a whole index page, and make the transactions of unrelated branches conflict.
         let first: String? = try queryValue(
             """
             INSERT INTO apus_barrier (gid, branch_id, first_op, last_op, at_ms)

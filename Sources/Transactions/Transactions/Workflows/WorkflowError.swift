@@ -13,7 +13,7 @@ public struct WorkflowError: Error, Hashable, Sendable, CustomStringConvertible 
         public static let stepFailed = Code(rawValue: "stepFailed")
         /// The run whose result was requested, such as a child run, threw an error.
         public static let failed = Code(rawValue: "failed")
-        /// The run whose result was asked for was cancelled.
+        /// The run whose result was requested, such as a child run, was cancelled.
         public static let cancelled = Code(rawValue: "cancelled")
         /// There is no such run, or it was purged.
         public static let notFound = Code(rawValue: "notFound")
@@ -23,7 +23,7 @@ public struct WorkflowError: Error, Hashable, Sendable, CustomStringConvertible 
         public static let overloaded = Code(rawValue: "overloaded")
         /// An identifier, a name, a value, a setting or a file is not acceptable; trying again does not help.
         public static let invalid = Code(rawValue: "invalid")
-        /// The code does not match a history.
+        /// The workflow's current code does not match the recorded history of a run, so the run cannot be replayed.
         public static let cannotReplay = Code(rawValue: "cannotReplay")
     }
 

@@ -9,7 +9,6 @@ import ApusRuntime
     import Darwin
 #endif
 
-/// Finds the IP addresses of a DNS name.
 package struct NameResolver: Sendable {
     private struct LookupError: Error, CustomStringConvertible {
         let description: String
