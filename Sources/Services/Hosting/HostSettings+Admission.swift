@@ -4,9 +4,9 @@ public import ApusResilience
 extension HostSettings {
     /// The initial configuration of `ServiceHost.policy`, which decides whether a request is served or rejected.
     ///
-    /// The concurrency limit falls only once latency has doubled, since a service mixes fast and slow requests. It
-    /// never falls below `minConcurrentRequests`. If `maxWaitingRequests` is set, the policy has only the rate limit,
-    /// and the host's request queues limit the concurrency instead.
+    /// Latency lowers the concurrency limit only once it has doubled, since a service mixes fast and slow requests. The
+    /// limit never falls below `minConcurrentRequests`. If `maxWaitingRequests` is set, the policy has only the rate
+    /// limit, and the host's request queues limit the concurrency instead.
     public var admission: ResiliencePolicy.Configuration {
         let settings = clamped
         guard settings.maxWaitingRequests == 0 else { return ResiliencePolicy.Configuration(rateLimit: rateLimit) }
@@ -31,8 +31,8 @@ extension HostSettings {
         return settings
     }
 
-    /// The default of `maxConcurrentRequests` in an `App`. If `maxConcurrentRequests` is at least this, in-process
-    /// calls skip the admission queue, because they are part of requests that were already admitted.
+    /// The default of `maxConcurrentRequests` in an `App`. At this limit or above, in-process calls skip the admission
+    /// queue, because they are part of requests that were already admitted. With a lower limit, they queue too.
     package static let applicationConcurrency: Int = 1_024
     static let waitingRequests: ClosedRange<Int> = 0...1_000_000
     static let connections = 1...1_000_000

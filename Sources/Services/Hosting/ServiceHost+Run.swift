@@ -19,9 +19,8 @@ public import ServiceLifecycle
 public import UnixSignals
 
 extension ServiceHost {
-    /// The maximum number of connections waiting to be accepted. It is high because the kernel drops any excess
-    /// connection and TCP retries only after a second. By then a gateway has timed out and regards the instance as
-    /// down.
+    /// The maximum number of connections waiting to be accepted. It is high because the kernel drops excess ones, and
+    /// TCP retries only after a second. By then a gateway has timed out and regards the instance as down.
     private static let listenBacklog = 4_096
     /// The maximum number of connections accepted in one event loop iteration. With NIO's default of 4, a burst of new
     /// connections is accepted so slowly that health checks have to wait behind it.
@@ -143,7 +142,7 @@ extension ServiceHost {
         let inProcess =
             directBodies != nil && directRoutes == nil && tls == nil && settings.mesh == nil
             ? InProcessListener(channel, all: connections, logger: logger) : nil
-        // `maxConnections` is checked only after each batch of accepts, so keep the batch small relative to it.
+        // A batch of accepts can overshoot `maxConnections`, which is checked only afterwards. So keep batches small.
         let accepts: Int = min(max(settings.maxConnections / 64, 4), Self.maxAcceptsPerTick)
         let server = Server(
             childChannelSetup: channel,
@@ -206,8 +205,8 @@ private struct OwnedService: Service, CustomStringConvertible {
 }
 
 extension HealthReport {
-    /// Returns the report as a response. If the request came through a gateway route that matches every path, the
-    /// checks are omitted, because they can name internal addresses.
+    /// Returns the report as a response. The individual checks can name internal addresses, so they are omitted if the
+    /// request came through a gateway's catch-all route.
     fileprivate func response(to request: Request) -> Response {
         let json =
             GatewayRules(request)?.isCatchAll == true ? #"{"status":"\#(isUp ? "up" : "down")","checks":[]}"# : json

@@ -112,7 +112,7 @@ enum ParameterDecoding {
             })
     }
 
-    /// - Parameter separator: the "/" between the segments of a multi-segment value. An escaped "/" stays escaped.
+    /// Percent-decodes `value`. If it spans several segments, `separator` is "/", and `%2F` then stays escaped.
     private static func decoded(_ value: Substring, separator: String?) -> Substring {
         guard let separator else { return (String(value).removingPercentEncoding ?? String(value))[...] }
         return value.components(separatedBy: separator).map {

@@ -1,8 +1,8 @@
 /// Narrows the range of due times that `SagaStore.claim` searches during a backlog, when claims are frequent.
 ///
-/// While another PostgreSQL session holds a snapshot, the index keeps a dead entry for every saga that has ended since,
-/// and a search of all due times has to scan those entries. So only one claim per second does that full search. It
-/// finds the sagas that the narrow searches miss: those whose due time was already old when they were committed.
+/// While another PostgreSQL session holds a snapshot, the index keeps a dead entry for each saga that ends. A search of
+/// all due times has to scan those entries, so only one claim per second does that full search. The full search finds
+/// the sagas that the narrow searches miss: those whose row was committed with a due time before the narrow range.
 struct DueWindow: Sendable {
     static let all: ClosedRange<Int64> = Int64.min...(SagaStore.never - 1)
     /// The interval between searches of all due times, and also the margin added to each end of a narrowed range.

@@ -33,7 +33,7 @@ final class SagaBudgets: Sendable {
         change(Key(saga: saga, step: step, isCompensation: isCompensation)) { $0.recordCall(at: now) }
     }
 
-    /// Takes one retry from the budget. Returns nil if the retry may begin, or else the delay before the next request.
+    /// Takes one retry from the budget. Returns nil if the retry may begin, or else the delay before asking again.
     func withdraw(_ saga: String, _ step: String, isCompensation: Bool, at now: MonotonicTime) -> Duration? {
         let wait = change(Key(saga: saga, step: step, isCompensation: isCompensation)) { budget -> Duration? in
             budget.withdraw(at: now) ? nil : budget.shortage(at: now).retryAfter ?? Self.longestWait

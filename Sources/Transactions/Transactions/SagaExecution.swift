@@ -51,9 +51,10 @@ final class SagaExecution {
     private var storedState: [UInt8]
     private var wakes = Set<Int64>()
     private var writing: Writing?
-    /// The result of an attempt whose timeout cancelled the task that ran `drive`. The next `drive` call handles it.
+    /// The result of an attempt that timed out. The timeout cancels the task that runs `drive`, so the result is kept
+    /// here until `drive` is called again in a new task.
     private var pendingReport: Report?
-    /// Whether the saga has reached a final phase; nil while this execution is still running.
+    /// Nil while this execution runs. Afterwards, true if the saga ended, and false if it is still unfinished.
     private var hasEnded: Bool?
 
     init(_ saga: ClaimedSaga, definition: SagaDefinition, coordinator: SagaCoordinator) {
@@ -193,7 +194,7 @@ final class SagaExecution {
         }
     }
 
-    /// Returns the current time. It also asks the state machine to stop if a shutdown has no time left to run sagas.
+    /// Returns the current time. It also asks the state machine to stop if a shutdown has passed its `finishingEnd`.
     private func checkTime() -> Int64 {
         let now = coordinator.clock.now()
         if coordinator.mustLeave { feed(.stopRequested, at: now) }
@@ -234,7 +235,7 @@ final class SagaExecution {
         return .report
     }
 
-    /// Asks the retry budget for each attempt that is due. Returns the delay of each denied attempt, by step index.
+    /// Charges each due retry to its retry budget. Returns the delay of each retry that was denied, by step index.
     private func postponed(at now: Int64) -> [Int: Duration] {
         var waits: [Int: Duration] = [:]
         for index in machine.dueSteps(at: now) where machine.record.steps[index].needsBudget {
@@ -252,7 +253,7 @@ final class SagaExecution {
     private func makeSave(_ claim: SagaMachine.Claim) throws -> SagaStore.Save {
         saga.progress.beginSave()
         var record = machine.recordToSave
-        // `coordinator.clock` is `lead` milliseconds ahead of the wall clock, but the end time is stored as wall time.
+        // The end time is not a due time, so it is stored as wall time, which is `lead` behind `coordinator.clock`.
         record.endedAt = record.endedAt.map { $0 - coordinator.clock.lead }
         return try SagaStore.Save(
             record, token: saga.fencingToken, claim: claim, writesState: record.state != storedState,

@@ -32,7 +32,7 @@ extension SagaStore {
         try await database.query("SELECT COUNT(*) FROM apus_sagas WHERE overdue_at_ms IS NOT NULL")[0].decode(at: 0)
     }
 
-    /// Counts the stuck sagas, including those that are long past their due time because no process has their code.
+    /// Counts the stuck sagas. That includes long overdue sagas whose name is not in `known` or that have a `SkipMark`.
     func countStuck(known: [String], at now: Int64) async throws -> Int {
         try await database.read { connection in
             try connection.queryValue(

@@ -1,12 +1,14 @@
 import ApusPrimitives
 import ApusSQL
 
-/// A clock for due times, in milliseconds since 1970, that does not go back when the wall clock is set back.
+/// A clock for due times, in milliseconds since 1970. If the wall clock is set back by more than a second, this clock
+/// continues from its last reading, and so runs ahead of the wall clock.
 ///
-/// The latest reading is stored in the database, so the time does not go back at a restart either. All processes that
-/// share the database follow the clock that is furthest ahead.
+/// The latest reading is stored in the database, so the clock also continues after a restart. All processes that share
+/// the database follow the clock that is furthest ahead.
 final class SteadyClock: Sendable {
-    /// The largest backward step of the wall clock that counts as normal skew, and the interval for storing the time.
+    /// This clock follows a backward step of the wall clock up to this size, which counts as normal skew. The value is
+    /// also the interval at which `synchronize` stores the time.
     private static let toleranceMilliseconds: Int64 = 1_000
 
     let wall: @Sendable () -> Int64
@@ -18,7 +20,8 @@ final class SteadyClock: Sendable {
         self.table = table
     }
 
-    /// Returns the migration that creates the clock's table. It is in its own group, which earlier versions ignore.
+    /// Returns the migration that creates the clock's table. It has its own migration group, so that earlier releases,
+    /// which do not know that group, ignore it.
     static func migration(table: String) -> SQLMigration {
         SQLMigration(
             "1 clock", group: table,
@@ -31,7 +34,7 @@ final class SteadyClock: Sendable {
     func now() -> Int64 {
         state.withLock { state in
             let wall = wall()
-            // The wall clock was set back earlier and has now been corrected, so the offset `lead` is no longer needed.
+            // If the wall clock has caught up with this clock after being set back, the offset `lead` is not needed.
             if wall >= state.last, state.lead > Self.toleranceMilliseconds { state.lead = 0 }
             if wall + state.lead < state.last - Self.toleranceMilliseconds { state.lead = state.last - wall }
             state.last = wall + state.lead

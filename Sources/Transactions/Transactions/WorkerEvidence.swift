@@ -8,7 +8,7 @@ struct WorkerEvidence: Sendable {
     let table: String
     let clock: SteadyClock
     let owner: String
-    /// If a saga or workflow run has been due for longer than this, no process is taken to be executing the work.
+    /// If a saga or workflow run is overdue by more than this, the check concludes that no worker is running.
     let claimTTL: Duration
 
     /// Returns the readiness check for a new coordinator or worker: its tables exist, and some process runs its work.

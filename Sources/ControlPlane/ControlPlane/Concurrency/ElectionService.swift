@@ -70,7 +70,7 @@ struct ElectionService: Sendable {
         }
     }
 
-    /// Proposes to delete a candidate's key unless it was recreated after revision `created`, and returns immediately.
+    /// Proposes to delete a candidate's key if its create revision is still `created`. It does not await the result.
     private func withdraw(_ key: Bytes, _ created: Revision, _ caller: Caller?) {
         member.propose(.kv(.txn(Self.resignation(key, created)), caller)) { _ in }
     }

@@ -28,7 +28,7 @@ public struct ControlPlaneSettings: Sendable {
     /// The data directory, which is created if it is missing. Only one process can use it at a time.
     public var dataFolder: String
     /// The `--wal-dir` of the etcd server that this server replaces. A new member fails to start if that directory
-    /// still contains etcd's `.wal` files.
+    /// still contains etcd's `.wal` files, because they suggest that etcd's data have not been migrated.
     public var formerLogFolder: String?
     /// A string that is hashed into the member and cluster IDs, to distinguish clusters with the same peer URLs.
     public var clusterToken = "etcd-cluster"
@@ -47,7 +47,7 @@ public struct ControlPlaneSettings: Sendable {
 
     /// Whether `/metrics` has a latency histogram for each method.
     public var measuresCalls = false
-    /// Whether the client URLs serve the API as JSON too.
+    /// Whether the client URLs also serve the gRPC API as JSON over HTTP, like etcd's `--enable-grpc-gateway`.
     public var servesGateway = true
 
     /// The minimum time between a client's HTTP/2 pings. A client that pings more often is disconnected.
@@ -60,7 +60,8 @@ public struct ControlPlaneSettings: Sendable {
     /// The origins whose web pages may call the HTTP endpoints; "*" allows all. Other cross-site requests get 403.
     public var corsOrigins: [String] = []
     /// The Host headers allowed in HTTP requests without TLS; "*" allows all. An empty list still prevents DNS
-    /// rebinding: a request to a loopback address gets 403 if its Host is an unknown domain name.
+    /// rebinding: a request to a loopback address gets 403 if its Host is a public domain name, such as `example.com`,
+    /// that is in neither `advertiseClientURLs` nor `APUS_ALLOWED_HOSTS`.
     public var allowedHosts: [String] = []
 
     /// The time between the Raft leader's heartbeats. It must be at least 1 ms, and the same on all members.

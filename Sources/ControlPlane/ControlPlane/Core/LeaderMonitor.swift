@@ -34,7 +34,7 @@ final class LeaderMonitor: Service {
             while (try? await Task.sleep(for: self.interval)) != nil {
                 let hasLeader: Bool = self.hasLeader
                 self.intervalsWithoutLeader.withLock { $0 = hasLeader ? 0 : $0 + 1 }
-                // While there is no leader, signal on every iteration, to end streams opened since the last signal.
+                // Send `lost` again on each iteration while `isLeaderLost`, so that newly opened streams end too.
                 guard self.isLeaderLost else { continue }
                 let lost: Signal<Void> = self.lost.withLock { exchange(&$0, with: Signal()) }
                 lost.send()
@@ -58,6 +58,5 @@ final class LeaderMonitor: Service {
 }
 
 extension GRPCRequestHead {
-    /// Whether the caller requires the member to have a leader.
     var wantsLeader: Bool { metadata["hasleader"] == "true" }
 }

@@ -1,7 +1,7 @@
 import ApusKV
 
 /// Accumulates the events for the next response of a watch that is catching up. As in etcd, a response has up to 1,000
-/// revisions. The hub reads them from the store in several steps, and serves other watches between the steps.
+/// revisions. `WatchHub` reads them from the store in several steps, and serves other watches between the steps.
 struct GatheredEvents {
     private static let maximumRevisions = 1_000
 
@@ -11,8 +11,8 @@ struct GatheredEvents {
 
     var isEmpty: Bool { batch == nil }
 
-    /// The number of revisions that still fit in the response. Callers also use it as the limit on events to read,
-    /// which is safe because every revision has at least one event.
+    /// The number of revisions that still fit in the response. `WatchHub` uses it as the limit on events to read. Every
+    /// revision has at least one event, so `room` events span at most `room` revisions.
     var room: Int { Self.maximumRevisions - revisions }
 
     func isFull(limitBytes: Int) -> Bool { room <= 0 || bytes >= limitBytes }

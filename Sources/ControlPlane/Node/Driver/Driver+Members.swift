@@ -97,7 +97,6 @@ extension Driver {
         updatePeers()
     }
 
-    /// The maximum number of recently connected peers kept in `callers`.
     private static let maximumCallers = 16
 
     func updatePeers() {

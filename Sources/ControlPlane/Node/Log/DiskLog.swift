@@ -115,9 +115,9 @@ public final class DiskLog: Sendable {
     /// The error that has made the log unwritable, or nil if the log has not failed.
     public var failure: RaftLogError? { shared.failure }
 
-    /// Whether the disk has space for another segment file and for the snapshot reserve. If not, writes succeed until
-    /// the current segment is full, and then wait. While this is false, the node should stop adding entries, so that
-    /// the rest of the current segment is left for votes and terms.
+    /// Whether the disk has space for another segment file and for `RaftLogOptions.snapshotReserveBytes`. If not,
+    /// writes succeed until the current segment is full, and then wait. While this is false, the node should stop
+    /// adding entries, so that the rest of the current segment is left for votes and terms.
     public var hasRoom: Bool { shared.hasRoom }
 
     /// Sets or replaces the observer of `hasRoom`. It runs on the log's thread at each change, and must return quickly.

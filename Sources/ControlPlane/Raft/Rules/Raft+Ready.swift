@@ -46,7 +46,8 @@ extension Raft {
     private mutating func takeRestore() -> SnapshotMetadata? {
         guard let restore = pendingRestore else { return nil }
         pendingRestore = nil
-        // If a newer snapshot is already being written to disk, a later `Ready` restores it after `restore`.
+        // The snapshot contains the entries through `restore.index`, so they are not handed out to be applied. If a
+        // newer snapshot is already being written to disk, a later `Ready` restores that one.
         handedIndex = max(handedIndex, restore.index)
         return restore
     }

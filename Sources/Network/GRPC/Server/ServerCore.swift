@@ -64,7 +64,7 @@ final class ServerCore: Sendable {
         }
     }
 
-    /// Marks a connection as HTTP/2, which is tracked until `unregister`. Returns false if the server is stopping.
+    /// Marks a connection as HTTP/2. It stays registered until `unregister`. Returns false if the server is stopping.
     func serves(_ channel: any Channel, _ handle: ServerHandle) -> Bool {
         state.withLock { state in
             guard !state.isDraining, state.connections[ObjectIdentifier(channel)] != nil else { return false }
@@ -142,7 +142,6 @@ final class ServerCore: Sendable {
     }
 }
 
-/// The handle through which other threads reach a connection.
 final class ServerHandle: Sendable {
     let mailbox: Mailbox<ServerPost>
 

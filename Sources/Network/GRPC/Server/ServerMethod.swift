@@ -1,6 +1,6 @@
 /// A method of a server, shared by all of its connections.
 final class ServerMethod: Sendable {
-    /// "package.Service/Method".
+    /// The full name of the method, in the form "package.Service/Method".
     let path: String
     let handler: GRPCService.Handler
 

@@ -21,7 +21,7 @@ struct BatchCountError: Error, CustomStringConvertible {
 }
 
 /// Groups calls into batches for a batch handler. The first call schedules a task, which takes all calls that have
-/// arrived by the time the task starts. No timer is involved, so batches grow only when the executor is busy.
+/// arrived when it starts. There is no timer, so batches grow only while the executor is busy or during a `hold`.
 package final class BatchQueue<Input: Sendable, Output: Sendable>: BatchHolding {
     package typealias Handler = @Sendable ([RPCCall<Input>]) async throws -> [Result<Output, any Error>]
 
@@ -121,8 +121,8 @@ package final class BatchQueue<Input: Sendable, Output: Sendable>: BatchHolding 
     private func results(for calls: [RPCCall<Input>]) async throws -> [Result<Output, any Error>] {
         let deadlines = calls.compactMap(\.deadline)
         let latest = deadlines.count == calls.count ? deadlines.max() : nil
-        // A batch of several calls belongs to no single trace, so its handler runs without one. `SharedOrigin` is set
-        // anyway, so that the handler's telemetry is attributed to the right service.
+        // A batch of several calls belongs to no single trace, so its handler runs without one. Telemetry normally
+        // takes its service from the trace, so `SharedOrigin` is set to name the service instead.
         let trace = calls.count == 1 ? calls[0].trace : nil
         return try await Deadline.$current.withValue(latest) {
             try await RequestPriority.$current.withValue(calls.map(\.priority).max() ?? .normal) {

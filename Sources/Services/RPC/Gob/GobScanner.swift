@@ -24,8 +24,8 @@ struct GobScanner {
     static func whole(_ id: Int) -> GobScanner { GobScanner(.whole(id)) }
     static func value(_ id: Int) -> GobScanner { GobScanner(.value(id)) }
 
+    /// Advances `cursor` past the value. Returns false if the value continues in the next gob message.
     /// - Parameter isNew: true to add inline type definitions to `types`; false if an earlier scan has added them.
-    /// - Returns: false if the value continues in the next message.
     mutating func run(
         _ cursor: inout GobCursor, _ types: inout GobTypes, isNew: Bool
     ) throws(GobMalformed) -> Bool {

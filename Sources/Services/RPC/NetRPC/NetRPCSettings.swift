@@ -1,6 +1,6 @@
 import ApusHTTP
 
-/// The per-connection settings of net/rpc.
+/// The settings of net/rpc servers and clients. The limits apply to each connection, except `maxConnections`.
 public struct NetRPCSettings: Sendable {
     /// The maximum size of a received request or response, in bytes. A longer one closes the connection.
     public var maxMessageBytes = 4 * 1024 * 1024
@@ -10,7 +10,7 @@ public struct NetRPCSettings: Sendable {
     public var maxHeldBytes = 64 * 1024 * 1024
     /// The deadline that a server gives each handler, because net/rpc does not propagate deadlines.
     public var callTimeout = Duration.seconds(10)
-    /// A server closes the connection if the client reads nothing of its pending output for this long.
+    /// A server closes the connection if responses are waiting and the client reads none of their bytes for this long.
     public var stalledOutputTimeout = Duration.seconds(60)
     /// The maximum number of open connections on a server. Further ones are closed immediately.
     public var maxConnections = 10_000

@@ -11,8 +11,8 @@ package struct RunListing: Sendable, Codable {
 }
 
 extension RunListing {
-    /// Merges one page from each of several databases. Runs older than the newest of the pages' `next` cursors are left
-    /// for a later page, because the database with that cursor may have unread runs that sort before them.
+    /// Merges one page from each of several databases. The merged page stops at the newest of their `next` cursors.
+    /// Older runs wait for a later page, because that cursor's database may have unread runs that sort before them.
     package init(merging pages: [RunListing], for query: RunQuery) {
         self.init(names: Set(pages.flatMap(\.names)).sorted(), exactMatches: pages.flatMap(\.exactMatches))
         let end: RunPosition? = pages.compactMap(\.next).max()

@@ -100,7 +100,8 @@ extension SagaCoordinator: RunEngine {
         case .cancel:
             if let obstacle = definition?.obstacle(for: record) { throw record.needsOtherVersion(obstacle) }
             if definition == nil {
-                // Without a definition, `record.apply` accepts a cancel only if nothing needs undoing, so end the saga.
+                // Without a definition, `record.apply` has accepted the cancel only if no step needs undoing. So no
+                // compensation has to run, and the saga can end now.
                 record.phase = .compensated
                 record.endedAt = clock.wall()
             }
@@ -136,7 +137,7 @@ extension SagaCoordinator: RunEngine {
         return all.sorted { $0.record.at < $1.record.at }
     }
 
-    /// Returns whether `row` is only a copy made by a running resharding, and the saga belongs to another partition.
+    /// Returns whether `row` is a copy made by a resharding in progress, while another partition owns the saga.
     private func isCopy(_ row: SQLRow) throws -> Bool {
         guard let gate = store.gate, gate.isMoving else { return false }
         let pass: (any SagaPass)? = gate.enter(try gate.key(of: row))

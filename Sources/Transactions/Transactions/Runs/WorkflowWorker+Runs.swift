@@ -94,7 +94,7 @@ extension WorkflowWorker: RunEngine {
         return status
     }
 
-    /// Applies the action. Returns the run's final transition if it was cancelled, and otherwise nil.
+    /// Applies the operator's action. Returns the run's final transition for a cancel, and nil for any other action.
     private func commit(_ request: RunRequest, to status: WorkflowStatus, in row: WorkflowRow) throws
         -> WorkflowRow.Transition?
     {

@@ -5,7 +5,7 @@ struct TwoPhaseDoubts {
     enum Step: Equatable {
         /// The branch's coordinator may still be working on it.
         case wait
-        /// The branch's coordinator seems to be gone: remove its registration from the log, and read the log again.
+        /// The branch's coordinator seems to be gone: remove its registration from `TwoPhaseLog`, and read that again.
         case evict
         case commit
         case rollBack
@@ -22,7 +22,7 @@ struct TwoPhaseDoubts {
     var failure: String?
     private var doubts: [String: Doubt] = [:]
 
-    /// Replaces the set of waiting branches. Those that were already known keep their age.
+    /// Replaces the in-doubt branches with those that a recovery pass found. A known branch keeps its `since` time.
     mutating func found(_ branches: [String], at now: MonotonicTime) {
         let before = doubts
         doubts = [:]
@@ -39,10 +39,10 @@ struct TwoPhaseDoubts {
 
     mutating func ended(_ branch: String) { doubts[branch] = nil }
 
-    /// Returns what recovery must do next with an in-doubt branch, which no `transaction` call of this coordinator was
-    /// still handling when `view` was read.
+    /// Returns what recovery must do next with an in-doubt branch. `run` is the registration of the branch's
+    /// coordinator. No `transaction` call of this coordinator may have been handling the branch when `view` was read.
     ///
-    /// - Parameter isOwn: whether `run` was this coordinator's registration then. If so, no decision can follow.
+    /// - Parameter isOwn: whether `run` was this coordinator's registration then. If so, no commit decision can come.
     mutating func step(
         for branch: String, of run: Int64, isOwn: Bool, view: TwoPhaseLog.View, takeOverAfter: Duration,
         at now: MonotonicTime
@@ -51,8 +51,8 @@ struct TwoPhaseDoubts {
         let isOrphan = isOwn || !view.liveRuns.contains(run)
         if view.decided.contains(branch) {
             doubts[branch]?.fate = .commit
-            // If the branch's own coordinator is still registered, it gets one more recovery pass to commit the branch,
-            // because one of two concurrent commits would fail.
+            // If the branch's coordinator is still registered, it may be committing the branch right now. One of two
+            // concurrent commits would fail, so leave the branch to that coordinator until the next recovery pass.
             return isOrphan || doubt.sightings > 1 ? .commit : .wait
         }
         guard isOrphan else { return now - doubt.since >= takeOverAfter ? .evict : .wait }

@@ -63,8 +63,9 @@ extension WorkflowSteps {
         try await result(of: start(workflow, input: input))
     }
 
-    /// Restarts the workflow with `input` and an empty history. Use it for loops that never end. The run keeps its ID,
-    /// its unconsumed signals, and any JSON fields of the old input that only another version of the program knows.
+    /// Restarts the workflow with `input` and an empty history. Use it for loops that never end. The run keeps its ID
+    /// and its unconsumed signals. If another version of the program stored JSON fields in the old input that `Input`
+    /// lacks, those fields are carried over to the new input.
     ///
     /// - Parameter input: must have the workflow's input type, or the run becomes stuck.
     public func startOver<Input: Codable & Sendable>(with input: Input) async throws -> Never {
@@ -106,12 +107,12 @@ extension WorkflowSteps {
             progress.pending = .init(
                 kind: kind, name: name, since: worker.clock.now(), until: duration.map(worker.moment))
         }
-        // An older version of the code may have stored a timeout. This version expects none, so it is dropped.
+        // Drop any timeout that an older version of the workflow stored for this wait, because the wait now has none.
         if duration == nil { progress.pending?.until = nil }
         return progress.pending?.until
     }
 
-    /// - Parameter change: either suspends the run, or returns the event that ends the wait.
+    /// Commits `change`, and returns the event that ends the wait. Throws if `change` suspends the run instead.
     private func commitWait(
         in execution: WorkflowExecution, _ change: @escaping @Sendable (WorkflowRow) throws -> WorkflowRow.Transition
     ) async throws -> Event {
