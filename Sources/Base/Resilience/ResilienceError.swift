@@ -29,7 +29,7 @@ public struct ResilienceError: Error, Sendable {
     public var message: String
     /// The name of the policy that rejected or gave up on the call, for example "deadline" or a breaker's name.
     public var policy: String
-    /// The time after which a retry makes sense; nil if unknown.
+    /// How long to wait before retrying; nil if unknown.
     public var retryAfter: Duration?
     /// The underlying error, if any.
     public var cause: (any Error)?

@@ -16,7 +16,7 @@ package struct RequestRules: RouterMiddleware, RPCMiddleware {
     /// The remote address of the connection; nil for HTTP and gRPC, where each request provides that address.
     var peer: SocketAddress?
 
-    /// Returns a route's key in `HostSettings.routeLimits`. The key omits parameter names, and has GET instead of HEAD.
+    /// Returns a route's key in `HostSettings.routeLimits`. For example, `HEAD /users/{id}` becomes `GET /users/*`.
     package static func key(_ method: String, _ path: String) -> String {
         let parts: [String] = RouterPath(path).components.map(\.description)
         let pattern: String = parts.map { $0.first == "{" && $0.last == "}" ? "*" : $0 }.joined(separator: "/")
@@ -36,8 +36,8 @@ package struct RequestRules: RouterMiddleware, RPCMiddleware {
             if count.withLock({ $0 }) <= limit { return chunk } else { throw Problem.payloadTooLarge(limit: limit) }
         }
         if length == nil, request.method == .get {
-            // Read the body now instead of wrapping it in `counting`. Hummingbird cannot report a disconnect through a
-            // wrapped body, and a GET handler that streams its response may need that.
+            // Read the body now instead of wrapping it in `counting`. A GET handler that streams its response may need
+            // to detect a disconnect, which Hummingbird cannot report through a wrapped body.
             _ = try await request.collectBody(upTo: limit)
         } else if length == nil {
             request.body = RequestBody(asyncSequence: request.body.map(counting))
@@ -53,8 +53,8 @@ package struct RequestRules: RouterMiddleware, RPCMiddleware {
     }
 
     private func run<T>(for peer: SocketAddress?, _ fields: [String], _ body: () async throws -> T) async throws -> T {
-        // `fields` are the `X-Forwarded-For` values, to which each proxy appends its peer's address. The client can
-        // forge all but the last `trustedProxies` entries, so take the first of those as the client's address.
+        // `fields` are the `X-Forwarded-For` values, to which each proxy appends its peer's address. Only the last
+        // `trustedProxies` entries cannot be forged. The first of these trusted entries is the client's address.
         let hops: [Substring] = fields.flatMap { $0.split { $0 == "," || $0 == " " } }.suffix(settings.trustedProxies)
         let hop: String = hops.count == settings.trustedProxies ? String(hops.first ?? "") : ""
         let host: String = HostPort(hop)?.host ?? peer?.ipAddress ?? ""

@@ -12,7 +12,7 @@ import Synchronization
 ///
 /// The client finds instances in the directory and balances calls over them according to `settings.balancing`. It
 /// retries a failed call on another instance, within the limits of the service's `ResiliencePolicy`, if that is safe:
-/// the method is idempotent, the request has an idempotency key, or the instance has not started the request. Circuit
+/// the method is idempotent, the request has an idempotency key, or the instance has certainly not started it. Circuit
 /// breakers and outlier detection skip failing instances. The caller's deadline and trace are propagated.
 ///
 /// A call waits, within its deadline, until the directory has read the service registry for the first time.
@@ -105,7 +105,6 @@ public final class ServiceClient: Sendable {
         }
     }
 
-    /// The bearer token of `Caller.current` if `settings.forwardsCaller` is set and the task has no outgoing token yet.
     var tokenToForward: BearerToken? {
         settings.forwardsCaller && CallCredentials.outgoingToken == nil ? Caller.current.token : nil
     }
@@ -144,7 +143,7 @@ public final class ServiceClient: Sendable {
         for known in policies.withLock({ $0.update(policy) }) { known.update(policy) }
     }
 
-    /// Sets or changes the policy of one service. Errors and metrics call it "orders calls" for the service "orders".
+    /// Sets or changes the policy of one service. In errors and metrics, the policy is named `<service> calls`.
     public func update(_ policy: ResiliencePolicy.Configuration, of service: String) {
         policies.withLock { $0.dedicate(policy, to: service, on: time, logger) }?.update(policy)
     }

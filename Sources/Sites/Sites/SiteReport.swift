@@ -18,6 +18,6 @@ public struct SiteReport: Sendable, Codable, Equatable {
 public enum SiteDrill: String, Sendable, Codable {
     /// The site keeps working, but asks for its traffic to go elsewhere.
     case drain
-    /// The site simulates an outage: it serves only operators and its own probes, and makes no calls.
+    /// The site simulates an outage. It makes no calls, and responds only to operators and to its own health probes.
     case fail
 }

@@ -2,7 +2,7 @@ public import ApusSQL
 
 /// Reads and retries the sagas of a database without running them, for tools that do not have their definitions.
 ///
-/// An inspector reports the stored phase, whereas a `SagaCoordinator` reports a saga as stuck if it is not registered.
+/// An inspector reports each saga's stored phase. A `SagaCoordinator` instead reports stuck if it lacks the definition.
 public struct SagaInspector: Sendable {
     private let store: SagaStore
     private var known: Set<String>?

@@ -1,7 +1,7 @@
 public import ApusSQL
 
 extension SagaCoordinator {
-    /// Returns a batched form of `start(_:id:state:unless:)`, which calls `body` once for all waiting callers.
+    /// Returns a batched form of `start(_:id:state:unless:)`. Concurrent starts share one call of `body`.
     ///
     ///     let accept = coordinator.batchedStart(saga, key: \Order.userID) { orders, connection in … }
     ///     let rejection = try await accept(id: order.id, state: state, order)
@@ -10,8 +10,8 @@ extension SagaCoordinator {
     ///
     /// - Parameters:
     ///   - key: two inputs with the same key are never passed to one call of `body`.
-    ///   - body: the callers' own writes, as for `SQLDatabase.batched(key:_:)`. For each input it returns nil to create
-    ///     the saga, or a reason to commit the input's writes without a saga.
+    ///   - body: makes the callers' own writes, as for `SQLDatabase.batched(key:_:)`. For each input, it returns nil to
+    ///     create the saga, or a `Reason` not to create it. The input's writes are committed in both cases.
     public func batchedStart<State, Input: Sendable, Key: Hashable & Sendable, Reason: Sendable>(
         _ saga: Saga<State>, key: @escaping @Sendable (Input) -> Key,
         _ body: @escaping @Sendable ([Input], any SQLConnection) throws -> [Reason?]
@@ -48,7 +48,7 @@ public struct SagaStarter<State: Codable & Sendable, Input: Sendable, Reason: Se
     let saga: Saga<State>
     let batch: SQLBatch<Call, Reason?>
 
-    /// Runs the `body` that was passed to `batchedStart` for `input`, and creates a saga in the same transaction.
+    /// Passes `input` to the `body` of `batchedStart`, and creates a saga in the same transaction.
     ///
     /// - Returns: nil if the saga was created, else the reason that the body returned.
     /// - Throws: the errors of `SagaCoordinator.enqueue`, or the error that the body throws for this input.

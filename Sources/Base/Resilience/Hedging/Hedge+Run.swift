@@ -11,7 +11,7 @@ extension Locked where State == Hedge {
     /// No extra call starts once the task is cancelled, or if `Deadline.current` expires before the delay ends.
     ///
     /// - Parameters:
-    ///   - isFailure: returns true if an error is the callee's fault (a refused connection, a 5xx), unlike a 4xx.
+    ///   - isFailure: returns true if the callee is at fault (a refused connection, a 5xx), and false for a 4xx.
     ///   - onExtraCall: receives the number of each extra call that starts, from 2.
     ///   - body: must be safe to run several times concurrently.
     public func run<Value: Sendable>(

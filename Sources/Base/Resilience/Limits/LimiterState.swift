@@ -32,8 +32,8 @@ struct LimiterState: Sendable {
         return wait <= limit ? take(count, rate, at: now, limit: limit) : wait
     }
 
-    /// Offers the permits of a cancelled wait to later calls. The permits are ignored if `due` is later than the time
-    /// at which the next permit becomes free, because this limiter cannot have made a reservation that late.
+    /// Offers the permits of a cancelled wait to later calls. `due` is when that wait would have ended. No reservation
+    /// of this limiter ends later than a new request for one permit would, so a `due` after that is ignored.
     mutating func giveBack(_ count: Int, _ rate: LimitRate, due: MonotonicTime, at now: MonotonicTime) {
         guard now + .nanoseconds(take(1, rate, at: now, limit: -1)) >= due else { return }
         cancelled.add(count, due: due, at: now)

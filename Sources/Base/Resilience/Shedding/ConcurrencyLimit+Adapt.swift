@@ -1,7 +1,7 @@
 import ApusPrimitives
 
 extension ConcurrencyLimit {
-    /// The smallest factor by which high latency can scale the limit, so one adjustment at most halves the limit.
+    /// The lower bound of the factor that reduces the limit under high latency. One adjustment can at most halve it.
     private static let steepest = 0.5
     /// The minimum time between periodic probes, as a multiple of `baseline` (the latency without queueing). A probe
     /// briefly halves the limit to measure `baseline`.
@@ -63,8 +63,8 @@ extension ConcurrencyLimit {
         // The limit has fallen to half of its peak since `baseline` was measured. If the callee has simply become
         // slower, the outdated `baseline` makes that look like queueing, so measure `baseline` again.
         if estimate * 2 <= highest { return true }
-        // The limit is near its minimum but the latency is still high, so `baseline` may be too low by chance.
-        // Measuring it again costs little throughput at such a low limit.
+        // The limit is near its minimum but the latency is still high, so `baseline` may come from an unusually fast
+        // sample. Measuring it again costs little throughput at such a low limit.
         if limit < configuration.minimumLimit * 2, let latency, let baseline, exceeds(latency, baseline) { return true }
         let rest = (baseline ?? .zero) * Self.latenciesBetweenProbes
         return now - measured >= max(configuration.probeInterval, rest)
@@ -78,7 +78,7 @@ extension ConcurrencyLimit {
 
     private mutating func endProbe(_ probe: Probe, _ median: Duration?, at now: MonotonicTime) {
         guard window.dropShare < 0.5, let median, let loaded = probe.loaded, let last = probe.last else {
-            // At least half of the requests were dropped, or a latency is missing, so keep the old `baseline`.
+            // Keep the old `baseline` if at least half of the requests were dropped, or a latency was not measured.
             self.probe = nil
             return settle(baseline, at: now)
         }
@@ -87,8 +87,8 @@ extension ConcurrencyLimit {
         // Requests may still be queueing in two cases. If the latency fell, halving the limit may have removed only
         // part of the queue. If the latency rose despite the lower limit, the queue was still growing.
         let mayQueue = median.seconds < last.seconds * Self.improvement || exceeds(median, last)
-        // If requests may be queueing, halve the limit again and remeasure. Skip that if `median × tolerance` is below
-        // `targetLatency`, because an even lower baseline would not change the result of `maxLatency(over:)`.
+        // If so, halve the limit again and remeasure. That is pointless if `median × tolerance < targetLatency`,
+        // because `maxLatency(over:)` then returns `targetLatency` for this baseline and for any lower one.
         if mayQueue, probe.limit > configuration.minimumLimit, median * configuration.tolerance >= targetLatency {
             probes += 1
             let next = max(probe.limit / 2, configuration.minimumLimit)

@@ -148,7 +148,8 @@ struct LeaseService: Sendable {
     }
 
     private func keepAlive(_ id: Int64, into outbox: StreamOutbox<ByteBuffer>) {
-        // Read the header's revision before renewing, so that a renewed lease is certain to exist at that revision.
+        // Read the header's revision before renewing. Otherwise the lease could be revoked at revision 3, just after
+        // the renewal, and the client could be told that it was still alive at revision 4.
         let header = member.wireHeader(member.view.revision)
         askLeader(.keepAlive(LeaseID(id))) { result in
             switch result {

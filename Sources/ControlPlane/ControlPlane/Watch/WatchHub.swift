@@ -262,8 +262,8 @@ final class WatchHub: @unchecked Sendable {
                 let bytes = sendResponse(next, on: stream)
                 guard WatchResponseBytes.isLarge(bytes, share: shareBytes) else { continue }
                 responseBytes.hold(bytes, for: stream)
-                // The response now counts against the memory budget for large responses. If it has already been sent,
-                // release its bytes immediately. Otherwise `hasRoom(_:)` releases them once the client has read it.
+                // The response now counts against the memory budget for large responses. Release its bytes now if the
+                // stream still has room. Otherwise `hasRoom(_:)` releases them once the client has read enough.
                 if stream.hasNewRoom(shareBytes) { responseBytes.release(stream) }
             }
         }

@@ -6,7 +6,7 @@ struct SegmentRecovery {
     struct Segment {
         let number: UInt64
         let salt: UInt64
-        /// An upper bound on the indexes of the segment's entries.
+        /// No entry in the segment has a higher index. Once the log is compacted this far, the segment can be dropped.
         var highestIndex = LogIndex.zero
     }
 
@@ -75,7 +75,7 @@ struct SegmentRecovery {
             throw reader.damage("it does not continue the segment before it")
         }
         outcome.segments.append(Segment(number: number, salt: header.salt))
-        // Stop at the sequence number with which the next segment begins, and ignore the rest of this file.
+        // `end` is the sequence number of the next segment's first record. Read this file only up to that number.
         let end = try following.map { number in
             try SegmentReader.header(of: try folder.open(SegmentDirectory.segment(number), .read), number: number)
                 .firstSequence

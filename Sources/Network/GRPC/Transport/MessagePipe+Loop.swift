@@ -6,10 +6,9 @@ import NIOCore
 extension MessagePipe {
     /// Takes the complete messages from `decoder`, to which `count` bytes have just been added.
     ///
-    /// - Returns: the number of bytes to give back to the HTTP/2 flow-control window now. The bytes of a queued message
-    ///   are given back only when the task reads it. Those of an incomplete message are given back as soon as no
-    ///   message is queued before it. If they were held longer, the peer could run out of window before sending the
-    ///   rest.
+    /// - Returns: the number of bytes to give back to the HTTP/2 flow-control window now. A queued message holds its
+    ///   bytes until the task reads it. An incomplete message holds its bytes only while another message is queued
+    ///   before it. Otherwise the peer could run out of window and never send the rest.
     func feed(_ decoder: inout MessageDecoder, _ count: Int) throws(GRPCError) -> Int {
         var free = 0
         var kept =
@@ -34,8 +33,8 @@ extension MessagePipe {
         }
     }
 
-    /// A received message is a slice that keeps its whole read buffer alive. The message is copied before it is queued
-    /// if that buffer is more than this many times as large as both the message and the last chunk received for it.
+    /// A queued message is a slice that keeps its whole read buffer alive. To free that buffer, the message is copied
+    /// if the buffer's capacity exceeds `storageRatio × max(message size, size of the last received chunk)`.
     static let storageRatio = 16
 
     /// Hands a message to the waiting reader and returns true, or queues the message and returns false. `count` is the
@@ -94,7 +93,6 @@ extension MessagePipe {
         }
     }
 
-    /// Records whether the stream's HTTP/2 send queue is full, and wakes the writers if there is room.
     func sent(isFull: Bool) {
         let writers = state.withLock { state -> [CheckedContinuation<Void, any Error>] in
             state.isFull = isFull

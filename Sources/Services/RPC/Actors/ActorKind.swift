@@ -9,7 +9,7 @@ public struct ActorKind: Sendable {
 
     /// - Parameters:
     ///   - type: must not be private or local to a function, because other processes cannot name such a type.
-    ///   - make: creates the actor at its first call on an instance, and should load its state.
+    ///   - make: creates the actor when a service instance gets its first call for `key`. It should load the state.
     public init<Actor: DistributedActor>(
         _ type: Actor.Type, make: @escaping @Sendable (_ key: String) async throws -> Actor
     ) where Actor.ActorSystem == ServiceActorSystem {

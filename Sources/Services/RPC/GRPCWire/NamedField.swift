@@ -15,7 +15,7 @@ enum NamedField: UInt32 {
     private static let lengthBytes: Int = 4
     private static let tagBytes: Int = 3
 
-    /// Returns this field with `value` as JSON, followed by `positions`, the ordinary protobuf encoding of `value`.
+    /// Encodes `value` as JSON in this field, and appends `positions`, which is the protobuf encoding of `value`.
     /// - Throws: `EncodingError`; `Problem` 413 if the JSON is too long for the length prefix.
     func encode(_ value: some Encodable, before positions: ByteBuffer = ByteBuffer()) throws -> ByteBuffer {
         let json: Data = try ExactJSON.encode(value)

@@ -27,7 +27,7 @@ package enum OpenAPIDocument {
             var wildcards = UniqueNames()
             let symbols: [Character] = Array(route.path.replacing("**", with: "*"))
             route.path = symbols.map { $0 == "*" ? "{\(wildcards.take("wildcard"))}" : String($0) }.joined()
-            // OpenAPI treats paths that differ only in their parameter names as the same path.
+            // OpenAPI treats `/a/{x}` and `/a/{y}` as the same path, so all such routes use the first one's spelling.
             let shape: String = parts(of: route.path, areNames: false).joined(separator: "*")
             let path: String = shapes[shape] ?? route.path
             shapes[shape] = path
@@ -98,7 +98,7 @@ package enum OpenAPIDocument {
         return .object(Dictionary(body.contentTypes.map { ($0, media) }) { first, _ in first })
     }
 
-    /// - Parameter shown: the path parameters' names in the document, which may differ from those in `route.path`.
+    /// - Parameter shown: the path parameters' names in the document. They may come from another route on this path.
     private static func input(
         _ route: OpenAPIRoute, _ shown: [String], _ schemas: inout OpenAPISchemas
     ) -> (parameters: [JSONValue], body: JSONValue?) {
@@ -134,7 +134,7 @@ package enum OpenAPIDocument {
     }
 
     /// Describes a parameter. A list of scalars becomes a repeated parameter. Other compound values become JSON
-    /// strings, because the supported Swift and Python generators cannot send a query parameter with `content`.
+    /// strings. OpenAPI has the `content` field for those, but the supported generators cannot send it in a query.
     private static func parameter(
         _ name: String, _ location: JSONValue, _ schema: TypeSchema?, isRequired: Bool, _ schemas: inout OpenAPISchemas
     ) -> JSONValue {

@@ -1,8 +1,8 @@
 import ApusPrimitives
 
 /// Publishes a key-value table as numbered changes, which other sites read in pages. Only each key's latest change is
-/// kept, so an offline reader causes no backlog. The feed is never persisted, so restoring the site from a backup
-/// cannot make it reuse change numbers that readers have already seen.
+/// kept, so an offline reader causes no backlog. The feed is never persisted, and gets a new random ID at each start.
+/// So even after a restore from a backup, readers cannot mistake new changes for ones that they have already seen.
 struct ChangeFeed: Sendable {
     struct Cursor: Sendable, Equatable {
         /// The random ID of the feed that was read. If the feed now has another ID, reading restarts at the beginning.

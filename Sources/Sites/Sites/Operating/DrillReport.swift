@@ -24,7 +24,7 @@ public struct DrillReport: Sendable, Codable {
     public var delayed: [Keys] = []
     /// The site's unreplicated keys when this report was completed.
     public var uncopied: [Keys] = []
-    /// The site's last known unreplicated keys, if it no longer responds.
+    /// The site's last known unreplicated keys if the site no longer responds; otherwise empty.
     public var lost: [Keys] = []
     /// The conditions that were unmet at the timeout; empty if the drill is complete.
     public var waitingFor: [String] = []

@@ -44,7 +44,7 @@ public final class SiteActivity: Sendable {
     /// The longest time that an idle loop is suspended. It then runs anyway, to find changes that were never reported.
     public static let resyncInterval: Duration = .seconds(60)
 
-    /// The time for which probes keep reporting a change, and for which loops keep running after a wake-up. It spans
+    /// How long probes keep reporting a change. It is also how long the loops keep running after a wake-up. It spans
     /// several probe intervals.
     private let linger: Duration
     private let time: TimeSource = .continuous
@@ -104,7 +104,7 @@ public final class SiteActivity: Sendable {
         wake()
     }
 
-    /// Wakes only this process's loops. If it notified other sites too, the sites would keep waking each other forever.
+    /// Wakes this process's loops. Other sites are not notified, or the sites would keep waking each other forever.
     func wake() {
         let wakeUp: Signal<Void>? = state.withLock { state in
             let now: MonotonicTime = time.now()

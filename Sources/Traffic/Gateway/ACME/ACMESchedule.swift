@@ -25,7 +25,7 @@ struct ACMESchedule: Codable, Sendable {
     /// further orders are delayed, so that they do not exhaust the authority's rate limits.
     private var replaceAfter: Int64 = 0
 
-    /// Returns true if the certificate is missing, is in the last third of its lifetime, or starts over a day from now.
+    /// Whether the certificate is missing, is in the last third of its lifetime, or becomes valid in more than a day.
     func needsCertificate(at now: Int64) -> Bool {
         guard let validity else { return true }
         return now >= validity.upperBound - (validity.upperBound - validity.lowerBound) / 3

@@ -30,7 +30,8 @@ final class PartitionPools {
         return map != nil
     }
 
-    /// Returns the pool of the request's partition, or nil while no instance owns that partition.
+    /// Returns the pool of the request's partition, or nil while no instance owns that partition. Without a `source`,
+    /// all requests go to partition 1. A request in which `source` finds no key goes to any partition.
     func pool(for request: Request, by source: PartitionKeySource?) -> UpstreamPool? {
         guard let source else { return map?.owners[1] == nil ? nil : pools[1] }
         guard let key = source.key(of: request) else { return anyPool() }

@@ -18,23 +18,24 @@ final class Request {
     var editedNames: [String] = []
     /// Whether the peer may send `X-Forwarded-*` and the other headers of a proxy.
     var isFromTrustedProxy = true
-    /// The client as a trusted proxy describes it; nil if the peer is the client.
+    /// The original client, as reported by a trusted proxy; nil if the peer itself is the client.
     var forwarded: ForwardedClient?
-    /// The request ID, which is generated when a header variable first needs it.
+    /// The request ID. It is generated when a configured header value first refers to it.
     var id: String?
     /// The access filters of other routes, which run before the filters of the request's own route. They are needed if
     /// a service could interpret the request as matching those routes, for example because its path is ambiguous.
     var otherGuards: [any RequestFilter] = []
-    /// Builds the header that tells the service which paths this request may not reach; nil in a sidecar.
+    /// Builds the `GatewayRulesHeader`, which lists hidden and protected paths for the service; nil in a sidecar.
     var exposure: RouteExposure?
     /// The OAuth scopes of the token or API key with which the request was authenticated.
     var scopes: [String] = []
     var editFault: RequestFault?
     var user: String?
+    /// Whether an external authorization service was asked about the request, whatever its response.
     var isAuthorizedExternally: Bool = false
     /// The key for consistent hashing.
     var routingKey: Bytes?
-    /// Extra time that filters may take beyond `stallTimeout`, such as for an injected delay or external authorization.
+    /// Extra time for filters beyond `worker.timeouts.stall`, such as for an injected delay or external authorization.
     var injectedDelay = TimeAmount.zero
     /// The CORS policy for the response; nil if the gateway adds no CORS headers.
     private(set) var cors: CORSPolicy?
@@ -46,8 +47,8 @@ final class Request {
     var downstream: (any Downstream)?
     var exchange: Exchange?
     var observers: [any ExchangeObserver] = []
-    /// The number of entries at the end of `observers` that no longer see the response, either because one of them has
-    /// replaced it or because the request has become a tunnel.
+    /// The number of observers, at the end of `observers`, that no longer see the response. Observers see it from last
+    /// to first, and one that replaces it drops out with all those after it. In a tunnel, all observers drop out.
     var passedObservers = 0
     var replacement: LocalReply?
     /// The status of the response; 0 until the response has begun.
@@ -56,7 +57,7 @@ final class Request {
     var grpcStatus: Int?
     var hasResponseBody = false
     var responseBytes = 0
-    /// Whether the connection must close after the response, because unread input might not be the start of a request.
+    /// Whether to close the connection after the response, so that the rest of this request is not read as a new one.
     var endsConnection = false
 
     var nextFilter = 0
@@ -138,8 +139,8 @@ final class Request {
         if let editFault { return reject(editFault) }
         switch verdict {
         case .reply(let response):
-            // While `nextFilter` is 0, a 401 comes from the access filters of another route (`otherGuards`). Send 403
-            // instead, because credentials for the request's own route would not help.
+            // If `nextFilter` is 0, the request's own filters have not run yet, so a 401 comes from `otherGuards`. Send
+            // 403 instead, because credentials for the request's own route would not help.
             respond(response.status == 401 && nextFilter == 0 ? .forbiddenReading : response)
         case .later: downstream.dueChanged(due)
         case .pass:

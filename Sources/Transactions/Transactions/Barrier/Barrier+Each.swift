@@ -8,7 +8,7 @@ public enum BarrierOutcome: Hashable, Sendable {
     case skipped
     /// `accept` returned false. Nothing is recorded, so a later compensation or cancel is skipped.
     case declined
-    /// The call is late, contradictory or invalid. Nothing is recorded.
+    /// The call is invalid or out of order, such as an action after its compensation. Nothing is recorded.
     case rejected(BarrierError)
 }
 
@@ -33,7 +33,7 @@ extension SQLConnection {
     }
 
     /// - Parameter prepare: gets the indices of all calls whose work must be done, before `accept` is first called.
-    ///   The indices are accurate only if no two calls concern the same branch.
+    ///   Each call is checked against the stored rows alone, so the indices may be wrong if two calls share a branch.
     package func barrier(
         each calls: [BranchCall], prepare: ([Int]) throws -> Void, accept: (Int) throws -> Bool
     ) throws -> [BarrierOutcome] {

@@ -7,7 +7,7 @@ import Logging
 package protocol SagaGate: Sendable {
     /// Whether a resharding is in progress, so that the database may contain copies of sagas.
     var isMoving: Bool { get }
-    /// Returns the partition key of a saga, which must never change.
+    /// Returns the partition key of a saga. The key must stay the same when the saga's state changes.
     func key(of id: String, state: [UInt8]) -> String?
     /// Prevents a resharding from moving the sagas with the partition key `key` until the returned `SagaPass` ends.
     /// Returns nil if those sagas belong to another partition, or are being moved to one.
@@ -25,7 +25,7 @@ extension SagaCoordinator {
     /// Restricts this coordinator to the sagas that `gate` admits. Call it before `run` and before starting a saga.
     package func use(_ gate: any SagaGate) { store.gating.withLock { $0.gate = gate } }
 
-    /// Releases the previous coordinator's claims on the sagas that a resharding has moved here, so they are due now.
+    /// Lets the sagas that a resharding has moved here run immediately, by releasing their old coordinator's claims.
     package func adoptArrivals() async {
         do {
             let now = clock.now()
@@ -38,8 +38,8 @@ extension SagaCoordinator {
         }
     }
 
-    /// Advances `clock` to the time stored in the source database of a resharding, which `connection` is connected to.
-    /// The due times of the sagas that move here were computed from the source's clock.
+    /// Advances `clock` to the time stored in the database that a resharding moves sagas from. `connection` belongs to
+    /// that database. This is needed because the moved sagas' due times were computed from that database's clock.
     package func followClock(of connection: any SQLConnection, tables: some Sequence<String>) throws {
         if tables.contains(SagaStore.clockTable) { try clock.synchronize(in: connection, isNeeded: false) }
     }

@@ -9,7 +9,7 @@ package struct RunSummary: Hashable, Sendable, Codable {
     package let error: String?
     package let startedAt: Int64
     package let endedAt: Int64?
-    /// The component that stores the run. The caller of the `RunEngine` sets this and `partition`.
+    /// The service whose database stores the run. `RunEngine` leaves this and `partition` for its caller to fill in.
     package var service: String = ""
     package var partition: Int?
 

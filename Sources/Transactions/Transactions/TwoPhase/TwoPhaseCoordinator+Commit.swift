@@ -21,9 +21,9 @@ extension TwoPhaseCoordinator {
     /// `callTimeout`, recovery commits its branch later. Cancellation interrupts neither the commits nor a rollback.
     ///
     /// - Parameter body: runs again after a rollback, as `Settings.retry` says, so it must have no other effects.
-    /// - Throws: what `body` throws, `CancellationError` or `SQLError`: `interrupted` after `Settings.timeout`, or
-    ///   `cannotPrepare`. Nothing is committed after an error, except `outcomeUnknown`: the log became unavailable
-    ///   while it wrote the decision, and recovery will commit all branches or none.
+    /// - Throws: the error of `body`, `CancellationError`, or `SQLError`, such as `cannotPrepare`, or `interrupted`
+    ///   after `Settings.timeout`. After an error nothing is committed, unless the code is `outcomeUnknown`. That code
+    ///   means that the log became unavailable while writing the decision. Recovery then commits all branches or none.
     public func transaction<T: Sendable>(
         _ body: @escaping @Sendable (TwoPhaseTransaction) async throws -> T
     ) async throws -> T {
@@ -34,7 +34,7 @@ extension TwoPhaseCoordinator {
                 return try await attempt(id, body)
             } catch let error as SQLError where [.busy, .conflict].contains(error.code) {
                 guard number < settings.retry.maxAttempts else { throw error }
-                // The two sides of a deadlock must not retry at the same moment, so the jitter is seeded by the ID.
+                // Seed the jitter with the ID, so that two deadlocked transactions do not retry at the same moment.
                 var random = SeededRandom(seed: UInt64(id.run.number) << 32 ^ UInt64(id.sequence))
                 try await time.sleep(for: settings.retry.delay(afterAttempt: number, using: &random))
                 number += 1
@@ -59,7 +59,7 @@ extension TwoPhaseCoordinator {
         var result: Result<T, any Error>
         do {
             let value = try await within(settings.timeout, "the transaction") { try await body(transaction) }
-            // The body may have ignored its cancellation.
+            // `within` cancels `body` at the timeout, but `body` may ignore that and return late.
             guard time.now() - start <= settings.timeout else {
                 throw SQLError(.interrupted, "the transaction took more than \(DurationText.rounded(settings.timeout))")
             }
@@ -79,8 +79,8 @@ extension TwoPhaseCoordinator {
                 result = .failure(error)
             }
         }
-        // The second phase runs in a new task, so that cancellation cannot skip it. At a shutdown, recovery is
-        // cancelled too, and nothing else would release the locks of the prepared branches.
+        // The second phase runs in a new task, so that cancellation cannot skip it. It cannot be left to recovery,
+        // because a shutdown cancels recovery too, and the prepared branches would then keep their locks.
         await Task(executorPreference: state.withLock { $0.executor }) { [fate] in
             await self.finish(branches, of: id, fate)
         }.value
@@ -114,7 +114,8 @@ extension TwoPhaseCoordinator {
         throw SQLError(.conflict, "the run of \(owner) was evicted before it could commit")
     }
 
-    /// Retries writing the decision. The first write may have succeeded, or still may, so a rollback is not allowed.
+    /// Retries writing the commit decision. A rollback is not allowed, because the first write may have succeeded, or
+    /// may still be in flight.
     private func retry(on decisions: [TwoPhaseLog.Decision], in run: TwoPhaseRun, after error: any Error) async throws {
         let isWritten = try? await within(settings.timeout, "the log") {
             while true {
@@ -136,7 +137,7 @@ extension TwoPhaseCoordinator {
             cause: error)
     }
 
-    /// Commits or rolls back the branches, as `fate` says. Recovery takes over those for which that fails.
+    /// Commits or rolls back the branches. Recovery takes over those that fail to end, or whose `fate` is undecided.
     private func finish(_ branches: [TwoPhaseTransaction.Branch], of id: TwoPhaseID, _ fate: TwoPhaseStatus.Fate) async
     {
         let left = await withTaskGroup(of: TwoPhaseTransaction.Branch?.self) { group in
