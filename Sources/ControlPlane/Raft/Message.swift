@@ -4,7 +4,7 @@ public import ApusPrimitives
 public struct Message: Hashable, Sendable {
     public let from: NodeID
     public let to: NodeID
-    /// The sender's term. A pre-vote instead carries the term in which the candidate would campaign.
+    /// The sender's term. A pre-vote request or grant instead carries the term in which the candidate would campaign.
     public let term: Term
     public let body: Body
 
@@ -16,7 +16,8 @@ public struct Message: Hashable, Sendable {
     }
 
     public enum Body: Hashable, Sendable {
-        /// RequestVote (Raft, section 5.2). In a leadership transfer, receivers may vote even if their leader is alive.
+        /// RequestVote (Raft, section 5.2). `isTransfer` means that the leader is handing over to the sender. Receivers
+        /// may then grant their vote even though they have recently heard from that leader.
         case voteRequest(lastIndex: LogIndex, lastTerm: Term, isTransfer: Bool)
         case vote(granted: Bool)
         /// Asks whether the receiver would vote in `term`, without changing any term (dissertation, section 9.6).
@@ -26,11 +27,12 @@ public struct Message: Hashable, Sendable {
         case append(previousIndex: LogIndex, previousTerm: Term, entries: [Entry], commitIndex: LogIndex)
         /// The sender's log matches the leader's, and is on disk, through `lastIndex`.
         case appendAccepted(lastIndex: LogIndex)
-        /// Rejects an append whose `previousIndex` (`rejectedIndex`) has no matching entry in the follower's log. The
-        /// logs cannot match beyond `hintIndex`, where the follower's entry has `hintTerm` (Raft, end of section 5.3).
+        /// Rejects an append because the follower has no matching entry at `rejectedIndex`, the append's
+        /// `previousIndex`. The logs cannot match beyond `hintIndex`, where the follower's entry has `hintTerm`. The
+        /// hint lets the leader backtrack many entries at a time (Raft, end of section 5.3).
         case appendRejected(rejectedIndex: LogIndex, hintIndex: LogIndex, hintTerm: Term)
         /// Asserts leadership. `commitIndex` never exceeds the last index that the follower is known to have. The
-        /// response echoes `round`, which shows that the follower still accepted this leader then (for ReadIndex).
+        /// follower echoes `round` to confirm that it still accepted this leader in that round (for ReadIndex).
         case heartbeat(commitIndex: LogIndex, round: UInt64)
         case heartbeatAnswer(round: UInt64)
         /// A chunk of the leader's snapshot. The case is boxed so that it does not enlarge every message.

@@ -17,7 +17,7 @@ final class Callee: Sendable {
     /// Whether this service has a policy configuration of its own, instead of the client's default configuration.
     let isDedicated: Bool
     private let service: String
-    /// The call timeout. The client enforces it instead of `policy`, because a request may override it.
+    /// The call timeout. It is left out of `policy` and applied by the client, because a request may override it.
     private let deadline: Locked<Duration?>
     private let successTimer: Timer
     private let edges = Locked<[Edge]>([])
@@ -53,7 +53,6 @@ final class Callee: Sendable {
         }
     }
 
-    /// Records a call that got a response with this HTTP status.
     @inline(never)
     func record(status: Int, took: Duration) {
         record(in: status == 200 ? successTimer : Self.timer(service, String(status)), hasFailed: status >= 500, took)
@@ -86,7 +85,7 @@ final class Callee: Sendable {
         return timer
     }
 
-    /// Returns the problem for a call that the policy rejected before it was sent.
+    /// Returns the `Problem` to throw for a call that the policy rejected before it was sent.
     func rejection(_ error: ResilienceError, of service: String) -> Problem {
         guard isDedicated else {
             return .notSent(

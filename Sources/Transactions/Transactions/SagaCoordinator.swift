@@ -24,8 +24,9 @@ public final class SagaCoordinator: Service {
         public var claimTTL: Duration = .seconds(10)
         /// How often to query the database for due sagas, in addition to the queries that `wake` triggers.
         public var pollInterval: Duration = .seconds(1)
-        /// The time limit of a graceful shutdown. In its first third the coordinator keeps running sagas, since the
-        /// program's next version may not support them. After that, running steps finish but no new ones begin.
+        /// The time limit of a graceful shutdown. In its first third, the coordinator tries to finish its sagas,
+        /// because the program's next version may not support them. Then it lets running steps finish, but begins no
+        /// new ones.
         public var shutdownTimeout: Duration = .seconds(10)
         /// How long ended sagas stay visible.
         public var retention: Duration = .seconds(7 * 86_400)
@@ -35,8 +36,8 @@ public final class SagaCoordinator: Service {
         /// Only successful attempts add to a budget. So while a service is down, its step is retried `floorPerSecond`
         /// times a second, however many sagas wait. Once the service is up, each success allows `share` more retries.
         public var retryBudget: RetryBudget.Configuration? = RetryBudget.Configuration(share: 2, floorPerSecond: 10)
-        /// A compensation, cancel or confirm that is still being retried this long after its first attempt is overdue:
-        /// it is reported, and listed for an operator. The retries continue.
+        /// How long after its first attempt an unfinished compensation, cancel or confirm becomes overdue. It is then
+        /// reported, and listed for an operator. The retries continue.
         public var overdueAfter: Duration = .seconds(60)
         /// How long progress may stay unsaved when `Saga.checkpoints` skips saves. The next poll then saves it, so that
         /// the stored status of a slow saga shows the step that it is waiting for.
@@ -50,8 +51,9 @@ public final class SagaCoordinator: Service {
 
     /// An optional migration that stores progress compactly and needs fewer index entries. It follows `migrations`.
     ///
-    /// Apply it to a new database, or once every program that uses the database knows this migration. Older programs
-    /// can then neither migrate the database nor read compact sagas. It rebuilds an index, and blocks writes meanwhile.
+    /// Apply it to a new database, or once every program that uses the database includes this migration. After it is
+    /// applied, older programs can neither migrate the database nor read the compact sagas. The migration rebuilds an
+    /// index, and blocks writes while it does so.
     public static let compactMigration: SQLMigration = SagaStore.compactMigration
 
     public let owner: String
@@ -176,10 +178,10 @@ public final class SagaCoordinator: Service {
         try await store.status(of: id, known: Set(names), at: clock.now())
     }
 
-    /// Returns the status of a saga that this coordinator is running, without a query. Returns nil for any other saga,
-    /// such as one that queues, waits for a retry or has ended.
+    /// Returns the status of a saga that this coordinator is running, without querying the database. Returns nil for
+    /// any other saga, such as one that is queued, is waiting for a retry or has ended.
     ///
-    /// The status may include unsaved steps, which would run again after a crash. A final phase is always on disk.
+    /// The status may include unsaved steps, which a crash would repeat. A final phase is shown only once it is saved.
     public func runningStatus(of id: String) -> SagaStatus? {
         active.withLock { $0.sagas[id] }?.status(owner: owner)
     }

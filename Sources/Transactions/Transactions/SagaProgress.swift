@@ -44,7 +44,7 @@ struct SagaProgress: Sendable {
         }
     }
 
-    /// Returns the progress if it has been unsaved since `time` or earlier. The same progress is returned only once.
+    /// Returns the progress if it has an unsaved change from `time` or earlier. The same progress is returned once.
     func takeUnsaved(since time: Int64) -> Unsaved? {
         state.withLock { [shared = state] state in
             guard let since = state.unsavedSince, since <= time, let record = state.record else { return nil }

@@ -45,7 +45,7 @@ extension CircuitBreaker {
         /// How long an open breaker rejects calls before it admits a trial call (a probe); not negative. It is also how
         /// long a probe may run before another call can replace it.
         public let openFor: Duration
-        /// The number of trial calls from which a half-open breaker decides whether to close or reopen: 1 to 1,024.
+        /// The number of probes that a half-open breaker admits to decide whether to close or reopen: 1 to 1,024.
         public let halfOpenProbes: Int
 
         static let rates = 0.001...1.0

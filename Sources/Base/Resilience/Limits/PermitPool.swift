@@ -38,7 +38,7 @@ struct PermitPool: ~Copyable, Sendable {
         return false
     }
 
-    /// Returns whether `giveBack` has succeeded since the last `takeLull`, meaning that the bulkhead had free permits.
+    /// Returns whether the bulkhead had spare permits since the last `takeLull`. A successful `giveBack` records that.
     func takeLull() -> Bool {
         hadLull.load(ordering: .relaxed) && hadLull.exchange(false, ordering: .relaxed)
     }
@@ -50,7 +50,6 @@ struct PermitPool: ~Copyable, Sendable {
         if count > 0 { free.add(count, ordering: .acquiringAndReleasing) }
     }
 
-    /// Removes up to `count` free permits, and returns how many it removed.
     func remove(upTo count: Int) -> Int {
         var removed = 0
         while removed < count, take() { removed += 1 }

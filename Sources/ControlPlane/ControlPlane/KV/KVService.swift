@@ -169,7 +169,7 @@ extension TxnResponse {
 }
 
 extension EtcdTxnRequest {
-    /// Whether every operation is a serializable range. As in etcd, only then is the linearizable read skipped.
+    /// Whether every operation is a range with `serializable` set. As in etcd, only then is a stale read allowed.
     fileprivate var isSerializable: Bool {
         func agrees(_ operations: [EtcdRequestOp]) -> Bool {
             operations.allSatisfy { operation in

@@ -158,8 +158,8 @@ extension ServerConnection {
         call.pipe?.failed(error)
     }
 
-    /// Returns the header fields for an error status. A client that rejects oversized fields loses the status or even
-    /// the connection, so above the header size limit, the error's details are dropped first, and then all metadata.
+    /// Returns the header fields for an error status. If they exceed the header size limit, the error's details are
+    /// dropped first, and then all metadata. Otherwise the client could lose the status, or even the connection.
     private func statusFields(_ call: ServerStream, _ error: GRPCError) -> HTTP2Headers {
         let limit = min(core.settings.http2.limits.headerListBytes, http2.peer.maxHeaderListSize ?? .max)
         var metadata = call.trailers

@@ -24,7 +24,6 @@ enum DirectReply: Sendable {
     /// Producing the response body threw an error, so the connection must be closed.
     case broken
 
-    /// The largest response body that is sent as `.whole`. A larger body is sent as `.stream`.
     static let maxBodyBytes = 64 << 10
 
     var hasFailed: Bool {

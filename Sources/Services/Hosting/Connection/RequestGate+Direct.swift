@@ -15,8 +15,8 @@ extension RequestGate {
 
     /// Returns whether a request can bypass Hummingbird's request loop. Its whole body must already be buffered.
     ///
-    /// The loop is still needed if the client is not reading, because only the loop waits for the channel to become
-    /// writable. It is also needed for server-sent events, whose handlers rely on it to notice a disconnect.
+    /// If the client is not reading, the request loop is needed, because only it waits for the channel to become
+    /// writable. Handlers of server-sent events also need the request loop, to notice a disconnect.
     func isDirect(
         _ head: RequestHead, _ request: HTTPRequest, bufferedBytes: Int, _ context: ChannelHandlerContext
     ) -> Bool {
@@ -31,7 +31,7 @@ extension RequestGate {
         }
     }
 
-    /// Starts the handler on the event loop, or in the connection's worker task if an earlier handler has suspended.
+    /// Starts the handler on the event loop, or in a worker task once any handler on this connection has suspended.
     ///
     /// The handler and the write of its response are scheduled on the event loop instead of run inline. A busy loop
     /// thus reads all requests, then runs all handlers, then writes all responses. The handlers run back to back, with
@@ -51,7 +51,8 @@ extension RequestGate {
         setAlarm(for: request)
     }
 
-    /// Runs the handler in a new task on the global pool. A reused task would hold its stack while the client is idle.
+    /// Runs the handler in a new task on the global pool, for `servesMethodsDirectly`. Unlike in `startWorker`, the
+    /// task is not reused, so that an idle connection holds no task stack.
     private func startOnPool(_ request: DirectRequest, _ context: ChannelHandlerContext) {
         let loop: any EventLoop = context.eventLoop
         let bound = NIOLoopBound((gate: self, context: context), eventLoop: loop)
@@ -111,7 +112,7 @@ extension RequestGate {
 
     func stopIdleWorker() { idleWorker.take()?.resume(returning: nil) }
 
-    /// Sends a handler's reply. `worker` is the handler's task, now awaiting a request, or nil if that task is ending.
+    /// Sends a handler's reply. `worker` resumes the handler's task with the next request; nil if that task is ending.
     private func completed(_ reply: DirectReply, by worker: IdleWorker?, _ context: ChannelHandlerContext) {
         if case .waiting(let alarm) = direct { alarm.cancel() }
         if worker == nil { control.directTask = nil }

@@ -4,7 +4,7 @@ import HTTPTypes
 import Hummingbird
 import NIOCore
 
-/// An HTTP/2 connection of a service. Each stream becomes a `StreamChannel`, with the same limits as `RequestGate`.
+/// An HTTP/2 connection to a service. Each stream becomes a `StreamChannel`. The limits match those of `RequestGate`.
 final class StreamGate: HTTP2Driver {
     private static let maxStreams = 256
 

@@ -3,7 +3,7 @@
 ///     service.on(Orders.list) { _ in try await orders.all(of: Caller.current.user) }
 ///
 /// A host sets `current` from the bearer token of each call, with `HostSettings.authenticate`. Two callers are equal if
-/// their subjects, scopes and claims are. The token is not part of any description.
+/// their subjects, scopes and claims are. Printing or dumping a caller never reveals its token.
 public struct Caller: Sendable, Hashable, CustomStringConvertible {
     /// The caller of the current handler; `anonymous` outside a handler and for a call without a token.
     @TaskLocal public static var current: Caller = .anonymous

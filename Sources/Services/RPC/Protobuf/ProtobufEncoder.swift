@@ -127,7 +127,7 @@ private struct ProtobufSingleWriter: SingleValueEncodingContainer {
     }
 
     func encode<Value: Encodable>(_ value: Value) throws {
-        // The type being encoded only wraps a message, which the writer has already opened. Do not open a second one.
+        // `value` is a message inside a single-value wrapper. Its field is already open, so do not open it again.
         if field.pointee.form == .message {
             try value.encode(to: ProtobufEncoder(writer: writer, field: field))
         } else {

@@ -124,8 +124,8 @@ public final class SiteReplica: Service {
         return peers.isSuperset(of: site.reachable) || TimeSource.continuous.now() - created > Self.startupTimeout
     }
 
-    /// Fetches the changes of all reachable sites, within `timeout`. Errors are ignored, so that another site's failure
-    /// does not open the circuit breaker of the local service that calls this method.
+    /// Fetches the changes of all reachable sites, within `timeout`. Errors are ignored. Otherwise another site's
+    /// failure could open the circuit breaker that a local service uses for its calls to this instance.
     public func catchUp() async {
         let reachable = site.reachable
         await withDiscardingTaskGroup { group in
@@ -150,8 +150,8 @@ public final class SiteReplica: Service {
 
     /// Waits until the instance may serve a read for which outdated data is better than an error.
     ///
-    /// Only during the first `SiteTiming.silence` (4 s by default) after the start does it wait for the replica to be
-    /// ready. That is the time needed to detect a partition.
+    /// This method waits for the replica to be ready, but only until `SiteTiming.silence` (4 s by default) has passed
+    /// since the replica was created. That is the time needed to detect a partition.
     ///
     /// - Throws: `Problem` 503 during a failure drill.
     public func admitStaleRead() async throws {

@@ -58,7 +58,7 @@ struct ClientState: Hashable {
 
     var takesRequests: Bool { phase == .idle || phase == .head }
 
-    /// Whether the last response is fully written, although the client may still be reading it.
+    /// Whether the last response has been written in full. The client may still be reading it from the buffers.
     var waitsForOutput: Bool { phase == .idle || phase == .discarding || phase == .lingering }
 
     mutating func bytesArrived(at now: NIODeadline) {
@@ -124,7 +124,7 @@ struct ClientState: Hashable {
         }
     }
 
-    /// Extends the deadline for a client that is still sending, as it may read the response only when it is done.
+    /// Extends the deadline while the client is sending. Some clients read the response only after sending everything.
     mutating func clientStillSends(at now: NIODeadline) {
         guard phase == .discarding || phase == .lingering, let deadline else { return }
         self.deadline = max(deadline, LingeringClose.deadline(afterInputAt: now, respondedAt: respondedAt))

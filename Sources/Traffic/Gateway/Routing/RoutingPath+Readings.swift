@@ -7,7 +7,7 @@ extension RoutingPath {
         let decodings: Int
     }
 
-    /// How often a path may be percent-decoded: once by a proxy, and once by the server behind it.
+    /// How many times a path may be percent-decoded: once by a proxy, and once by the server behind it.
     private static let maxDecodings: Int = 2
     /// The limit on the total size of the paths from `allReadings`, counting `readingOverhead` extra bytes per path.
     static let maxReadingBytes: Int = 128 << 10

@@ -9,10 +9,11 @@ struct ResponseRepair {
     private typealias Line = ArraySlice<UInt8>
 
     private(set) var wasNeeded: Bool = false
-    /// How many bytes of the current head `headLength` has already searched for the blank line that ends it.
+    /// The number of bytes that `headLength` has already searched for the blank line that ends the current head.
     private var scanned: Int = 0
 
-    /// Whether the current head has a line that ends with LF alone.
+    /// Whether the current head has a line that ends with LF alone. When proxying, `headLength` runs only for such a
+    /// head, so `scanned` is zero for any other.
     var hasBareLineFeed: Bool { scanned > 0 }
 
     /// Returns the length of the head in `input`, whose lines may end with LF or CR LF; nil if it is incomplete.
@@ -46,8 +47,8 @@ struct ResponseRepair {
         return out
     }
 
-    /// Recovers from an error of the chunked decoder `body` that a bare LF caused, by feeding the decoder CR LF
-    /// instead. Returns whether the recovery succeeded.
+    /// Recovers the chunked decoder `body` after it has rejected a line that ends with LF alone, by feeding it CR LF.
+    /// Returns whether the recovery succeeded.
     mutating func endChunkLine(of body: inout BodyDecoder, after input: ByteBuffer) -> Bool {
         var consumed = input
         consumed.moveReaderIndex(to: input.readerIndex - 1)

@@ -30,7 +30,7 @@ extension TwoPhaseCoordinator {
     /// - Returns: the `status` after the search.
     @discardableResult
     public func recover() async -> [TwoPhaseStatus] {
-        // A program may schedule the recovery itself instead of calling `run`.
+        // A program may call this method instead of `run`, so do not report the coordinator as never started.
         monitor.markStarted()
         await withDiscardingTaskGroup { group in
             for participant in participants { group.addTask { await self.recover(participant) } }
@@ -41,7 +41,7 @@ extension TwoPhaseCoordinator {
     func keepRecovering(_ participant: TwoPhaseParticipant) async {
         while !Task.isCancelled {
             guard await recover(participant) else {
-                // `wakeUps` is ignored after a failure, so that an unavailable database is not called more often.
+                // After a failure, ignore `wakeUps`, so that an unavailable database is tried only once per interval.
                 try? await time.sleep(for: settings.recoveryInterval)
                 continue
             }
@@ -80,8 +80,8 @@ extension TwoPhaseCoordinator {
 
     private func settle(_ participant: TwoPhaseParticipant) async throws {
         let run = try await currentRun()
-        // Read the decisions before listing the prepared branches. Each decided branch was then prepared before the
-        // listing, so one that is missing from the list has been committed, and its decision can be deleted.
+        // Read the decisions before listing the prepared branches. In this order, every decided branch was prepared
+        // before the listing. So if it is not in the list, it has committed, and its decision can be deleted.
         var decided: Result<[TwoPhaseLog.Decision], any Error>
         do {
             let identity = participant.lastIdentity
@@ -105,8 +105,8 @@ extension TwoPhaseCoordinator {
         let (own, active) = state.withLock { ($0.run, $0.active) }
         let now = time.now()
         var doubtful: [(name: String, run: TwoPhaseRun)] = []
-        // These branches are shown in `status` but not recovered: those prepared in a different database that had the
-        // same name, and those of this coordinator's running transactions that have exceeded `timeout`.
+        // `watched` branches appear in `status`, but are not recovered. They were either prepared in another database
+        // of the same name, or belong to a transaction that this coordinator is still running past `timeout`.
         var watched = ((try? decided.get()) ?? []).filter { $0.identity != found.identity }.map(\.branch)
         for name in found.branches {
             guard let id = TwoPhaseID(branch: name, besides: run) else { continue }

@@ -19,7 +19,7 @@ struct WorkflowStore: Sendable {
 
     static let never = Int64.max
     static let clockTable = "apus_workflow_clock"
-    /// The maximum UTF-8 length of an ID, name or key. A PostgreSQL index entry of 2,700 bytes must hold two of them.
+    /// The maximum UTF-8 length of an ID, name or key. Two of them must fit in a PostgreSQL index entry (2,700 bytes).
     static let maxNameBytes = 1_000
 
     var database: any SQLDatabase
@@ -90,8 +90,8 @@ struct WorkflowStore: Sendable {
     /// on `due_at_ms`, where it would have to scan all ended and delayed runs.
     static func isClaimed(after time: Int64) -> SQLQuery { "owner IS NOT NULL AND due_at_ms + 0 > \(time)" }
 
-    /// Claims up to `limit` due runs of these workflows, oldest first. It also claims runs that are stuck because they
-    /// did not match another worker's code, unless this worker has already tried them.
+    /// Claims up to `limit` due runs of the workflows in `names`, oldest first. It also claims runs that are stuck with
+    /// one of the `versionErrors`, since this worker's code may match them, unless this worker has already tried them.
     ///
     /// - Parameters:
     ///   - active: runs that this worker is still executing. They are not claimed, even if a clock jump made them due.
@@ -188,8 +188,8 @@ struct WorkflowStore: Sendable {
             """)
     }
 
-    /// Marks the run as stuck, and schedules no retry: it becomes due only when a worker starts up. This works even
-    /// after the claim was released, but does nothing if the run has been claimed again or has ended.
+    /// Marks the run as stuck, and schedules no retry. `takeOver` makes the run due again when a worker starts. Marking
+    /// works even after the claim was released, but does nothing if the run has been claimed again or has ended.
     func markStuck(_ claim: WorkflowClaim, because reason: String) async throws {
         try await database.execute(
             """

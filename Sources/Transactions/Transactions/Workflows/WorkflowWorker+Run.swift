@@ -11,7 +11,8 @@ extension WorkflowWorker {
     /// The maximum number of ended runs that one transaction deletes.
     static let purgeBatch = 100
 
-    /// Executes due runs until cancellation or a graceful shutdown, which lets running steps finish but begins no more.
+    /// Executes due runs until the task is cancelled or a graceful shutdown begins. A graceful shutdown lets running
+    /// steps finish, but begins no new ones.
     ///
     /// Database errors are retried forever, and are not thrown.
     public func run() async throws {

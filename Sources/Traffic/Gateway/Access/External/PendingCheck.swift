@@ -30,7 +30,7 @@ final class PendingCheck: ExchangeObserver {
     func responseBegan(_ response: inout Response) {
         self.response = response
         guard !response.isOwn, response.head.body != .none else { return }
-        // `Forwarding.timeout` covers only the response head, so this timer limits the whole response.
+        // `Forwarding.timeout` covers only the response head. This timer applies `check.timeout` to the body too.
         timer = sent.loop.assumeIsolated().scheduleTask(deadline: sent.started + TimeAmount(check.timeout)) { [sent] in
             _ = (sent.downstream as? DetachedRequest)?.end()
         }
@@ -110,7 +110,7 @@ private final class ClientHeaderEditor: ExchangeObserver {
 }
 
 extension LocalReply {
-    /// Creates the reply for an authorization service's denial. A gRPC client gets 401 in place of a redirect.
+    /// Creates the reply for an authorization service's denial. A gRPC client gets 401 for any status below 400.
     init(_ denial: ExternalResponse, to request: Request) {
         let status = request.isGRPC && denial.status < 400 ? 401 : denial.status
         self.init(

@@ -3,7 +3,6 @@ import ApusTraffic
 struct HealthState: Hashable, Sendable {
     /// Whether the endpoint is healthy; nil until a probe has ended, unless the state was inherited from another check.
     private(set) var isHealthy: Bool?
-    /// The reason why the latest probe failed.
     private(set) var failure: String?
     /// The number of consecutive results that contradict `isHealthy`; nil before the first result.
     private var streak: Int?
