@@ -44,7 +44,7 @@ struct MemberTable: Hashable, Sendable {
         return members != before
     }
 
-    /// Records the IDs as permanently removed.
+    /// Records that these members were removed, so that their IDs are not reused. Keeps the last `maximumRemoved` IDs.
     mutating func remove(_ ids: [NodeID]) {
         removed += ids
         removed.removeFirst(max(0, removed.count - Self.maximumRemoved))
@@ -66,7 +66,7 @@ struct MemberTable: Hashable, Sendable {
         return Bytes(writer.bytes)
     }
 
-    /// Decodes the output of `encoded()`. Returns nil for any other bytes, such as a membership entry's empty context.
+    /// Decodes the output of `encoded()`. Returns nil for any other bytes, including empty ones.
     init?(decoding context: Bytes) {
         var reader = ByteReader(context.array)
         var members: [NodeID: String] = [:]

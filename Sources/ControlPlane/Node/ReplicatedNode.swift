@@ -10,7 +10,7 @@ public import ServiceLifecycle
 /// One node of a replicated state machine: all nodes apply the same commands in the same order, as long as a majority
 /// of them can communicate.
 ///
-/// `run()` starts the node. Proposals and reads that are made earlier wait until it has started. For a tutorial, see
+/// `run()` starts the node. A proposal or read that is made before the start waits for it. For a tutorial, see
 /// docs/guides/control-plane/replicated-state-machine.md.
 ///
 /// A proposal returns once a majority has it on disk and this node has applied it. It takes effect at most once, even

@@ -73,7 +73,7 @@ extension HostSettings {
         reader.read("deregistrationDelaySeconds", into: &deregistrationDelay)
         reader.read("drainTimeoutSeconds", into: &drainTimeout)
         reader.read("leaseTTLSeconds", in: Self.leaseSeconds, into: &leaseTTLSeconds)
-        // Also read the spelling `Ttl`, because `leaseTTLSeconds` does not map to the variable APUS_LEASE_TTL_SECONDS.
+        // The variable APUS_LEASE_TTL_SECONDS is found only under the spelling `leaseTtlSeconds`, so read that too.
         reader.read("leaseTtlSeconds", in: Self.leaseSeconds, into: &leaseTTLSeconds)
         if let text = reader.text("logLevel") {
             if let level = Logger.Level(rawValue: text.lowercased()) {

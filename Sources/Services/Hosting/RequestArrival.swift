@@ -7,7 +7,7 @@ import HTTPTypes
 struct RequestArrival: Sendable {
     let start: MonotonicTime
     let deadline: Deadline
-    /// Whether the caller's timeout is too short for a missed deadline to count as a sign of overload.
+    /// Whether the caller set a very short timeout. If so, missing the deadline does not count as a sign of overload.
     let isHurried: Bool
     /// Whether the request bypasses Hummingbird's request loop. If so, `RequestGate` cancels its task at the deadline.
     let isDirect: Bool

@@ -24,7 +24,7 @@ extension ServiceClient {
         return try await callEncoded(method, input, of: service, by: wire, key: key)
     }
 
-    /// Makes a call by any protocol but `.frames`. These protocols use a socket even for an instance in this process.
+    /// Makes a call by any protocol except `.frames`. It uses a socket even if the instance is in this process.
     @inline(never)
     private func callEncoded<Input, Output>(
         _ method: RPCMethod<Input, Output>, _ input: Input, of service: String, by wire: RPCWire, key: String?
@@ -80,7 +80,7 @@ extension ServiceClient {
         }
     }
 
-    /// Makes a call by a protocol other than HTTP.
+    /// Makes a gRPC, net/rpc or frames call, and decodes its output.
     @inline(__always)
     private func output<Output: Decodable>(of call: ClientCall, _ exchange: ClientCall.Exchange) async throws -> Output
     {

@@ -1,9 +1,9 @@
-/// An error in a site file, a key, a request or a drill.
+/// An error in a site file, a `SiteKey`, a request or a failover drill.
 public struct SiteError: Error, Hashable, CustomStringConvertible {
     public struct Code: Hashable, Sendable {
         public let rawValue: String
 
-        /// A file cannot be read or written, or is invalid. The message names the file and the line.
+        /// A file cannot be read or written, or is invalid. The message names the file and, if known, the line.
         public static let invalidFile = Code(rawValue: "invalid file")
         /// The `SiteMap` has no such site or endpoint, or a URL or an HTTP request is malformed.
         public static let invalidRequest = Code(rawValue: "invalid request")
@@ -13,7 +13,7 @@ public struct SiteError: Error, Hashable, CustomStringConvertible {
         public static let unreachable = Code(rawValue: "unreachable")
         /// A request that is not safe to repeat was sent and got no response. It may have taken effect.
         public static let outcomeUnknown = Code(rawValue: "outcome unknown")
-        /// The drill was rejected, because it would leave no site up, or no majority of the sites running.
+        /// A failover drill was rejected: no other site is up, or a `.fail` drill would leave no majority of the sites.
         public static let refused = Code(rawValue: "refused")
     }
 

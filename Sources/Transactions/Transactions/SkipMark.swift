@@ -1,12 +1,12 @@
 import ApusSQL
 
-/// A marker that lists the processes whose code cannot continue a saga or workflow run, which another version may.
+/// Lists the processes whose code cannot continue a saga or workflow run, leaving the run to another program version.
 ///
 /// It is stored as `skipped PROCESS,PROCESS REASON` in a column that is otherwise null for an unclaimed run: `run` for
 /// a saga, and `awaits` for a workflow. Earlier releases ignore it. A listed process excludes the run from its queries
 /// for due work. Otherwise the run would be fetched every time, and crowd out runs that the process can execute.
 package struct SkipMark: Sendable {
-    /// The maximum number of listed processes. Beyond it the oldest is dropped, and may then examine the run again.
+    /// The maximum number of listed processes. Beyond it the oldest is unlisted, so that process may try the run again.
     static let maxProcesses: Int = 64
     private static let prefix: String = "skipped "
 
@@ -30,7 +30,7 @@ package struct SkipMark: Sendable {
 
     static func exists(in column: SQLQuery) -> SQLQuery { "\(column) LIKE 'skipped %'" }
 
-    /// Returns the SQL condition that `column` holds no `SkipMark` that lists `process`.
+    /// Returns an SQL condition that is true unless `column` holds a `SkipMark` that lists `process`.
     static func omits(_ process: String, in column: SQLQuery) -> SQLQuery {
         // The pattern is concatenated in SQL, because SQLite recompiles a statement whose LIKE pattern is a parameter.
         "(\(column) IS NULL OR \(column) NOT LIKE ('skipped %' || \(process) || '%'))"

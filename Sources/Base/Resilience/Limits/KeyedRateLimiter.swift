@@ -4,8 +4,9 @@ public import ApusPrimitives
 ///
 /// A key whose limiter has all its permits available can be evicted to make room. When `maxKeys` keys are in use, all
 /// further keys share one limiter until there is room, so inventing more keys gains a client only that shared limit. A
-/// key that moves from the shared limiter to its own starts with full permits, so it can get up to twice its limit
-/// once. This is a pure value, like `RateLimiter`. With many keys, use the `.gcra` algorithm, which needs less memory.
+/// key that moves to its own limiter starts with full permits, even if it has just used up the shared ones. At that
+/// moment it can get up to twice its limit. Like `RateLimiter`, this type is a value that reads no clock. With many
+/// keys, prefer `.gcra` to `.slidingWindow`, which keeps a log of calls for each key.
 public struct KeyedRateLimiter<Key: Hashable & Sendable>: Sendable {
     public private(set) var configuration: KeyedRateLimit
 
@@ -38,7 +39,7 @@ public struct KeyedRateLimiter<Key: Hashable & Sendable>: Sendable {
         try table.acquire(permits, slot: slots[key] ?? newSlot(for: key, at: now), at: now, until: deadline)
     }
 
-    /// Returns reserved permits that will not be used, as `RateLimiter.giveBack` does.
+    /// Gives back reserved permits that will not be used, as `RateLimiter.giveBack` does.
     @inlinable
     public mutating func giveBack(_ permits: Int = 1, for key: Key, due: MonotonicTime, at now: MonotonicTime) {
         table.giveBack(permits, slot: slots[key], due: due, at: now)

@@ -16,7 +16,7 @@ extension RetryPolicy {
         case attemptsExhausted
         /// A backoff of this length would not end before the deadline.
         case deadline(wait: Duration)
-        /// The error asked for a wait of this length, as with `Retry-After`, which is longer than `maxDelay`.
+        /// The error asked for a wait (for example with `Retry-After`) that is longer than `maxDelay`.
         case retryAfterTooLong(Duration)
         /// The shared retry budget is used up.
         case budgetExhausted(RetryBudget.Shortage)

@@ -9,7 +9,7 @@ extension ConcurrencyLimit {
         public let maximumLimit: Int
         /// The latency above which the limit is lowered, as a multiple of the latency without queueing: 1.1 to 10.
         public let tolerance: Double
-        /// The fraction of the way that each adjustment moves the limit towards its newly computed value: 0.05 to 1.
+        /// How far an adjustment moves the limit towards its newly computed value: 0.05 to 1, where 1 is all the way.
         public let smoothing: Double
         /// The minimum time to collect latencies before the limit changes: 1 ms to 1 min.
         public let sampleWindow: Duration

@@ -20,7 +20,7 @@ struct WatchService: Sendable {
         _ requests: GRPCMessages<ByteBuffer>, _ replies: GRPCMessageWriter<ByteBuffer>, _ head: GRPCRequestHead
     ) async throws {
         let (stream, outbox) = hub.makeWireStream { responses in
-            // If the stream has ended, the responses are dropped.
+            // `offer` throws if the stream has ended. Return true then, so that the responses are dropped, not queued.
             (try? replies.offer(contentsOf: responses)) ?? true
         }
         defer { hub.eventLoop.execute { hub.close(stream) } }
@@ -41,7 +41,7 @@ struct WatchService: Sendable {
         }
     }
 
-    /// Passes a request to the hub and waits until it is processed. The wait applies backpressure to the client.
+    /// Passes a request to the `WatchHub` and waits until it is processed. The wait applies backpressure to the client.
     private func handle(_ request: EtcdWatchRequest, on stream: WatchStream, _ head: GRPCRequestHead) async throws {
         guard let request = request.requestUnion else { return }
         // The caller's auth token may come from a login that this member has not applied yet, so wait for that login.

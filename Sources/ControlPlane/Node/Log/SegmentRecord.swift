@@ -6,8 +6,8 @@ import ApusStorage
 ///
 /// With one record for each sync, only the last record can be torn. The alignment keeps a header within one sector. The
 /// header's little-endian fields are: record length (4 bytes), payload length (4), number of all-zero sectors (4),
-/// checksum of payload and padding (4), sequence number (8), checksum of the preceding 24 bytes, the segment's salt and
-/// the record's file offset (4), and a magic number whose last byte is not zero (4).
+/// checksum of payload and padding (4), sequence number (8), header checksum (4), and a magic number whose last byte is
+/// not zero (4). The header checksum covers the first 24 bytes, the segment's salt and the record's file offset.
 enum SegmentRecord {
     static let headerBytes = 32
     static let alignment = 32

@@ -19,9 +19,9 @@ extension Raft {
     /// Whether this leader has committed an entry in its term. Before that, its commit index may lag (Raft, section 8).
     var hasCommittedInTerm: Bool { role == .leader && commitIndex >= firstIndexOfTerm }
 
-    /// Whether this leader may serve reads without contacting its followers. After a majority acknowledges a heartbeat,
-    /// no other node can be elected for `electionTicks`, so the lease lasts that long, minus a margin for clock drift.
-    /// A leadership transfer ends the lease, because followers then vote without waiting.
+    /// Whether this leader may serve reads without contacting its followers. If a majority acknowledges a heartbeat, no
+    /// other node can be elected within `electionTicks` of its sending. The lease lasts that long, minus a margin for
+    /// rounding and clock drift. A leadership transfer ends the lease, because followers then vote without waiting.
     var hasLease: Bool {
         guard hasCommittedInTerm, options.checkQuorum, !reads.isLeaseForfeited, let since = reads.confirmedTick
         else { return false }
@@ -35,7 +35,7 @@ extension Raft {
 
     var areReadsWaitingForRound: Bool { hasCommittedInTerm && !reads.waiting.isEmpty }
 
-    /// Completes the reads whose heartbeat round a majority acknowledged, using the commit index saved with that round.
+    /// Completes each read whose heartbeat a majority acknowledged. Its read index is the commit index at send time.
     mutating func releaseConfirmedReads() {
         let own = reads.round
         let round = Quorum.agreed(peers) { $0.id == id ? own : $0.ackedRound }

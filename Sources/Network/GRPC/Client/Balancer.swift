@@ -17,7 +17,7 @@ struct Balancer {
     }
 
     enum Pick: Hashable {
-        /// Use the endpoint at this index. With a lease, the call counts as in flight until `ended` gets that lease.
+        /// Use this endpoint. The lease, if any, counts the call as in flight until it is passed to `ended`.
         case endpoint(Int, EndpointTable.Lease?)
         /// No endpoint is ready yet; pick again after a state change.
         case wait

@@ -6,7 +6,7 @@ public final class GRPCConcurrencyLimit: GRPCServerMiddleware {
     private let maximum: Int
     private let current = Locked(0)
 
-    /// - Parameter maximum: at least 1.
+    /// - Parameter maximum: the maximum number of concurrent calls. A value below 1 counts as 1.
     public init(_ maximum: Int) {
         self.maximum = max(maximum, 1)
     }

@@ -31,11 +31,11 @@ public struct GRPCServerSettings: Sendable {
     public var maxReceiveBytes = 4 * 1024 * 1024
     /// The maximum size of a sent message.
     public var maxSendBytes = Int(Int32.max)
-    /// The maximum bytes that one connection may buffer. The limit applies separately to incomplete unary requests and
-    /// to responses that the client has not read. A call that exceeds it fails with RESOURCE_EXHAUSTED.
+    /// The maximum bytes that one connection may buffer. Incomplete unary requests and unread responses are counted
+    /// separately. A call fails with RESOURCE_EXHAUSTED if it needs a buffer that is over this limit.
     public var maxHeldBytes = 128 * 1024 * 1024
     /// The budget for buffered requests and responses over all connections. While it is used up, calls that need
-    /// buffering fail with RESOURCE_EXHAUSTED. A response below 1 MiB is still sent if the client has no unread ones.
+    /// buffering fail with RESOURCE_EXHAUSTED. A response below 1 MiB is still sent if its connection's queue is empty.
     public var memory = GRPCMemoryBudget(limitBytes: 2 << 30)
     /// The compression of responses, for clients that accept it.
     public var compression = MessageEncoding.identity
@@ -58,7 +58,7 @@ public struct GRPCServerSettings: Sendable {
     /// The minimum interval between a client's pings while the server sends it no headers or data. A client that keeps
     /// pinging more often is disconnected with "too_many_pings".
     public var minimumPingInterval: Duration = .seconds(300)
-    /// Whether `minimumPingInterval` also applies to a connection without calls. If false, its minimum is two hours.
+    /// Whether a client without calls may ping every `minimumPingInterval`. If false, it may ping only every two hours.
     public var permitsPingsWithoutCalls = false
     /// The HTTP/2 settings: flow-control windows, limits on streams and headers, and flood protection.
     public var http2 = HTTP2Configuration()

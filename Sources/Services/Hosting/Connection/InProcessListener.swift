@@ -4,7 +4,7 @@ import Logging
 import NIOCore
 import ServiceLifecycle
 
-/// Accepts the connections of a gateway in the same process, which need no socket and no system calls.
+/// Accepts in-memory connections from a gateway in the same process. They need no socket and no system calls.
 final class InProcessListener: Sendable {
     /// The maximum number of accepted connections that are not yet being served. Beyond it, the gateway uses a socket.
     private static let maxWaiting = 1024

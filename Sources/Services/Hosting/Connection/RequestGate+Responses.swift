@@ -14,7 +14,7 @@ extension RequestGate {
         reading = .discarding
         service.rejected(problem)
         context.fireErrorCaught(problem)
-        // The handler should now fail with `problem`, or end a response that it has begun. Limit how long it may take.
+        // Limit the time that the handler has to fail with `problem`, or to finish a response that it has begun.
         expire(in: limits.readTimeout, context)
     }
 

@@ -4,7 +4,7 @@ public struct RPCSignature: Hashable, Sendable {
     public enum Effect: Hashable, Sendable {
         /// The call changes nothing, so it may be retried and cached.
         case safe
-        /// Two calls have the same effect as one, so it may be retried.
+        /// Making the call twice has the same effect as making it once, so it may be retried.
         case idempotent
         /// A repeated call may take effect twice, so it is retried only if it never began.
         case other
@@ -27,7 +27,7 @@ public struct RPCSignature: Hashable, Sendable {
 
     /// The HTTP method of the REST route, in upper case.
     package var restMethod: String { route.method }
-    /// The path of the REST route as a pattern of Hummingbird, such as "/products/{id}".
+    /// The path of the REST route in Hummingbird's route syntax, such as "/products/{id}".
     package var restPath: String { route.path }
 
     /// - Parameter name: service and method, split at the last dot. The service may have a package: "shop.Cart.Add".

@@ -6,10 +6,10 @@ import NIOCore
 extension GRPCClient {
     /// How long requests include a JSON copy of their input after a server has reported a schema mismatch.
     private static let mismatchLifetime: Duration = .seconds(60)
-    /// A stream message above this size gets no JSON copy (`NamedField`), which could exceed the server's size limit.
+    /// A larger stream message gets no JSON copy (`NamedField`), because the two could exceed the server's size limit.
     private static let maxNamedStreamBytes: Int = 64 * 1024
-    /// Maps the hash of an input schema to the time until which requests with that schema include a JSON copy. The key
-    /// does not identify the server, because a server that does not need the copy ignores it.
+    /// Maps the hash of an input schema to the time until which requests with that schema include a JSON copy. One
+    /// entry applies to all servers. That is harmless, because a server that does not need the copy ignores it.
     private static let mismatches: Locked<[UInt64: MonotonicTime]> = Locked([:])
 
     /// Makes a unary call in plain protobuf. If the server reports that its schema differs, repeats the call with a

@@ -14,7 +14,7 @@ extension GobReader {
         return nil
     }
 
-    /// Records that the caller has decoded the field located by the last `find`, and that the value ends at the cursor.
+    /// Records that the field returned by the last `find` has been decoded, and that its bytes end at the cursor.
     func hasRead(_ level: Int) {
         guard frames[level].isUnread, frames[level].expected == frames[level].last + 1 else { return }
         frames[level].isUnread = false

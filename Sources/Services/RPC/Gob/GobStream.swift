@@ -156,7 +156,7 @@ struct GobOutput {
     /// The number of types in `GoInterface.registry` that this stream has already defined.
     private var registered = 0
 
-    /// - Parameter value: the output of `GobWriter`.
+    /// Writes `value`, which `GobWriter` encoded, preceded by any type definitions that the stream has not yet sent.
     mutating func append(_ value: ByteBuffer, to output: inout ByteBuffer) {
         let id = value.withCursor { (cursor) throws(GobMalformed) in try cursor.typeID() }
         if case .success(let id) = id, id >= GobTypes.firstID {

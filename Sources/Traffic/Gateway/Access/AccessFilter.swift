@@ -76,7 +76,7 @@ struct AccessFilter: RequestFilter, Sendable {
 }
 
 extension Request {
-    /// Returns a header's values as the client sent them. Access checks use this instead of the edited `head`: any edit
-    /// drops untrusted `X-Forwarded-*` headers, so a client could hide such a header from a check by provoking an edit.
+    /// Returns a header's values as the client sent them. Access checks must not read `head`, because any `edit` drops
+    /// untrusted `X-Forwarded-*` headers from it. A client that triggers an edit could thus hide them from the check.
     func receivedHeaders(_ name: String) -> [String] { (received ?? head).values(of: name) }
 }

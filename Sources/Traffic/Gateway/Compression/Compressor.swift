@@ -28,7 +28,8 @@ final class Compressor: ExchangeObserver {
     }
 
     func responseBegan(_ response: inout Response) {
-        // A 304 has no content type to check. Edit it anyway, because its `Vary` replaces the client's cached `Vary`.
+        // A 304 has no content type for `isCovered` to check, so always handle it. Its `Vary` replaces the one that the
+        // client has cached, and must therefore list `Accept-Encoding` too.
         guard response.status == 304 || isCovered(response) else { return }
         var edits = HeadEdits()
         let varies = CacheControl.elements(of: response.header("vary")?.lowercased())

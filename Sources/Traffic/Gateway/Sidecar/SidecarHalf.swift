@@ -13,7 +13,8 @@ package struct SidecarHalf: Sendable {
         case outbound(resolve: @Sendable (_ host: String, _ port: Int) -> OutboundDestination?)
     }
 
-    /// The metadata key by which an instance announces that other sidecars may send it any request over HTTP/2.
+    /// The metadata key by which an instance announces that it accepts any request over HTTP/2. Other sidecars can then
+    /// send their requests to it over a shared connection.
     package static let multiplexingKey = "mesh.http2"
 
     let direction: Direction
@@ -47,7 +48,7 @@ package enum SidecarRole: Hashable, Sendable {
     /// the ports in `httpPorts` are treated as HTTP, and all others as raw TCP.
     case redirected(httpPorts: Set<Int>)
 
-    /// The placeholder target of the CONNECT request by which the gateway internally represents a TCP connection.
+    /// The gateway handles a raw TCP connection as if it began with a CONNECT request to this placeholder address.
     static let tunnelAuthority = "sidecar:1"
 }
 

@@ -124,7 +124,7 @@ private final class UpstreamHandshake: ChannelInboundHandler, AlarmTarget {
         guard let context else { return finish("the certificates are not loaded") }
         alarm.set(.now() + timeout, on: channel.eventLoop, for: self)
         let name = settings.serverName ?? host
-        // SNI cannot carry an IP address. In that case the certificate is checked against the socket's address.
+        // SNI cannot carry an IP address. If `name` is one, the certificate is checked against the socket's address.
         let isAddress = (try? SocketAddress(ipAddress: name, port: 0)) != nil
         do {
             try channel.pipeline.syncOperations.addHandler(self)

@@ -9,7 +9,7 @@ package protocol RunEngine: AnyObject, Sendable {
 
     /// Commits an operator's action and its audit record, unless the same `requestID` has been committed before.
     ///
-    /// - Throws: `SagaError` if the action is rejected, even for a workflow; `SQLError`.
+    /// - Throws: `SagaError` if the action is rejected (workflows use this error type too); `SQLError`.
     func perform(_ request: RunRequest) async throws
 }
 
@@ -25,7 +25,7 @@ package enum RunAPI {
     package static let detailPath: String = "/internal/apus/runs/detail"
     /// Takes a `RunRequest` and returns no content.
     package static let actionPath: String = "/internal/apus/runs/action"
-    /// The header that carries the operator's token. It is not `Authorization`, which a host checks for a user's token.
+    /// The header for the operator's token. In `Authorization`, the host would mistake the token for a user's token.
     package static let tokenHeader: String = "apus-operator-token"
     /// The control-plane key of a component's operator token is this prefix followed by the component's name.
     package static let componentPrefix: String = "apus/runs/components/"

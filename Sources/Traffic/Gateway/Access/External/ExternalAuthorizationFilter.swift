@@ -60,8 +60,8 @@ struct ExternalAuthorizationFilter: RequestFilter {
             }.map { ExternalCheck.Header(name: head.text($0.name).lowercased(), value: head.text($0.value)) }
         }
         var headers = fields(of: request.head, trustsForwarded: request.trustsForwarded)
-        // `ForgedIdentityFilter` has removed the client's copies of the headers that the authorization service sets.
-        // The authorization service may need those copies as input, so add them back for the check only.
+        // If the client sent a header that the authorization service sets, `ForgedIdentityFilter` has removed it. The
+        // service may need the client's value as input, so include that value in the authorization request only.
         if let received = request.received {
             headers += fields(of: received, trustsForwarded: false).filter {
                 check.reserves($0.name) && request.header($0.name) == nil
@@ -92,14 +92,14 @@ struct ExternalAuthorizationFilter: RequestFilter {
 }
 
 extension Request {
-    /// A client address that cannot be forged: the one that the peer reports if the peer is listed in `trustedProxies`,
-    /// and otherwise the address of the connection.
+    /// A client address that cannot be forged. If the peer is a proxy listed in `trustedProxies`, this is the client
+    /// address that the proxy reports. Otherwise it is the peer's own address.
     var provenClientAddress: String { forwarded?.isListed == true ? clientAddress : peer.address }
 }
 
 extension MeshRequest {
-    /// Describes a request for authorization checks. The listeners of a Kubernetes `Gateway` are named after their
-    /// port, so a numeric listener name is used as the port.
+    /// Describes a request for authorization checks. A listener name such as "443" is used as the request's port,
+    /// because the listeners of a Kubernetes `Gateway` are named after their port.
     init(_ request: Request) {
         let head = request.head
         let http = HTTP(host: request.authority ?? "", method: request.method, path: request.target) { name in
