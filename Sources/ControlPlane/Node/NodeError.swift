@@ -31,7 +31,7 @@ public struct NodeError: Error, Sendable {
         public static let failed = Code(rawValue: "failed")
         /// The stored data is damaged.
         public static let corrupt = Code(rawValue: "corrupt")
-        /// The peer at an address is not the expected node, or the peer rejected this node's connection.
+        /// The peer is not the expected node, sent invalid data, or rejected this node's connection.
         public static let wrongPeer = Code(rawValue: "wrong peer")
         /// This node, or the one named in the request, was removed from its cluster: its ID cannot be reused.
         public static let removed = Code(rawValue: "removed")

@@ -13,7 +13,7 @@ import NIOPosix
 /// The outcome of sending a call to one instance.
 enum Attempt {
     final class Failure: Error {
-        /// The instance's error response, if any. After the last attempt, it is returned; if nil, `problem` is thrown.
+        /// The instance's error response, if any. `result` returns it, or throws `problem` if there is no response.
         let response: ServiceResponse?
         let problem: Problem
         let reason: String
@@ -73,7 +73,8 @@ extension ServiceClient {
         finish(
             lease, isHurried ? .ignored : !isFault ? .success : response.isUnprocessed ? .refused : .failure)
         // Retry only a 503 of the service itself. A 502, a 504 or a failure that names another service (`passesOn`)
-        // comes from downstream. Other instances would fail too, and retries at every level multiply the load.
+        // means that a dependency failed. Every instance shares that dependency, so a retry would not help, and retries
+        // at every level would multiply the load.
         let mayRetry = response.status == 503 && !passesOn
         guard mayRetry || isFault && !isHurried, let problem = response.problem else { return .reply(reply) }
         return .failure(

@@ -14,7 +14,7 @@ public struct ServiceClientSettings: Sendable {
 
     /// The maximum size of a response, in bytes. A longer one fails the call.
     public var maxResponseBytes = 4 * 1024 * 1024
-    /// Whether a call with `RPCWire.frames` to a host in this process is a function call instead of using a socket.
+    /// Whether `RPCWire.frames` calls to a host in this process skip the socket and run as function calls.
     public var callsInProcess = true
     /// Whether `RPCWire.frames` calls go to an instance in this process while it is healthy. It applies only with
     /// `callsInProcess`, with `Balancing.leastRequest`, and while all instances of the service have the same weight.
@@ -30,12 +30,12 @@ public struct ServiceClientSettings: Sendable {
     public var breaker = CircuitBreaker.Configuration()
     /// The settings for ejecting an instance that performs worse than its peers, and for readmitting it.
     public var outliers = OutlierConfiguration()
-    /// The minimum time that an instance must have had to respond before a missed deadline counts as its failure. This
-    /// keeps callers with very short deadlines from opening the circuit breaker of a healthy instance.
+    /// How long an attempt must have run before a missed deadline counts as a failure of the instance. This keeps
+    /// callers with very short deadlines from opening the circuit breaker of a healthy instance.
     public var blameAfter = Duration.milliseconds(500)
-    /// The partition that this client belongs to, if any. When `PartitionRoute.current` is nil, a call to a partitioned
-    /// service goes to this partition, and only to instances with the same `epoch` (the same owner of the partition).
-    /// If this property is nil too, the call goes to partition 1.
+    /// The partition that this client belongs to, if any. A call to a partitioned service goes to this partition unless
+    /// `PartitionRoute.current` selects one. If neither is set, the call goes to partition 1. Calls to this partition
+    /// go only to instances with the same `epoch`, that is, to the same owner of the partition.
     public var partition: PartitionAnnouncement?
     /// The mutual TLS settings for calls to instances in the mesh.
     package var mutualTLS: MutualTLS?

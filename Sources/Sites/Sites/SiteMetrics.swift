@@ -8,7 +8,7 @@ extension SiteNetwork {
     static let metricsInterval: Duration = .seconds(1)
     private static let conditions: [SiteCondition] = [.up, .starting, .draining, .minority, .down, .unknown]
 
-    /// Records the `SiteView` as metrics until the task is cancelled. Probes and calls record no metrics themselves.
+    /// Records the `SiteView` as metrics at each interval, until cancelled. Probes and calls record no metrics.
     func recordMetrics() async {
         repeat {
             let view: SiteView = view
@@ -43,7 +43,7 @@ extension SiteEndpoint {
                 let labels: [(String, String)] = [("site", endpoint.site), ("store", copy.store)]
                 Gauge.set("apus_site_unreplicated_keys", labels, to: Double(copy.uncopiedCount))
                 for peer in copy.peers {
-                    // A peer that was never reached has no `age`. Report this endpoint's uptime, as 0 means up to date.
+                    // A peer that was never reached has no `age`. A lag of 0 would mean up to date, so use our uptime.
                     let lag: Duration = peer.age ?? network.time.now() - start
                     Gauge.set("apus_site_replication_lag_seconds", labels + [("peer", peer.name)], to: lag.seconds)
                 }

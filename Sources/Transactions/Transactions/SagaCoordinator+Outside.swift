@@ -54,7 +54,8 @@ extension SagaCoordinator {
     /// not attempted again, and the saga continues. An attempt in flight may still take effect.
     ///
     /// - Parameters:
-    ///   - step: the name of the step, as the status shows it. `person` and `reason` each have 1 to 500 characters.
+    ///   - step: the name of the step, as the status shows it.
+    ///   - person: the operator's name. Like `reason`, it has 1 to 500 characters, and is stored and logged.
     ///   - body: the caller's own writes, in the same transaction.
     /// - Throws: the errors of `retry(step:of:by:reason:)`, or the error of `body`.
     public func resolve(

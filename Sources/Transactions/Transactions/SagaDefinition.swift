@@ -64,7 +64,8 @@ final class SagaDefinition: Sendable {
             let hasCompensation: Bool = step.compensation != nil
             simulator.declare(part)
             return Operation(step, of: saga.name) { attempt in
-                // Any attempt may take effect, so a step with no compensation is cancellable only before the first.
+                // A step without a compensation cannot be undone, and any attempt may have taken effect. The simulator
+                // may therefore cancel the saga at such a step only before the first attempt.
                 let isCancellable: Bool = canCancel && (hasCompensation || attempt.work.attempt == 1)
                 let role: PartRole = isCancellable ? .cancellableStep(hasCompensation: hasCompensation) : .work
                 return try await simulator.run(part, as: role, for: attempt.context.sagaID) { try await coded(attempt) }
@@ -81,8 +82,8 @@ final class SagaDefinition: Sendable {
         checkState = { _ = try SagaState.decode($0) as State }
     }
 
-    /// Returns why this version of the program cannot continue the stored saga, or nil if it can. It also returns nil
-    /// for a state that is not valid JSON, because such a state is corrupt, and no other version could read it either.
+    /// Returns why this version of the program cannot continue the stored saga, or nil if it can. A state that cannot
+    /// be decoded is no obstacle if no step is left to run, or if it is invalid JSON, which no version could read.
     func obstacle(for record: SagaRecord) -> String? {
         if let mismatch = record.mismatch(with: plans) { return mismatch }
         do {
@@ -94,7 +95,7 @@ final class SagaDefinition: Sendable {
         }
     }
 
-    /// Returns whether the saga can still be rolled back at `step`: by a failure of that step, or by an operator.
+    /// Returns whether a rollback can still start at `step`, because the step can fail or an operator can cancel.
     private static func canCompensate<State>(
         at step: SagaStep<State>, of saga: Saga<State>, plans: [String: SagaMachine.Plan]
     ) -> Bool {
@@ -116,8 +117,8 @@ final class SagaDefinition: Sendable {
     {
         { attempt in
             var state: State = try attempt.state()
-            // The step's changes are found by comparing the JSON before and after it. `before` is encoded anew, because
-            // the stored bytes may list a `Set`'s elements in another order, which would look like a change.
+            // Comparing `before` with `changed` reveals what the step changed. The stored bytes cannot serve as
+            // `before`: they may list a `Set`'s elements in another order, which would look like a change.
             let before = merges || !attempt.hasOwnState ? try SagaState.encode(state) : nil
             try await body(&state, attempt.context)
             let changed = try SagaState.encode(state)

@@ -16,7 +16,8 @@ extension SagaStore {
         """
     }
 
-    /// Returns why no process can run the saga in `row`; nil if it can run, or has only recently become due.
+    /// Returns why no process can run the saga in `row`, or nil if one can. The result is also nil until the saga has
+    /// been due for `stuckAfterMilliseconds`.
     ///
     /// - Parameter known: the registered sagas; nil accepts every name.
     static func obstacle(of row: SQLRow, known: Set<String>?, at now: Int64) throws -> String? {
@@ -44,8 +45,8 @@ extension SagaStore {
         return nil
     }
 
-    /// Leaves a saga that this process cannot run to other processes, by storing a `SkipMark`. Only the first skip sets
-    /// the due time to `now`, so the saga is shown as stuck `stuckAfterMilliseconds` after the first skip.
+    /// Releases a saga that this process cannot run, and stores a `SkipMark`. Another process may then run it. Only the
+    /// first skip sets the due time to `now`, so the saga is shown as stuck `stuckAfterMilliseconds` after that skip.
     func skip(_ row: SQLRow, because reason: String, at now: Int64, in connection: any SQLConnection) throws {
         let earlier = SkipMark(try row.decode("run", as: String?.self))
         let stored: Int64 = try row.decode("due_at_ms")
@@ -87,7 +88,7 @@ extension SagaRecord {
         self.stuckPhase = nil
         error = nil
         guard phase == .compensating else { return }
-        // Becoming stuck overwrote `error`, so the cause of the compensation is restored from the failed attempts.
+        // `error` held the failure that started the rollback, until the saga became stuck. Restore it from the steps.
         for step in steps {
             guard let failure = step.failedAttempts?.last(where: { !$0.isCompensation }) else { continue }
             error = "\(step.name): \(failure.error)"

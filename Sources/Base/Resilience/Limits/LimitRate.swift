@@ -5,7 +5,7 @@ import ApusPrimitives
 struct LimitRate: Sendable {
     let permits: Int
     let burst: Int
-    /// The period in nanoseconds. `maxWait` has the same unit.
+    /// The period in which `permits` permits accrue. Both `period` and `maxWait` are in nanoseconds.
     let period: Int64
     let maxWait: Int64
     let capacity: Int128

@@ -1,5 +1,5 @@
-/// Holds a component of a policy, such as its breaker, that can be disabled and enabled while calls run. Each such
-/// change increments `generation`, which invalidates the permits that the old component issued.
+/// Holds an optional component of a policy, such as its breaker. The component can be enabled or disabled while calls
+/// run. Doing so increments `generation`, which invalidates all permits issued before.
 struct PolicySlot<Part: Sendable>: Sendable {
     private(set) var generation: UInt32 = 0
     var part: Part?

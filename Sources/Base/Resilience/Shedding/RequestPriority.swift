@@ -1,16 +1,15 @@
 /// The importance of a request, which decides what is shed first under overload.
 ///
 /// It is set once, where a request enters the system. Child tasks inherit it through `current`, and other services get
-/// it in a header. An entry point that does not trust its callers should ignore that header and set the priority
-/// itself.
+/// it in a header. An entry point with untrusted callers should ignore that header and set the priority itself.
 public enum RequestPriority: UInt8, Hashable, Comparable, Sendable, CaseIterable {
-    /// Rejected first, such as a prefetch or a crawler's request.
+    /// Work that is rejected first, such as a prefetch or a crawler's request.
     case sheddable
     /// Work that no user waits for, such as a batch job, replication or a report.
     case background
     /// The default.
     case normal
-    /// Rejected last, because money or data depends on it, such as a payment or a health check.
+    /// Work that money or data depends on, such as a payment or a health check. It is rejected last.
     case critical
 
     /// The priority of the current task.

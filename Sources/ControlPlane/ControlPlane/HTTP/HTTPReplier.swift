@@ -7,7 +7,6 @@ import NIOHTTP1
 struct HTTPReplier: Sendable {
     let channel: any Channel
     let request: HTTPRequestHead
-    /// Headers to add to any response.
     var headers: HTTPHeaders = [:]
 
     func send(_ response: HTTPResponse) async throws {
@@ -52,7 +51,7 @@ extension HTTPResponseHead {
         let isOld = request.version == .http1_0
         self.init(version: isOld ? .http1_0 : .http1_1, status: status, headers: headers)
         self.headers.replaceOrAdd(name: "Date", value: HTTPDate.now.description)
-        // Send a Connection header only if it differs from the version's default.
+        // By default, HTTP/1.0 closes the connection and HTTP/1.1 keeps it. Send `Connection` only to override that.
         if isOld, keepsOpen, headers.contains(name: "Content-Length") {
             self.headers.replaceOrAdd(name: "Connection", value: "keep-alive")
         } else if !isOld, !keepsOpen {

@@ -37,7 +37,7 @@ final class TypedMachine<Machine: StateMachine>: MachineHost {
     }
 
     func serve(_ readers: [ReadWaiter]) {
-        // `seen` is released on return, so applying the next command does not trigger a copy-on-write of the state.
+        // `seen` shares the state's storage only until this returns, so the next command causes no copy-on-write.
         let seen = Result<Machine, NodeError>.success(machine)
         for reader in readers { unsafeDowncast(reader, to: MachineReader<Machine>.self).finish(seen) }
     }

@@ -22,7 +22,7 @@ struct AdmissionQueue<Request: AnyObject> {
 
     static var maxRetryAfter: Duration { .seconds(5) }
     private static var windowLength: Duration { .milliseconds(500) }
-    /// `Retry-After` is chosen so that rejected requests return at no more than this fraction of the throughput.
+    /// The maximum rate of retries, as a fraction of `throughput`. `reject` spaces out `Retry-After` to stay below it.
     private static var retryShare: Double { 0.25 }
 
     var limit: ConcurrencyLimit
@@ -60,13 +60,13 @@ struct AdmissionQueue<Request: AnyObject> {
         let maxWait: Duration = remaining - min(max(remaining / 5, (limit.latency ?? .zero) * 2), remaining / 2)
         let own: Int = clients[client]?.count ?? 0
         let ahead: Int = servesNewest ? 0 : min(waiting, (own + 1) * clients.count)
-        // Reject the request if the `ahead` requests before it would take longer than `maxWait`. A short queue is
-        // exempt, because `throughput` may be too low if it was measured during an earlier stall.
+        // Reject the request if serving those ahead of it would take longer than `maxWait`. A short queue is exempt,
+        // because `throughput` may be too low if it was measured during an earlier stall.
         if let throughput, ahead > limit.limit, Double(ahead) > throughput * maxWait.seconds { return nil }
         var evicted: Request?
         if waiting >= maxWaiting {
-            // The queue is full. Evict a request of the client that has the most queued, provided that it has at least
-            // two more than this client. The first condition is a shortcut for when no such client can exist.
+            // The queue is full. Evict a request of the client with the longest queue, if that client has at least two
+            // more requests than this one. The first condition skips the search if no queue can be that long.
             guard waiting - own - (clients.count - min(own, 1)) > own,
                 let longest = rotation.max(by: { clients[$0]?.count ?? 0 < clients[$1]?.count ?? 0 }),
                 let count = clients[longest]?.count, count > own + 1

@@ -1,7 +1,7 @@
 import HTTPTypes
 import HummingbirdCore
 
-/// Recognizes the requests that can only reach a method of an `RPCService`, for `HostSettings.servesMethodsDirectly`.
+/// Recognizes the requests that no handler but an RPC method can match, for `HostSettings.servesMethodsDirectly`.
 ///
 /// These requests may bypass Hummingbird's request loop. Other handlers may rely on that loop to notice a closed
 /// connection, but RPC methods do not.
@@ -17,7 +17,7 @@ struct DirectRoutes: Sendable {
         }
     }
 
-    /// Returns true only if the request certainly matches none of the excluded routes.
+    /// Returns true only if the request certainly matches no route that needs Hummingbird's request loop.
     func contains(_ head: HTTPRequest) -> Bool {
         guard let patterns = others[head.method == .head ? "GET" : head.method.rawValue[...]] else { return true }
         let path: String = URI(head.path ?? "").path

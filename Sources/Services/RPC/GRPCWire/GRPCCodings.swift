@@ -1,7 +1,8 @@
 import ApusGRPC
 import NIOCore
 
-/// Decodes a method's requests and encodes its replies: by field number, or by name if the caller's schemas differ.
+/// Decodes a method's requests and encodes its replies. Fields are identified by number, or by name if the client's
+/// schema of the message differs from the server's.
 struct GRPCCodings: Sendable {
     /// The metadata key under which a client sends its schema hashes. A server sets the same key on its error to ask
     /// the client to repeat the request with field names.
@@ -32,7 +33,7 @@ struct GRPCCodings: Sendable {
         return codings
     }
 
-    /// - Throws: `GRPCError` if the schemas differ and the client must send the request again with field names.
+    /// Throws a `GRPCError` if the client's input schema differs from the server's and `request` has no field names.
     func check(_ request: ByteBuffer) throws {
         guard readsNames, NamedField.request.json(in: request) == nil else { return }
         var error = GRPCError(.failedPrecondition, "The caller has another schema, and the message has no field names.")

@@ -77,6 +77,6 @@ final class FeedExchange: Sendable {
         }
     }
 
-    /// Records that the local store contains all data that `site` had at the time `asked`.
+    /// Records that the local store has caught up with `site` as of `asked`, the time when its last page was requested.
     func noteApplied(_ site: String, asked: MonotonicTime) { state.withLock { $0.applied[site] = asked } }
 }

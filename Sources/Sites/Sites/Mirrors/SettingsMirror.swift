@@ -5,8 +5,8 @@ import ApusResilience
 
 /// Replicates the settings of some applications between sites. For each key, the greatest `SettingVersion` wins.
 ///
-/// Each round compares the store with full copies of the other sites' tables, so a restored or emptied store is
-/// repaired like any other difference.
+/// Each round compares the store with full copies of the other sites' tables. A store that was emptied or restored from
+/// a backup therefore needs no special handling: the round finds the differences and repairs them.
 struct SettingsMirror: Sendable {
     private struct State {
         var fetched: [String: FeedExchange.Fetched] = [:]
@@ -102,7 +102,7 @@ struct SettingsMirror: Sendable {
         _ application: inout MirroredApplication, others: [Bytes: SharedSetting], lead: Int64, wasWatched: Bool
     ) async throws {
         for _ in 0..<Self.maxTransactions {
-            // Read the clock again after each read of the store, so that `now` is not earlier than any loaded change.
+            // Read the clock after each read of the store, so that no change in the store is later than `now`.
             let now = SharedClock.Reading(lead: lead)
             guard let request = try application.next(site: site, others: others, at: now, wasWatched: wasWatched) else {
                 return

@@ -44,7 +44,7 @@ final class CacheLookup: ExchangeObserver {
         stored = found.variants.first(where: selects)
     }
 
-    /// The key under which concurrent misses share one fetch. It is equal for requests that expect the same response.
+    /// The key for request collapsing: concurrent cache misses with the same key share one fetch.
     lazy var key: String = ([scope, url, "\(hasCredentials)"] + varies.map { head.joinedValues(of: $0) ?? "" })
         .joined(separator: "\r")
 
@@ -132,7 +132,7 @@ final class CacheLookup: ExchangeObserver {
     private func giveUp(isUncacheable: Bool = true) {
         releaseBody()
         if isUncacheable { cache.endFill(of: key, isReusable: false) }
-        // A `DetachedRequest` has no client and runs only to fill the cache. End it, as its response might never end.
+        // A `DetachedRequest` runs only to fill the cache, so end it now. Otherwise it might stream forever.
         guard let detached = request.downstream as? DetachedRequest else { return }
         request.loop.assumeIsolated().execute { detached.end() }
     }
@@ -155,7 +155,7 @@ final class CacheLookup: ExchangeObserver {
         for name in response.varies { response.selectors.updateValue(head.joinedValues(of: name), forKey: name) }
         cache.store(response, as: url, version: version)
         let (none, now) = (CacheControl(nil), cache.now())
-        // A response that is stale on arrival counts as not reusable, since every waiter would have to revalidate it.
+        // If the response is already stale, each waiting request would have to revalidate it, so it is not reusable.
         cache.endFill(
             of: key,
             isReusable: response.isFresh(for: none, now: now) || response.servesWhileRevalidating(for: none, now: now))

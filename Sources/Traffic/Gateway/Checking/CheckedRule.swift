@@ -8,7 +8,7 @@ struct CheckedRule {
     private let start: [UInt8]
     /// The methods that match; nil for all.
     private(set) var methods: Set<String>?
-    /// The rule's conditions, except for conditions on the scheme and those that `methods` represents.
+    /// The rule's remaining conditions. `init` evaluates scheme conditions, and moves exact methods into `methods`.
     private var conditions: [RequestCondition] = []
     /// The reason why no request can match the rule; nil if the rule can match.
     private(set) var obstacle: String?
@@ -53,8 +53,8 @@ struct CheckedRule {
             && path.includes(other.path, start: "/")
     }
 
-    /// Returns whether this rule matches some requests that seem to be meant for `other`. Returns false if this rule's
-    /// path is narrower than that of `other`, because such a rule is presumably a deliberate exception.
+    /// Returns whether this rule captures requests meant for `other`, as the prefix `/api` does for `/api/admin`. A
+    /// rule with a narrower path than `other` does not count, because it is presumably a deliberate exception.
     func intrudes(on other: CheckedRule) -> Bool {
         if let methods, let others = other.methods, methods.isDisjoint(with: others) { return false }
         guard !conditions.contains(where: { other.conditions.contains(where: $0.contradicts) }) else { return false }

@@ -13,7 +13,7 @@ extension ClientHandler: Downstream {
         let isTunnel = request.isTunnel
         guard isTunnel || !isBareTunnel else { return abort() }
         let framing = isTunnel ? .close : head.framing(forHTTP10: request.head.isHTTP10)
-        // `isInStep` is false if unread body bytes could be mistaken for the next request. The connection then closes.
+        // Close after the response unless `isInStep`: unread body bytes could be mistaken for the next request.
         let isInStep = isOwn ? !state.takesRequests && restIsShort : request.isComplete
         if !isInStep || framing == .close || request.endsConnection || request.head.method == .connect {
             state.closeAfterResponse()

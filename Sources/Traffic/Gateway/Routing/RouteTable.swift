@@ -22,7 +22,8 @@ final class RouteTable: Sendable {
     let hidden: HiddenPaths
     /// The access checks of each route, indexed like `traffic`.
     let guards: [RouteGuard]
-    /// A copy of `rules` that matches paths case-insensitively; nil if no route restricts access.
+    /// A case-insensitive copy of `rules`, to find the restricted routes that a request could reach by changing the
+    /// case of its path, such as `/ADMIN` for `/admin`. It is nil if no route restricts access.
     let guardedRules: RuleTable?
     let traffic: [TrafficRoute]
     private let servesPages: Bool
@@ -43,8 +44,8 @@ final class RouteTable: Sendable {
         defaultCORS = settings.cors
     }
 
-    /// Returns the value to match in place of `header` when the peer is untrusted and could have forged the header. For
-    /// example, a route's condition on `X-Forwarded-Proto` is tested against the connection's real scheme.
+    /// Returns what a route's condition on `header` tests if the peer is not a trusted proxy and could forge the
+    /// header. For example, a condition on `X-Forwarded-Proto` tests the connection's real scheme instead.
     private static func asForwarded(_ header: String) -> RequestCondition.Subject {
         switch FieldKind(header) {
         case .forwardedProto: .scheme
@@ -56,12 +57,12 @@ final class RouteTable: Sendable {
 
     func cors(of route: Int?) -> CORSPolicy? { route.flatMap { routeCORS[$0] } ?? defaultCORS }
 
-    /// Returns whether there are rules for the request's host. `destination`, if set, replaces that host.
+    /// Returns whether the host has any rules. The host is `destination` if that is set, or else the request's host.
     func hasHost(of head: RequestHead, to destination: String?) -> Bool {
         !rules.hosts.isEmpty && head.withView(to: destination) { rules.host(of: $0) != nil }
     }
 
-    /// Returns whether a rule for the request's host, or for `destination`, also applies to its port.
+    /// Returns whether the host has a rule that allows the request's port. The host is chosen as in `hasHost`.
     func hasPort(of head: RequestHead, isTLS: Bool = false, to destination: String?) -> Bool {
         head.withView(isTLS: isTLS, to: destination) { rules.hasRule(forPortOf: $0) }
     }
@@ -87,8 +88,8 @@ final class RouteTable: Sendable {
         }
     }
 
-    /// Returns the path to route by, which is usually the normalized path. A form that keeps the request's `//` or
-    /// `%2F` is returned instead if that form matches a rule of higher precedence.
+    /// Returns the path to route by. This is usually the normalized path, such as `/a/b` for `/a//b`. If a rule of
+    /// higher precedence matches the path with its `//` or `%2F` kept, that spelling is returned instead.
     func spelling(of path: RoutingPath, in view: RequestView) -> [UInt8] {
         guard path.isIrregular else { return path.bytes }
         func rank(_ spelling: [UInt8]) -> Int {
@@ -130,8 +131,8 @@ final class RouteTable: Sendable {
         }
     }
 
-    /// Responds to a CORS preflight, using the route of the announced method. Returns nil for other requests, and if
-    /// the route forwards preflights.
+    /// Responds to a CORS preflight, with the policy of the route that matches its `Access-Control-Request-Method`.
+    /// Returns nil if the request is not a preflight, or if the route forwards preflights.
     private func preflight(_ head: RequestHead, _ view: RequestView) -> Resolution? {
         head.withValue(of: "access-control-request-method") { method in
             guard let method else { return nil }

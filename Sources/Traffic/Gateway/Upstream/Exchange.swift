@@ -6,12 +6,12 @@ import NIOCore
 
 /// Forwards one request to a service, including all retries. It does the I/O, and `ExchangeState` makes the decisions.
 final class Exchange {
-    /// The request. It references this exchange in turn, and breaks that reference cycle when the request ends.
+    /// The request. It also references this exchange, and breaks that reference cycle when it ends.
     let request: Request
     let forwarding: Forwarding
     let pool: UpstreamPool
     private(set) var usesHTTP2: Bool
-    /// The gateway's span, which all attempts share; nil if the request's own trace context is passed on.
+    /// The gateway's trace span, shared by all attempts; nil if telemetry is off and the request has a `traceparent`.
     let newTrace: NewTrace?
     /// Whether the route's timeout applies. If false, the client asked for a shorter timeout, whose expiry does not
     /// count as a failure of the instance.
@@ -27,9 +27,9 @@ final class Exchange {
     var replay: ByteBuffer?
     /// The deadline for the response head, and after that for the next bytes of the response body.
     var deadline = NIODeadline.distantFuture
-    /// When the current attempt exceeds `perTryTimeout`, or when the backoff before the next retry ends.
+    /// During an attempt, the time at which `perTryTimeout` expires. Between attempts, the end of the backoff.
     var attemptDue = NIODeadline.distantFuture
-    /// The deadline for the client's next body bytes; in the distant future unless a request body is awaited.
+    /// The deadline for the next bytes of the request body; `.distantFuture` while none are expected.
     var bodyDue = NIODeadline.distantFuture
     /// The timeout from which `deadline` is recomputed whenever the exchange makes progress.
     var timeout: TimeAmount
@@ -99,7 +99,7 @@ final class Exchange {
     }
 
     private func facts(at now: NIODeadline) -> ForwardedFacts {
-        // A gRPC call gets no deadline header from the gateway, because its `grpc-timeout` covers the whole call.
+        // Do not add `apus-timeout-ms` to a gRPC call. The client's own `grpc-timeout` header covers the whole call.
         let hasDeadline = !request.isGRPC && (!deadlineIsOurs || forwarding.timeout != nil && !isLongUpload)
         return ForwardedFacts(
             clientAddress: request.peer.address, via: worker.settings.via, trustsForwarded: request.trustsForwarded,
@@ -167,7 +167,7 @@ final class Exchange {
         replay = nil
         (bodyDue, attemptDue) = (.distantFuture, .distantFuture)
         let isStream = head.status == 101 || request.isStream
-        // Choose the idle timeout for the response body. For a TCP route, `timeout` already is the idle timeout.
+        // Switch `timeout` to the idle timeout of the response body. A TCP route has used its idle timeout all along.
         let limit = request.peer.isTCP ? timeout : isStream ? forwarding.limits.streamIdle : forwarding.limits.stall
         expectProgress(within: limit, at: now)
         if !request.responseBegan(head, isOwn: false), head.body != .none { responseEnded(nil, keep: nil) }

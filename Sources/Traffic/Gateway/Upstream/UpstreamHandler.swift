@@ -229,7 +229,7 @@ final class UpstreamHandler: ChannelDuplexHandler, UpstreamLink, BatchWriter, Ba
         let isStrict = !repair.hasBareLineFeed && parseHead(bytes)
         guard isStrict || repair.rewrite(bytes).map(parseHead) == true else { return failExchange() }
         scanner = HeadScanner()
-        // Accept a 101 only once the whole request is sent. Later body bytes could be mistaken for the new protocol.
+        // Accept a 101 only after the whole request is sent, or the rest of the body could pass as the new protocol.
         if head.status == 101, let exchange, exchange.state.requestComplete,
             exchange.request.head.acceptsSwitch(by: head)
         {
