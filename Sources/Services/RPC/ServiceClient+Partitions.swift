@@ -21,8 +21,8 @@ extension ServiceClient {
     /// Whether the client or any known service is partitioned, so that calls must go through `choosePartition`.
     var mayCallPartitions: Bool { settings.partition != nil || directory.hasPartitions }
 
-    /// Returns the name for `failedServiceHeader` when an instance relays a failure from another partition of its own
-    /// `service`. Given the plain service name, callers would count the failure against the healthy relaying instance.
+    /// Returns the value of `failedServiceHeader` for a failure that an instance relays from another partition. If the
+    /// header named `service` itself, callers would count the failure against the healthy relaying instance.
     package static func otherPartition(of service: String) -> String { "\(service)-partition" }
 
     /// Sets `call.partition` and returns the `Callee` for that partition. Waits while no instance serves the partition.
@@ -38,7 +38,7 @@ extension ServiceClient {
         return isOwn ? callee : callee.partition(number, on: time, logger)
     }
 
-    /// Delays a retry until an instance serves the call's partition, in case the partition has lost all its instances.
+    /// Waits before a retry, for a limited time, until the call's partition has an instance.
     @inline(never)
     func waitForOwner(of call: ClientCall) async throws {
         do {
@@ -60,7 +60,8 @@ extension ServiceClient {
         }
     }
 
-    /// Sets `call.partition` if the service is partitioned. Returns false if that partition is unknown or has no owner.
+    /// Sets `call.partition` if the service is partitioned. Returns false if the call must wait, because its partition
+    /// is unknown or has no instance.
     @inline(never)
     private func resolve(_ call: ClientCall) throws -> Bool {
         let own: PartitionAnnouncement? = settings.partition
@@ -87,7 +88,8 @@ extension ServiceClient {
         return number == settings.partition?.number ? nil : number
     }
 
-    /// - Throws: `Problem` 503 if the call is for the client's own, stopping partition. Waiting would delay shutdown.
+    /// Returns whether an instance serves the call's partition.
+    /// - Throws: `Problem` 503 if that is the client's own partition and it is stopping. A wait would delay shutdown.
     private func hasOwner(_ call: ClientCall) throws -> Bool {
         guard instances(for: call).isEmpty else { return true }
         if let own = settings.partition, own.number == call.partition, case .stopped = own.host(of: call.service) {

@@ -3,19 +3,20 @@ import ApusSQL
 
 /// Preserves the JSON fields of a saga's state that only another version of the program knows.
 extension SagaState {
-    /// Returns the JSON `after`, plus the fields of `stored` that `State` lacks. Unchanged numbers keep all digits.
+    /// Returns the JSON `after`, plus the fields of `stored` that `State` lacks. An unchanged number is copied from
+    /// `stored`, so it keeps any digits that decoding would round off.
     ///
     /// - Parameters:
     ///   - before: `stored`, decoded as `State` and encoded again.
-    ///   - after: the decoded `State`, encoded after the step has changed it.
+    ///   - after: the decoded `State`, encoded after the application has changed it.
     static func preserving<State: Codable>(_ stored: [UInt8], before: [UInt8], after: [UInt8], as type: State.Type)
         -> [UInt8]
     {
         if stored == before { return after }
         let merged: [UInt8] = applying(after, from: before, to: stored)
-        // A field that `State` does not encode may still be read by its decoder, as with the old name of a renamed
-        // property. Keeping such a field could undo the step's change, so `merged` is used only if it decodes to the
-        // same value as `after`. The JSON bytes are sorted for the comparison, as a `Set` has no fixed order.
+        // A kept field can undo the change. For example, the decoder may still read the old name of a renamed property.
+        // So `merged` is used only if it decodes to the same value as `after`. The comparison sorts the JSON bytes,
+        // because equal `Set`s can be encoded in different orders.
         func value(of json: [UInt8]) -> [UInt8]? { try? encode(decode(json) as State).sorted() }
         return merged == after || value(of: merged) == value(of: after) ? merged : after
     }
@@ -45,9 +46,9 @@ extension SagaCoordinator {
             let completed: String = SagaStore.text(SagaState.applying(json, from: known, to: record.state))
             if isOriginal(completed.replacing("\\/", with: "/")) { return true }
         }
-        // The comparison below ignores fields that the new state has and the stored one lacks, because an older version
-        // may not have had them. That is safe only if different step names prove that another version started the saga.
-        // Within one version, a missing field means that the value was nil, which is a real difference.
+        // The comparison below ignores fields that `state` has and the stored state lacks, because another version may
+        // not have them. That is safe only if different step names prove that another version started the saga. Within
+        // one version, a missing field means that the value was nil, which is a real difference.
         guard record.steps.map(\.name) != saga.records.map(\.name) else { return false }
         let stored = JSONFragment(accepted: record.state[...])
         return isOriginal(JSONFragment(accepted: json[...]).restricted(toMembersOf: stored).source)
@@ -75,11 +76,11 @@ extension JSONFragment {
         return .object(sorted.map { (name: $0.key, value: $0.value) })
     }
 
-    /// Applies the change from `before` to `after` to this stored array. An unchanged element keeps its stored object
-    /// members that `before` lacks; a changed element loses them.
+    /// Applies the change from `before` to `after` to this stored array. An element that did not change is copied from
+    /// this array, so it keeps the fields that `before` lacks. A changed element is copied from `after`.
     private func changedArray(from before: JSONFragment, to after: JSONFragment) -> JSONFragment {
         var originals: [ArraySlice<UInt8>: ArraySlice<JSONFragment>] = [:]
-        // `before` may order a `Set` differently, so check that the two elements at each index really are the same one.
+        // `before` may list the elements of a `Set` in another order, so skip each pair that does not match.
         for (stored, known) in zip(elements, before.elements) where stored.includes(known) {
             originals[known.bytes, default: []].append(stored)
         }

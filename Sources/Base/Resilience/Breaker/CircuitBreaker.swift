@@ -60,13 +60,10 @@ public struct CircuitBreaker: Sendable {
     }
 
     private enum Phase: Sendable {
-        /// Calls are admitted. The phase becomes `open` when the rate of failed or slow calls reaches its threshold.
         case closed
         /// Calls are rejected. The first `acquire` after `openFor` has passed changes the phase to `halfOpen`.
         case open(since: MonotonicTime, Verdict)
-        /// A few trial calls are admitted. Their outcomes change the phase to `closed` or back to `open`.
         case halfOpen(Probes)
-        /// Manual overrides, which end only with `forceOpen`, `forceClosed` or `reset`.
         case forcedOpen, forcedClosed
     }
 
@@ -159,7 +156,8 @@ public struct CircuitBreaker: Sendable {
     /// Changes the settings. The breaker keeps the recorded outcomes that fit the new window, the time at which it
     /// opened, and its trial calls. New thresholds apply from the next outcome.
     ///
-    /// - Returns: the state change, if the breaker is half-open and `halfOpenProbes` trial calls have already ended.
+    /// - Returns: the state change, if the breaker is half-open and enough trial calls have ended to reach the new
+    ///   `halfOpenProbes`; otherwise nil.
     @discardableResult
     public mutating func reconfigure(_ configuration: Configuration, at now: MonotonicTime) -> Transition? {
         if configuration.window != self.configuration.window {
@@ -224,7 +222,8 @@ public struct CircuitBreaker: Sendable {
 }
 
 extension CircuitBreaker.Configuration {
-    /// Returns the reason to open the breaker if the failed or slow share of `all` calls reaches its threshold, or nil.
+    /// Returns why the breaker must open, or nil if the failure and slow-call rates are both below their thresholds.
+    /// Each rate is a count from `counts` divided by `all`.
     func verdict(on counts: CircuitBreaker.Counts, of all: Int) -> CircuitBreaker.Verdict? {
         if Double(counts.failures) / Double(all) >= failureRateThreshold {
             return CircuitBreaker.Verdict(counts: counts, threshold: failureRateThreshold)

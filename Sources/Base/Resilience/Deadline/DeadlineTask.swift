@@ -9,7 +9,7 @@ public import ApusPrimitives
 @usableFromInline
 package final class DeadlineTask: Sendable {
     private struct State {
-        /// The task that `run(_:)` started synchronously; nil until that task first suspends or ends.
+        /// The task that `run(_:)` started. It runs before it can be stored, so this is nil until it suspends or ends.
         var task: Task<Void, any Error>?
         /// The number of closures that have ended. A deadline's alarm does nothing if this number has changed since the
         /// alarm was set, so that a late alarm cannot cancel the next closure.

@@ -6,7 +6,7 @@ extension Hedge {
         public let maxExtraCalls: Int
         /// The maximum number of extra calls, as a share of the original calls: 0.001 to 1.
         public let budget: Double
-        /// The number of extra calls that unused `budget` can add up to, and so the largest burst of them: 1 to 10,000.
+        /// The maximum number of extra calls that can be saved up from unused `budget` for a burst: 1 to 10,000.
         public let burst: Int
         /// The number of latency samples that a `.quantile` delay needs before hedging starts: 1 to 1,000.
         public let minimumSamples: Int
@@ -46,7 +46,7 @@ extension Hedge {
     }
 }
 
-/// Accepts `delayMilliseconds` or `delayQuantile`, but not both.
+/// Decodes `delay` from either `delayMilliseconds` or `delayQuantile`, and rejects input that has both.
 extension Hedge.Configuration: Codable {
     enum CodingKeys: String, CodingKey, CaseIterable {
         case delayMilliseconds, delayQuantile, maxExtraCalls, budget, burst, minimumSamples, minimumDelayMilliseconds

@@ -28,7 +28,6 @@ public struct LatencyHistogram: Sendable {
         for bucket in counts.indices where counts[bucket] > 0 {
             let here = Int(counts[bucket])
             if Double(below + here) >= position {
-                // Interpolate linearly within the bucket.
                 let share = (position - Double(below)) / Double(here)
                 let (low, width) = Self.bounds(of: bucket)
                 return .nanoseconds(low + Int64(share * Double(width)))

@@ -18,7 +18,7 @@ public enum PolicyEvent: Sendable {
     case breakerChanged(CircuitBreaker.Transition)
     /// The adaptive limit on concurrent calls, above which load is shed, has changed to this value.
     case limitChanged(to: Int)
-    /// A fallback supplied the result.
+    /// The call failed with this error, and a fallback supplied the result.
     case degraded(because: any Error)
     /// A call that was admitted has ended, its retries included.
     case ended(Ending, attempts: Int, took: Duration)

@@ -80,7 +80,7 @@ extension ResiliencePolicy {
         return call.begin(at: now)
     }
 
-    /// Ends the call as a success once an attempt has returned. Does nothing and returns false if the attempt was late.
+    /// Ends the call as a success. Does nothing and returns false if the attempt returned after its time limit.
     @usableFromInline
     func endIfInTime(_ call: inout PolicyCall) -> Bool {
         let now = time.now()

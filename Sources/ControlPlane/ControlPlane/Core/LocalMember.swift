@@ -15,7 +15,7 @@ final class LocalMember: Sendable {
     let logger: Logger
     /// Whether this member has published its name and client URLs to the cluster since the process started.
     let hasJoined = Locked(false)
-    /// The number of proposals that failed in the node, for example by a timeout.
+    /// The number of proposals for which the Raft node returned an error, such as a timeout.
     let failedProposals = Locked<Int64>(0)
     private let observer: MemberObserver
 
@@ -48,7 +48,6 @@ final class LocalMember: Sendable {
         return header
     }
 
-    /// Returns the response header in the form that `ProtoWriter` encodes.
     func wireHeader(_ revision: Revision) -> WireHeader {
         WireHeader(
             clusterID: identity.clusterID, memberID: identity.memberID, revision: revision.rawValue,

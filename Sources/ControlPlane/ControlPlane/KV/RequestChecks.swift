@@ -23,7 +23,8 @@ extension EtcdDeleteRangeRequest {
 }
 
 extension EtcdTxnRequest {
-    /// Validates a transaction. The limit for a nested transaction is `maxOperations` minus its parent's operations.
+    /// Validates a transaction. Its operation count is the length of the longest of `compare`, `success` and `failure`.
+    /// The limit for a nested transaction is `maxOperations` minus that count.
     func check(maxOperations: Int) throws(EtcdError) {
         let operations = max(compare.count, success.count, failure.count)
         guard operations <= maxOperations else { throw .tooManyOperations }

@@ -7,7 +7,7 @@ enum Quota {
     private static let leaseBytes: Int64 = 64
     private static let keyBytes: Int64 = 256
 
-    /// Returns 0 for commands that add no data.
+    /// Returns the estimated number of bytes that `command` adds to the store.
     static func cost(of command: Command) -> Int64 {
         switch command {
         case .put(let request): cost(of: request)
@@ -17,7 +17,6 @@ enum Quota {
         }
     }
 
-    /// Returns the cost of the more expensive branch, including nested transactions.
     private static func cost(of request: TxnRequest) -> Int64 {
         max(cost(of: request.success), cost(of: request.failure))
     }

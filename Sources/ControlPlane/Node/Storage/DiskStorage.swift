@@ -57,7 +57,7 @@ public final class DiskStorage: NodeStorage {
                 }
             }
         } catch {
-            // A full write queue is fatal too: `Raft` limits its writes in flight, so the queue should never fill up.
+            // Even a full write queue is fatal. `Raft` limits its writes in flight, so the queue should never fill up.
             if error.code != .closed { events?(.failed(NodeError(error))) }
         }
     }

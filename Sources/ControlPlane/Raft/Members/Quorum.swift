@@ -1,5 +1,5 @@
-/// Majority arithmetic. An empty set of voters agrees to everything, so the empty `outgoingVoters` of a non-joint
-/// configuration never block a decision.
+/// Computes Raft majorities. An empty set of voters counts as agreeing. Outside a joint configuration, `outgoingVoters`
+/// is empty, and so never blocks a decision.
 enum Quorum {
     enum Verdict: Hashable {
         case won
@@ -9,7 +9,7 @@ enum Quorum {
 
     static func majority(of count: Int) -> Int { count / 2 + 1 }
 
-    /// Returns the largest number that a majority of `values` equal or exceed. Sorts `values` in place.
+    /// Returns the largest number that a majority of `values` equal or exceed. Sorts in place, without allocating.
     static func agreed(_ values: UnsafeMutableBufferPointer<UInt64>) -> UInt64 {
         guard !values.isEmpty else { return .max }
         // Insertion sort, because there are seldom more than seven values.

@@ -5,7 +5,7 @@ public struct GRPCBackend: Hashable, Sendable {
     public var endpoint: GRPCEndpoint
     /// The server's share of the calls relative to the others, usually 100; 0 means no calls. Pick-first ignores it.
     public var weight: Int
-    /// The zone in which the server runs. A client prefers the servers in its own zone, `GRPCClientSettings.zone`.
+    /// The server's zone. A client prefers the servers in `GRPCClientSettings.zone`, unless it uses pick-first.
     public var zone: String?
 
     public init(_ endpoint: GRPCEndpoint, weight: Int = 100, zone: String? = nil) {

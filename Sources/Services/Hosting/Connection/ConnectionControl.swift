@@ -38,7 +38,7 @@ final class ConnectionControl: Sendable {
         set { state.withLock { $0.retry = newValue } }
     }
 
-    /// Whether the current request's body is exempt from the read timeout, and may arrive as long as its handler runs.
+    /// Whether the current request's body is exempt from the read timeout. The exemption ends with the handler.
     var waitsForBody: Bool {
         get { state.withLock { $0.waitsForBody && $0.task != nil } }
         set { state.withLock { $0.waitsForBody = newValue } }
@@ -55,7 +55,7 @@ final class ConnectionControl: Sendable {
 
     func takeResponse() -> Response? { state.withLock { $0.response.take() } }
 
-    /// Registers the current task until `endHandler`. The task is cancelled if the client has left, or when it leaves.
+    /// Registers the current task until `endHandler`, so that a disconnect cancels it, even an earlier disconnect.
     func beginHandler(until deadline: Deadline) {
         state.withLock { state in
             state.task = withUnsafeCurrentTask { $0 }
@@ -66,7 +66,7 @@ final class ConnectionControl: Sendable {
 
     func endHandler() { state.withLock { $0.task = nil } }
 
-    /// Cancels the running handler if `deadline` is that handler's. A late timer must not cancel the next request.
+    /// Cancels the running handler only if its deadline is `deadline`, so a late timer cannot cancel the next request.
     func deadlinePassed(_ deadline: MonotonicTime) {
         state.withLock { if $0.deadline == deadline { $0.task?.cancel() } }
     }

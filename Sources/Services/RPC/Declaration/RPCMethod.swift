@@ -7,8 +7,8 @@ public struct RPCMethod<Input: Codable & Sendable, Output: Codable & Sendable>: 
     public let signature: RPCSignature
 
     /// - Parameters:
-    ///   - name: service and method: "Arith.Multiply".
-    ///   - rest: method and path template, such as "GET /products/{id}"; without it, "POST /Arith/Multiply".
+    ///   - name: the service and the method, such as "Arith.Multiply".
+    ///   - rest: the HTTP method and path, such as "GET /products/{id}". The default is like "POST /Arith/Multiply".
     public init(_ name: String, _ effect: RPCSignature.Effect = .other, rest: String? = nil) {
         signature = RPCSignature(name, effect, .none, rest: rest)
     }

@@ -11,7 +11,7 @@ enum MessageCoding: @unchecked Sendable {
         self = type is any Message.Type ? .generated : .shaped(try ProtobufShapes.of(type))
     }
 
-    /// - Throws: `EncodingError`, `SwiftProtobufError`.
+    /// Returns `value` as a protobuf message. Throws `EncodingError` or `SwiftProtobufError`.
     func encode<Value: Encodable>(_ value: Value) throws -> ByteBuffer {
         switch self {
         case .shaped(let root): return try ProtobufEncoder.encode(value, root) { ByteBuffer(bytes: $0) }
@@ -19,7 +19,7 @@ enum MessageCoding: @unchecked Sendable {
         }
     }
 
-    /// - Throws: `Problem` 422 if the bytes cannot be decoded. The problem names the invalid field if it is known.
+    /// Decodes a protobuf message. Invalid bytes throw `Problem` 422, which names the invalid field if it is known.
     func decode<Value: Decodable>(_ type: Value.Type, from bytes: ByteBuffer) throws -> Value {
         do {
             return try bytes.withUnsafeReadableBytes { bytes in

@@ -21,7 +21,7 @@ public struct GoInterface: Codable, Sendable {
         registry.withLock { $0.add(type, name) }
     }
 
-    /// Sets `value` to nil. Gob does not use this initializer, and other protocols do not send the concrete type.
+    /// Sets `value` to nil, because only gob sends the concrete type. Gob decoding does not call this initializer.
     public init(from decoder: any Decoder) throws { value = nil }
 
     public func encode(to encoder: any Encoder) throws {

@@ -68,7 +68,7 @@ public indirect enum TypeSchema: Hashable, Sendable {
     /// Field numbers are the integer values of the coding keys (`enum CodingKeys: Int, CodingKey`). Without such keys,
     /// fields are numbered by position, so add new fields at the end to keep the existing numbers.
     ///
-    /// - Throws: `Unknown` if the type cannot be decoded from empty values and does not conform to `SchemaExample`.
+    /// - Throws: `Unknown` if, for example, the type rejects empty values and does not conform to `SchemaExample`.
     public static func of(_ type: any Decodable.Type) throws(Unknown) -> TypeSchema {
         let id = ObjectIdentifier(type)
         if let schema = known.withLock({ $0[id] }) { return schema }

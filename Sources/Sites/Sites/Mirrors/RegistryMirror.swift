@@ -15,7 +15,7 @@ struct RegistryMirror: Sendable {
         exchange = FeedExchange(EndpointMethods.registry, network: network)
     }
 
-    /// The replication progress. It lists no unreplicated keys, because a lost site's instances need not be recovered.
+    /// The replication progress. Its `uncopied` list is empty, because a lost site's instances need not be recovered.
     var progress: ReplicationProgress { ReplicationProgress(store: "registry", peers: exchange.peers) }
 
     func run() async {

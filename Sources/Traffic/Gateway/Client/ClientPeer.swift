@@ -22,11 +22,10 @@ final class Peer {
     var isCounted = false
     /// The server name (SNI) from the TLS handshake. It is recorded only if a `ConnectionRouter` handles the listener.
     var serverName: String?
-    /// Whether the connection's protocol is unknown until its ClientHello has arrived.
+    /// Whether the gateway is waiting for the TLS ClientHello, whose server name decides between HTTP and a TCP route.
     var awaitsServerName: Bool = false
-    /// Whether the connection is for a TCP route instead of HTTP.
     var isTCP: Bool = false
-    /// The destinations of the connection's TCP route; nil without a route, and once a destination has been chosen.
+    /// The destinations of the connection's TCP route, if it has one. Choosing a destination resets this to nil.
     var tcpTarget: RouteTarget?
 
     /// The listener's role in a sidecar; nil in an ordinary gateway. The properties below apply only to sidecars.

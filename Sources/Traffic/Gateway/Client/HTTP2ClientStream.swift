@@ -71,8 +71,8 @@ final class HTTP2ClientStream: Downstream {
         if let request { request.timerFired(at: now) } else { truncate(.cancel) }
     }
 
-    /// Returns whether the client is still reading the queued response, however slowly. A stream with an open
-    /// flow-control window is only waiting behind other streams, so progress on the whole connection counts for it.
+    /// Returns whether the client is still reading the queued response, however slowly. If the stream's flow-control
+    /// window is open, the stream only waits behind other streams. Progress on any stream then counts as reading.
     private func outputMoves(at now: NIODeadline) -> Bool {
         guard request == nil || !isWritable else { return false }
         let limit = request?.stallTimeout ?? restTimeout ?? connection.worker.timeouts.stall
@@ -113,7 +113,7 @@ final class HTTP2ClientStream: Downstream {
         connection.willSend()
         guard connection.http2.sendData(chunk, on: id) == .full else { return }
         isWritable = false
-        // Give `unsentWatch` a first sample now. Otherwise its first check would always report progress.
+        // Record the current position in `unsentWatch`. Without it, the first check would always report progress.
         _ = outputMoves(at: .now())
         connection.worker.noteBuffered(connection.channel, plus: connection.http2.queuedBytes)
     }

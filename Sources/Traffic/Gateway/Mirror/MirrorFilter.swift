@@ -48,8 +48,8 @@ final class MirrorFilter: RequestFilter {
 private final class MirroredExchange: ExchangeObserver {
     private let filter: MirrorFilter
     private let request: Request
-    /// The edited and the original head. They are saved early, because later filters may add credentials that are meant
-    /// only for the real destination.
+    /// The request's head as edited so far, and as received (nil if not edited). Both are saved when this filter runs,
+    /// because later filters may add credentials that are meant only for the real destination.
     private let heads: (current: RequestHead, received: RequestHead?)
     private let title: String
     private var body: ByteBuffer? = ByteBuffer()

@@ -7,17 +7,17 @@ public struct TwoPhaseStatus: Hashable, Sendable {
         case rollBack = "rollback"
     }
 
-    /// A prepared transaction, which holds its locks. If its database is unavailable, this entry may be out of date.
+    /// A prepared transaction, which holds its locks. If its database is unavailable, it may have ended unnoticed.
     public struct Branch: Hashable, Sendable {
         /// The transaction's `gid` in PostgreSQL's `pg_prepared_xacts`.
         public let name: String
         public let fate: Fate
-        /// The time since this coordinator first saw it waiting.
+        /// The time since this coordinator first saw the branch waiting for a commit or a rollback.
         public let age: Duration
     }
 
     public let database: String
-    /// Why recovery did not finish, for example because the database or the log is unavailable. Nil if it did.
+    /// The reason why the last recovery pass failed, such as an unavailable database or log; nil if it finished.
     public let failure: String?
     /// The waiting branches, oldest first. This coordinator's running transactions appear only after their `timeout`.
     public let waiting: [Branch]

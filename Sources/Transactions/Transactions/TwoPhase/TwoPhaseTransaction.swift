@@ -52,7 +52,8 @@ public final class TwoPhaseTransaction: Sendable {
             var failure = error
             var phase = Branch.Phase.failed
             if var named = error as? SQLError {
-                // Callers get `unavailable`, not `outcomeUnknown`: the whole transaction is certain to roll back.
+                // Only this branch's outcome is unknown. Any error rolls back the whole transaction, so the caller gets
+                // `unavailable` instead of `outcomeUnknown`.
                 if named.code == .outcomeUnknown { (named.code, phase) = (.unavailable, .unknown) }
                 named.message = "\(database): \(named.message)"
                 failure = named

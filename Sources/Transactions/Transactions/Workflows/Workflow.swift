@@ -7,12 +7,12 @@ public struct Workflow<Input: Codable & Sendable, Output: Sendable>: Sendable {
     let definition: WorkflowDefinition
     let coding: WorkflowCoding<Output>
 
-    /// The name is stored with each run, so do not change it while stored runs use it.
+    /// The workflow's name. It is stored with each run, so do not change it while stored runs use it.
     public var name: String { definition.name }
     /// The name under which a simulation reports this workflow (see `PartSimulator.declare`).
     package var partName: String { definition.partName }
 
-    /// - Parameter body: an error that it throws ends the run as `failed`.
+    /// Creates a workflow that runs `body`. If `body` throws an error, the run ends as `failed`.
     public init(_ name: String, _ body: @escaping @Sendable @concurrent (Input, WorkflowSteps) async throws -> Output)
     where Output: Codable {
         self.init(name, coding: WorkflowCoding(), body)
@@ -58,12 +58,13 @@ public struct WorkflowChild<Output: Sendable>: Sendable {
 /// The information that each attempt of a workflow step receives.
 public struct WorkflowStepContext: Hashable, Sendable {
     public let workflowID: String
-    /// `<workflowID>/<createdAt>/<generation>/<step>/<n>` for the nth step of this name; the same for each attempt.
-    /// In an `App`, a digest replaces a key that has over 255 bytes, or any character other than visible ASCII.
+    /// A key that is the same for each attempt of a step. For the nth step of a name, it is
+    /// `<workflowID>/<createdAt>/<generation>/<step>/<n>` (see `WorkflowStatus`). In an `App`, the key is replaced by
+    /// its digest if it has over 255 bytes, or any character other than visible ASCII.
     public let idempotencyKey: String
     /// The number of this attempt, from 1. It also counts attempts that a crash interrupted.
     public let attempt: Int
-    /// Increases each time a worker claims the run, so that a service can reject outdated calls.
+    /// A number that increases each time a worker claims the run, so that a service can reject outdated calls.
     public let fencingToken: Int64
 }
 

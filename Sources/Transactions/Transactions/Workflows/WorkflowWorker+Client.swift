@@ -2,7 +2,7 @@ import ApusChannels
 import ApusResilience
 public import ApusSQL
 
-// These methods need neither `register` nor `run`: any process on the database can call them.
+// These methods need neither `register` nor `run`, so any process with access to the database can call them.
 extension WorkflowWorker {
     /// The maximum number of runs that `recent` and `export` return.
     public static let maxListed = 1_000
@@ -110,6 +110,8 @@ extension WorkflowWorker {
         ).map(WorkflowStatus.init)
     }
 
+    /// Returns the history of a run.
+    ///
     /// - Throws: `WorkflowError` (`notFound`; `invalid` for a damaged history), `SQLError`.
     public func history(of id: String) async throws -> WorkflowHistory {
         try await store.database.read { try self.row(id, $0).history() }

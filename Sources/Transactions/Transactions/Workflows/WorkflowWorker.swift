@@ -10,8 +10,8 @@ public import ServiceLifecycle
 
 /// Starts workflows and, while it runs as a `Service`, executes those that are registered.
 ///
-/// Several workers, in one or several processes, can share a database. One at a time holds the claim on a run. Each
-/// claim has a higher fencing token than the last, and a write succeeds only with the current token.
+/// Several workers, in one or more processes, can share a database. A worker claims a run before executing it, and the
+/// claim is exclusive. Each claim has a higher fencing token than the last, and a write needs the current token.
 public final class WorkflowWorker: Service {
     public struct Settings: Sendable {
         /// The maximum number of runs that are executed concurrently; at least 1. Waiting runs do not count.
@@ -27,7 +27,7 @@ public final class WorkflowWorker: Service {
         public var stuckRetryInterval: Duration = .seconds(60)
         /// How long ended runs, and the idempotency keys of consumed signals, are kept.
         public var retention: Duration = .seconds(7 * 86_400)
-        /// A run whose history has reached this many events, or `maxHistoryBytes`, becomes stuck at its next call.
+        /// The history limit. A run that reaches it, or `maxHistoryBytes`, gets stuck at its next `WorkflowSteps` call.
         public var maxHistoryEvents = 10_000
         public var maxHistoryBytes = 16 << 20
         /// The maximum size of the JSON of an input, a result or a signal.
@@ -62,7 +62,7 @@ public final class WorkflowWorker: Service {
         var admission: WorkflowAdmission?
     }
 
-    /// Creates the workflow tables. Apply them with `SQLDatabase.migrate` first. They form a separate migration group.
+    /// The migrations for the workflow tables, in a group of their own. Apply them first, with `SQLDatabase.migrate`.
     public static let migrations: [SQLMigration] = WorkflowStore.migrations
 
     package let monitor: PartMonitor
@@ -111,7 +111,7 @@ public final class WorkflowWorker: Service {
 
     var isStopping: Bool { state.withLock { $0.isStopping } }
 
-    /// Returns the time after `duration`, rounded up so that no timer fires early.
+    /// Returns the time on `clock`, in milliseconds, at `duration` from now. It rounds up so that no timer fires early.
     func moment(after duration: Duration) -> Int64 {
         let (milliseconds, rest) = max(duration.nanoseconds, 0).quotientAndRemainder(dividingBy: 1_000_000)
         return clock.now() + milliseconds + rest.signum()
