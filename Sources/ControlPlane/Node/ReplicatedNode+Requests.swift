@@ -75,8 +75,8 @@ extension ReplicatedNode {
     /// Confirms with a majority that this node is still the leader. Unlike `read`, it does not wait for entries to be
     /// written or applied, so it works even while the disk hangs.
     ///
-    /// - Parameter body: called once, on the node's event loop. On success it receives this node's state, which may be
-    ///   stale. If this node is not the leader, it receives a `.notLeader` error.
+    /// - Parameter body: called once with this node's state, which may be stale, or with `.notLeader` if this node is
+    ///   not the leader. It runs on the node's event loop. Immediate rejections are reported on the caller's thread.
     public func confirmLeadership(then body: @escaping @Sendable (Result<Machine, NodeError>) -> Void) {
         submit(MachineReader(mode: .quorum, isConfirmation: true, then: body))
     }
@@ -110,7 +110,8 @@ extension ReplicatedNode {
         try await submitRead(nil, body)
     }
 
-    /// Passes this node's state, which may be stale by any amount, to `body` on the event loop. `body` must not block.
+    /// Passes this node's state, which may be stale by any amount, to `body`. As with `read(_:then:)`, `body` must not
+    /// block or keep the machine, and it runs on the event loop unless the read is rejected immediately.
     public func readLocally(then body: @escaping @Sendable (Result<Machine, NodeError>) -> Void) {
         submit(MachineReader(mode: nil, then: body))
     }

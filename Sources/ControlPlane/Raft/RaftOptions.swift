@@ -28,8 +28,9 @@ public struct RaftOptions: Hashable, Sendable {
     public var maximumLogBytes = 512 << 20
     /// The number of entries kept before a snapshot's index, so that slow followers can catch up from the log.
     public var trailingEntries = 5_000
-    /// The bytes of applied entries to keep in memory for slow followers; the log is trimmed at twice this size. A
-    /// leader does not trim entries that a member lacks. A follower that needs trimmed entries is sent a snapshot.
+    /// The bytes of applied entries to keep in memory for slow followers. The log is trimmed when it exceeds twice this
+    /// size. A leader does not trim entries that a member lacks. A new leader may have trimmed such entries while it
+    /// was a follower, and then sends a snapshot instead.
     public var trailingBytes = 4 << 20
     /// The maximum number of linearizable reads that wait for confirmation.
     public var maximumPendingReads = 65_536
@@ -41,7 +42,6 @@ public struct RaftOptions: Hashable, Sendable {
 
     public init() {}
 
-    /// A copy with the values clamped to their valid ranges.
     var normalized: RaftOptions {
         var clamped = self
         clamped.electionTicks = min(max(2, electionTicks), 1 << 20)

@@ -8,7 +8,7 @@ enum EndpointMethods {
     struct Probe: Codable {
         /// The site of the caller.
         var from: String?
-        /// Whether the calling process changed data recently. Nil from version 0.1.0, which does not report this.
+        /// Whether the calling process changed data recently. Nil if it runs version 0.1.0, which does not report this.
         var hasChange: Bool?
     }
 

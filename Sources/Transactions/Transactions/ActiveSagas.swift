@@ -20,7 +20,7 @@ struct ActiveSagas: Sendable {
     /// Incremented when `SagaCoordinator.session()` starts and when it ends, so it is odd while the coordinator runs.
     /// If it changes during a new saga's commit, that saga loses its slot and is later claimed from the database.
     private var session = 0
-    /// The slots reserved by `SagaCoordinator.withCapacity` calls. Only other such calls wait for them; sagas do not.
+    /// The number of slots that `SagaCoordinator.withCapacity` calls reserve. They delay other such calls, not sagas.
     private var reservations = 0
     private var waiters = Deque<Waiter<Void>>()
 
@@ -87,9 +87,10 @@ struct ActiveSagas: Sendable {
     }
 }
 
-/// The slot reservations with which `SagaCoordinator.withCapacity` makes callers wait until a new saga could run.
+/// Reservations for `SagaCoordinator.withCapacity`, which makes its caller wait until a slot is free for a new saga.
 extension ActiveSagas {
-    /// Whether a caller may proceed without waiting. Always true if the coordinator is stopping or not running.
+    /// Whether a `withCapacity` call may proceed now. It always may if the coordinator is stopping or not running,
+    /// because waiting would not help.
     private var hasCapacity: Bool { !hasBacklog && room > reservations || isStopping || session % 2 == 0 }
 
     mutating func reserve(evenIfFull: Bool) -> Bool {

@@ -44,10 +44,10 @@ extension SagaMachine {
     }
 
     enum Event: Hashable, Sendable {
-        /// The coordinator has claimed the saga. `postponed` lists, by step index, the due steps whose retry the retry
-        /// budget has denied, and how long each must wait at least.
+        /// The coordinator has claimed the saga. `postponed` holds the steps that are due for a retry but have no retry
+        /// budget left. It maps the index of each such step to the minimum time that the step must wait.
         case claimed(postponed: [Int: Duration] = [:])
-        /// The saga keeps crashing a process, and must become stuck. It is sent instead of `claimed` or `finished`.
+        /// The saga keeps crashing a process, so mark it as stuck. This event replaces `claimed` or `finished`.
         case parked(reason: String)
         /// The time that an `Action.wake` asked for has come.
         case woke(postponed: [Int: Duration] = [:])
@@ -66,7 +66,7 @@ extension SagaMachine {
         /// Write `recordToSave`, and keep or release the claim.
         case save(revision: Int, Claim)
         case run(Work)
-        /// Send `woke` at this time, because a step becomes due while others still run.
+        /// Deliver `Event.woke` at this time. It is used when a step will become due while other steps still run.
         case wake(at: Int64)
         /// Report that the compensation or confirm of the step at `index` has been retried for too long.
         case alert(index: Int)
@@ -90,7 +90,8 @@ extension SagaMachine {
     /// Determines when the save after a successful step is skipped. Skipping a save requires `Saga.hasFixedState`.
     enum Skipping: Sendable {
         case nothing
-        /// Skips the save after a parallel step if other steps of its stage are still running, so no new step begins.
+        /// Skips the save when a parallel step succeeds while other steps of its stage are still running. No new step
+        /// begins at that point.
         case branches
         /// Like `branches`, and also skips the save if an earlier save has marked the next steps as "may have run".
         case steps

@@ -43,7 +43,7 @@ public struct RateLimiter: Sendable {
         return .nanoseconds(wait)
     }
 
-    /// Returns permits that were taken in advance and will not be used.
+    /// Gives back permits that were reserved in advance and will not be used.
     ///
     /// The next call that would have to wait beyond `due` gets these permits. They are lost if none comes by `due`.
     ///

@@ -46,7 +46,7 @@ struct MembershipReconciler: Service {
     private func change() async throws(EtcdError) -> Bool {
         let membership = try await member.read(linearizable: true) { machine in machine.cluster }
         let status: NodeStatus = try await member.status()
-        // Apply the changes one by one, because changing several members together would need Raft's joint consensus.
+        // Apply the changes one by one, because changing several voters together would need Raft's joint consensus.
         for change in ClusterChanges.between(membership, status.raft.configuration, status.members) {
             if case .remove(let leaving) = change { await transferLeadership(leaving, status.raft) }
             do {

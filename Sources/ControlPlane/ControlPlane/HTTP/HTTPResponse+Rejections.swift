@@ -36,7 +36,7 @@ extension HTTPResponse {
         )
     }
 
-    /// Whether the byte is valid in a Host header. An empty header is valid too (RFC 9112, 3.2).
+    /// Whether the byte is valid in a Host header. An empty Host header is also valid (RFC 9112, 3.2).
     private static func isInHost(_ byte: UInt8) -> Bool {
         switch byte {
         case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"),

@@ -36,7 +36,7 @@ struct LeaseClock: Sendable {
         }
         entries[lease] = Entry(ends: ends, queued: ends)
         queue.insert(Moment(time: ends, lease: lease))
-        // Ended leases leave obsolete entries in the heap. Rebuild the heap once those far outnumber the live leases.
+        // Ended leases leave obsolete heap entries. Rebuild the heap once those exceed the live leases by over 1,024.
         if queue.count > 2 * entries.count + 1_024 {
             entries = entries.mapValues { Entry(ends: $0.ends, queued: $0.ends) }
             queue = Heap(entries.map { Moment(time: $0.value.ends, lease: $0.key) })

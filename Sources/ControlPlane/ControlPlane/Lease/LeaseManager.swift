@@ -14,7 +14,6 @@ import NIOCore
 /// ignored.
 // Safe: everything happens on the node's event loop.
 final class LeaseManager: @unchecked Sendable {
-    /// Maximum number of leases revoked in a second.
     static let revokesPerSecond = 1_000
     static let tick = Duration.milliseconds(250)
     private static let retryAfter = Duration.seconds(1)
@@ -84,22 +83,18 @@ final class LeaseManager: @unchecked Sendable {
 
     // MARK: Requests to the leader
 
-    /// Renews a lease and returns its TTL in seconds; 0 if it does not exist or has expired.
-    ///
-    /// - Throws: `.notLeader`.
+    /// Renews a lease and returns its TTL in seconds; 0 if it does not exist or has expired. Throws `.notLeader`.
     func keepAlive(_ id: LeaseID, _ store: KVStore) throws(EtcdError) -> Int64 {
         guard isCounting else { throw .notLeader }
         let now = now()
         guard let lease = store.lease(id), !ending.contains(id) else { return 0 }
-        // A lease granted in the batch being applied has no timer yet. It passes this check and is renewed.
+        // A lease granted in the batch being applied has no timer yet, so it is not treated as expired.
         if let ends = clock.ends(id), ends <= now { return 0 }
         clock.start(id, ttlSeconds: lease.grantedTTLSeconds, at: now)
         return lease.grantedTTLSeconds
     }
 
-    /// Returns the time until a lease expires, in whole seconds, or nil if there is no such lease.
-    ///
-    /// - Throws: `.notLeader`.
+    /// Returns the whole seconds until a lease expires, or nil if there is no such lease. Throws `.notLeader`.
     func remainingSeconds(_ id: LeaseID, _ store: KVStore) throws(EtcdError) -> Int64? {
         guard isCounting else { throw .notLeader }
         guard let lease = store.lease(id) else { return nil }

@@ -82,7 +82,7 @@ final class Driver {
     /// The size of the last snapshot that this node took, or 0 if it has taken none since it started.
     var snapshotBytes = 0
     var isTakingSnapshot = false
-    /// The end of the backoff after a failed snapshot: before this tick, none is taken for a lagging follower.
+    /// The tick at which the backoff after a failed snapshot ends. Until then, `takeNeededSnapshot` does nothing.
     var nextNeededSnapshot: UInt64 = 0
     var restoring: SnapshotMetadata?
 
@@ -91,7 +91,7 @@ final class Driver {
     /// The peers that recently connected to this node, oldest first.
     var callers: [NodeID] = []
     var peers: [Member] = []
-    /// The removed members that were last passed to the transport.
+    /// The IDs of removed members, as last passed to `transport.update`. They are kept to skip redundant updates.
     var removedPeers: [NodeID] = []
     var standingChanged: @Sendable (Standing) -> Void
 
@@ -212,7 +212,6 @@ final class Driver {
         eventLoop.execute { driver.value.1(driver.value.0) }
     }
 
-    /// Runs blocking `work` on a background thread, and `then` on the event loop.
     func inBackground<Result: Sendable>(
         _ work: @escaping @Sendable () throws -> Result,
         then: @escaping @Sendable (Driver, Swift.Result<Result, any Error>) -> Void

@@ -1,7 +1,7 @@
 /// The state that a node has on disk when it starts.
 public struct PersistentState: Hashable, Sendable {
     public var hardState: HardState
-    /// The metadata of the newest snapshot. The caller stores its contents.
+    /// The metadata of the newest snapshot. The snapshot's data is stored by the caller, outside `Raft`.
     public var snapshot: SnapshotMetadata?
     /// The consecutive log entries that follow the snapshot. Without a snapshot, they start at index 1.
     public var entries: [Entry]

@@ -22,11 +22,13 @@ public final class GRPCMetrics: GRPCServerMiddleware, GRPCClientInterceptor {
         self.factory = factory
     }
 
+    /// Returns the middleware that records `rpc.server.duration`.
     /// - Parameter factory: creates the timers; nil uses the process-wide backend, `MetricsSystem.factory`.
     public static func server(factory: (any MetricsFactory)? = nil) -> GRPCMetrics {
         GRPCMetrics(label: "rpc.server.duration", factory: factory)
     }
 
+    /// Returns the interceptor that records `rpc.client.duration`.
     /// - Parameter factory: creates the timers; nil uses the process-wide backend, `MetricsSystem.factory`.
     public static func client(factory: (any MetricsFactory)? = nil) -> GRPCMetrics {
         GRPCMetrics(label: "rpc.client.duration", factory: factory)

@@ -17,13 +17,13 @@ final class ServiceChannel: ServerChildChannel {
         let parts: HTTP1Channel.Value
         let control: ConnectionControl
 
-        /// Wraps `channel` in an `NIOAsyncChannel`, which completes its pipeline. Call it on the channel's event loop.
+        /// Wraps `channel` in an `NIOAsyncChannel`, which adds the pipeline's last handlers. Call it on the event loop.
         init(on channel: any Channel, control: ConnectionControl) throws {
             self.control = control
             parts = try NIOAsyncChannel(
                 wrappingChannelSynchronously: channel, configuration: .init(isOutboundHalfClosureEnabled: true))
-            // Keep `parts` alive until the channel closes, because NIO traps if `parts` is freed earlier. Without this,
-            // a server that is stopping would free it by dropping a connection that it has just accepted.
+            // NIO traps if `parts` is freed before the channel closes, so retain `parts` until then. A server that is
+            // stopping can drop a connection that it has just accepted, which would otherwise free `parts` early.
             channel.closeFuture.whenComplete { [parts] _ in withExtendedLifetime(parts) {} }
         }
     }
@@ -47,7 +47,7 @@ final class ServiceChannel: ServerChildChannel {
     let tls: TLSFront?
     /// Creates the requests that bypass Hummingbird's request loop; nil if no request may bypass it.
     let directBodies: DirectBodies?
-    /// The routes that may bypass Hummingbird's request loop; nil unless `HostSettings.servesMethodsDirectly` applies.
+    /// The routes that may bypass the request loop. Nil without `servesMethodsDirectly`, or with `requestsOnEventLoop`.
     let directRoutes: DirectRoutes?
     private let connections: OpenConnections
     private let logger: Logger

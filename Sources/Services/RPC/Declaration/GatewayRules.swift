@@ -3,8 +3,9 @@ import ApusPatterns
 
 /// The rules by which a gateway allows or denies paths for one request. The gateway sends them in a header.
 ///
-/// The service host checks non-REST calls against the rules, because only the host knows each method's REST path. Every
-/// value of the header must allow a call, so a client cannot gain access by adding a value of its own.
+/// A method can be called without its REST path, for example over gRPC. Only the service host knows that REST path, so
+/// the host checks such calls against the rules. Every value of the header must allow a call, so a client cannot gain
+/// access by adding a value of its own.
 package struct GatewayRules: Sendable {
     private typealias Rule = GatewayRulesHeader.Rule
 
@@ -54,7 +55,7 @@ package struct GatewayRules: Sendable {
         return try await $current.withValue(rules) { try await CallPath.checking(by: { try rules.check($0) }, body) }
     }
 
-    /// - Throws: `Problem` 403 if the rules deny any of `paths`, which all identify the same call.
+    /// Checks the `paths` of one call: its REST path and "/Service/Method". Throws `Problem` 403 if any is denied.
     package func check(_ paths: [CallPath]) throws(Problem) {
         for call in paths where !lists.allSatisfy({ Self.allows(call, by: $0) }) {
             throw .forbidden("The gateway does not allow this call.")
@@ -66,8 +67,8 @@ package struct GatewayRules: Sendable {
         let first = list.first { rule, regex in
             guard rule.methods.isEmpty || rule.methods.contains(call.method) else { return false }
             if let regex { return path.withUnsafeBytes(regex.matches) }
-            // A rule for the path "/" applies only to REST paths. If it also matched the path "/Service/Method",
-            // it could deny a call whose REST path a more specific rule allows.
+            // A rule for "/" applies only to REST paths. Otherwise "allow /cart, deny /" would deny a method whose REST
+            // path is "/cart", because the method is also checked under the path "/Service/Method".
             guard call.isREST || rule.path.count > 1 else { return false }
             let foldsCase = call.isREST && !rule.isAllowed
             guard path.starts(with: rule.path, by: { $0 == $1 || foldsCase && $0 | 0x20 == $1 | 0x20 }) else {

@@ -8,7 +8,6 @@ package struct RPCMethodOutline: Sendable {
 }
 
 extension RPCService {
-    /// The methods, in the order in which they were added.
     package var outlines: [RPCMethodOutline] {
         handlers.map { RPCMethodOutline(signature: $0.signature, input: $0.input, output: $0.output) }
     }

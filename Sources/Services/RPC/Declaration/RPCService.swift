@@ -87,7 +87,7 @@ public struct RPCService: Sendable {
 }
 
 extension RPCMethod {
-    /// Runs `handler` if `check` allows the call. Inlining this would enlarge the async frame of calls with no check.
+    /// Runs `handler` if `check` allows the call. It is not inlined, so that unchecked calls keep a small async frame.
     @inline(never)
     fileprivate func respond(
         _ payload: any RPCPayload, checkedBy check: CallPath.Check, _ handler: (Input) async throws -> Output

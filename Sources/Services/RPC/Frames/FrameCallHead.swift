@@ -74,7 +74,7 @@ struct FrameCallHead: Equatable, Sendable {
         if let token { bytes.writeFrameText(token.text) }
     }
 
-    /// A copy without the token, for an older server, which would misread a token as the start of the input.
+    /// A copy for a server that does not support tokens. That server would misread a token as the start of the input.
     var withoutToken: FrameCallHead {
         var head = self
         head.token = nil
@@ -117,7 +117,6 @@ struct FrameCallHead: Equatable, Sendable {
 }
 
 extension ByteBuffer {
-    /// Reads a string with a two-byte length prefix.
     mutating func readFrameText(_ field: String) throws(Problem) -> String {
         guard let length = readInteger(as: UInt16.self), let text = readString(length: Int(length)) else {
             throw .truncatedCall(in: field)

@@ -2,12 +2,12 @@
 struct OpenAPISchemas {
     private(set) var components: [String: JSONValue] = [:]
     private var keys: [TypeSchema: String] = [:]
-    /// The component names in use. It starts with `Problem` and the class names that openapi-python-client reserves.
+    /// The component names in use. `Problem` and the class names that openapi-python-client reserves are always taken.
     private var names: UniqueNames = UniqueNames(taken: ["problem", "client", "file", "response", "unset"])
     /// The structures that are currently being described, outermost first. A recursive `.reference` is looked up here.
     var around: [TypeSchema.Structure] = []
 
-    /// - Parameter schema: nil if the type's schema cannot be inferred. The result then allows any JSON value.
+    /// Converts `schema` to JSON Schema. Nil means that no schema could be inferred, and allows any JSON value.
     mutating func schema(_ schema: TypeSchema?) -> JSONValue {
         switch schema {
         case nil, .json: [:]
@@ -27,7 +27,7 @@ struct OpenAPISchemas {
         }
     }
 
-    /// Returns the inline schema of a structure, without the members in `left`.
+    /// Returns the inline schema of a structure, omitting the fields whose names are in `left`.
     mutating func object(_ structure: TypeSchema.Structure, without left: [String]) -> JSONValue {
         let fields = structure.fields.filter { !left.contains($0.name) }
         var schema: [String: JSONValue] = ["type": "object"]

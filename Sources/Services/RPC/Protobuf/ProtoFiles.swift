@@ -11,8 +11,9 @@ public struct ProtoFiles: Sendable {
     /// A serialized `google.protobuf.FileDescriptorSet` of these files and their imports.
     public let descriptors: [UInt8]
 
-    /// - Parameter imported: serialized FileDescriptorSets with the messages that were generated from other `.proto`
-    ///   files (`protoc --include_imports --descriptor_set_out=FILE …`).
+    /// Generates the files for `services`.
+    /// - Parameter imported: serialized FileDescriptorSets that describe the protoc-generated messages that `services`
+    ///   use. Create them with `protoc --include_imports --descriptor_set_out=FILE …`.
     /// - Throws: `TypeSchema.Unknown` if protobuf cannot represent a type, or `imported` lacks a generated message.
     public init(_ services: [RPCService], importing imported: [[UInt8]] = []) throws {
         var others: [Google_Protobuf_FileDescriptorProto] = []
@@ -32,7 +33,7 @@ extension RPCService {
     fileprivate var package: String { name.lastIndex(of: ".").map { String(name[..<$0]) } ?? "" }
 }
 
-/// The descriptor of google.protobuf.Timestamp. A client reports a conflict if this differs from its copy from protoc.
+/// The descriptor of google.protobuf.Timestamp. It must equal protoc's, or a client that has both reports a conflict.
 enum ProtoTimestamp {
     static let name = ".google.protobuf.Timestamp"
     static let file = Google_Protobuf_FileDescriptorProto.with { file in

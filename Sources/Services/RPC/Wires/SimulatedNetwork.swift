@@ -60,7 +60,6 @@ package struct SimulatedConnection: WireConnection {
 }
 
 extension ServiceResponse {
-    /// Creates the response that a `SimulatedNetwork` delivers.
     package init(status: Int, fields: [(name: String, value: String)], body: [UInt8], from instance: String) {
         self.init(status: status, headers: fields, body: body, instance: instance)
     }

@@ -6,7 +6,7 @@ import NIOCore
 
 /// A connection to one instance, shared by many calls. It connects and reconnects on demand.
 protocol WireConnection: Sendable {
-    /// - Parameter encoded: `input` in this protocol's encoding, assuming that the server has the same message types.
+    /// - Parameter encoded: `input`, already encoded. `input` may be encoded again if the server's schema differs.
     /// - Throws: the instance's `Problem`; `WireFailure` if there is no response; `CancellationError`.
     func call<Input, Output>(_ method: RPCMethod<Input, Output>, _ input: Input, encoded: ByteBuffer) async throws
         -> any RPCPayload

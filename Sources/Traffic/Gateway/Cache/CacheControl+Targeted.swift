@@ -27,7 +27,7 @@ extension CacheControl {
             guard name.first?.isLetter == true, name.utf8.allSatisfy(ASCII.isToken),
                 isString || !argument.contains(" "), !member.hasSuffix("=")
             else { return nil }
-            // `?0` means false, so that directive is dropped. A quoted number keeps its quotes, so `seconds` returns 0.
+            // `?0` means false, so that directive is dropped. Quotes are kept, so `max-age="60"` is later read as 0.
             control.directives[String(name)] = argument == "?0" ? nil : String(argument)
         }
         return control.directives.isEmpty ? nil : control

@@ -119,8 +119,8 @@ final class ClientHandler: ChannelDuplexHandler, AlarmTarget, BatchReader {
 
     func channelReadComplete(context: ChannelHandlerContext) {
         if http2 != nil { context.fireChannelReadComplete() }
-        // Write the output that `writer` has batched now, instead of waiting for the end of the batch. If the client
-        // has half-closed, NIO closes the channel before then, and the output would be lost.
+        // `writer` normally defers its output until the event loop has read all ready sockets. Write that output now:
+        // if the client has half-closed, NIO closes the channel before the deferred write, and the output is lost.
         writer?.writeBatch()
     }
 
@@ -149,7 +149,7 @@ final class ClientHandler: ChannelDuplexHandler, AlarmTarget, BatchReader {
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
-        // Many clients close without TLS's `close_notify`. Do not abort then, so their data still reaches the service.
+        // Many clients close without TLS's `close_notify`. Ignore this error, so that their data reaches the service.
         if peer.isTCP, isBareTunnel, error as? NIOSSLError == .uncleanShutdown { return }
         abort()
     }
@@ -228,7 +228,7 @@ final class ClientHandler: ChannelDuplexHandler, AlarmTarget, BatchReader {
         return (try? context?.channel.syncOptions?.getOption(.bufferedWritableBytes)) ?? 0
     }
 
-    /// Returns whether the deadline has passed while the client is still reading a response, however slowly.
+    /// Returns whether to extend an expired deadline because the client is still reading a response, however slowly.
     private func outputMoves(at now: NIODeadline) -> Bool {
         guard let deadline = state.deadline, deadline <= now, state.waitsForOutput || (request?.status ?? 0) != 0
         else { return false }

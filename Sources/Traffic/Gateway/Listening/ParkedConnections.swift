@@ -62,7 +62,6 @@ final class ParkedConnections {
         parkBatch(at: now)
     }
 
-    /// Closes the parked connections of the named listeners, or of all listeners if `listeners` is nil.
     func close(of listeners: Set<String>?) {
         close { listeners?.contains($0.listener) ?? true }
     }

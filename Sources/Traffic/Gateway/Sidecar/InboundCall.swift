@@ -33,7 +33,7 @@ package struct InboundCall: Sendable {
 }
 
 package enum InboundVerdict: Sendable {
-    /// Allows the call. `removing` is applied before `adding`, and a non-nil `target` replaces the path and query.
+    /// Allows the call. Headers are removed before others are added. A non-nil `target` replaces the path and query.
     case allow(target: String?, removing: [String], adding: [(name: String, value: String)])
     case deny(Problem)
     case later(@Sendable () async -> InboundVerdict)
@@ -42,7 +42,7 @@ package enum InboundVerdict: Sendable {
 /// Applies the sidecar's inbound policy to each request.
 final class InboundFilter: RequestFilter {
     private let admit: @Sendable (InboundCall) -> InboundVerdict
-    /// The storage for `InboundCall.verdict`. Calls reuse it to save allocations, until a `.later` verdict needs it.
+    /// The storage for `InboundCall.verdict`, shared to save allocations. It is replaced after each `.later` verdict.
     private var spare: Locked<MeshVerdict?> = Locked(nil)
 
     init(admit: @escaping @Sendable (InboundCall) -> InboundVerdict) { self.admit = admit }

@@ -3,11 +3,13 @@ import ApusTraffic
 import NIOCore
 
 // During an upload, only the side that the gateway is waiting for can time out: the client after `bodyTimeout`, or the
-// instance after the route's timeouts. Only a client timeout that is shorter than the route's limits the total time.
+// instance after the route's timeouts. Progress restarts these timeouts, so they do not limit the upload's total time.
+// If the client asked for a shorter timeout than the route's, that timeout is never restarted.
 extension Exchange {
     private var isUploading: Bool { bodyDue != .distantFuture }
 
-    /// Whether a chunked or large request body is still arriving, in which case no route deadline is sent upstream.
+    /// Whether a chunked or large request body is still arriving. Such an upload can take arbitrarily long, so the
+    /// route's timeout is not sent to the instance as a deadline.
     var isLongUpload: Bool {
         guard !state.requestComplete else { return false }
         guard case .bytes(let count) = request.head.body else { return request.head.body == .chunked }
@@ -22,7 +24,7 @@ extension Exchange {
         restartInstanceTimeouts(at: now)
     }
 
-    /// Restarts the timeout of the side that is not to blame for a stalled upload: the client if the instance is not
+    /// Restarts the timeout of the side that is only waiting for the other. That is the client if the instance is not
     /// reading, and otherwise the instance. Returns true if an upload is in progress and no deadline is now overdue.
     func excusesWaitingSide(at now: NIODeadline) -> Bool {
         guard isUploading else { return false }

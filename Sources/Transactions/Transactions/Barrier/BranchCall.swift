@@ -7,7 +7,7 @@ public struct BranchCall: Codable, Hashable, Sendable, CustomStringConvertible {
 
     /// The ID of the saga or the TCC.
     public var transactionID: String
-    /// The name of the step or branch. If one call runs two SQL transactions, give each one's barrier a different name.
+    /// The name of the step or branch. To guard two SQL transactions in one call, use a different `branch` for each.
     public var branch: String
     public var operation: SagaOperation
     /// The caller's `SagaContext.fencingToken`, or 0 if it has none. The barrier does not need it.
@@ -49,7 +49,7 @@ extension SagaOperation {
         self = operation
     }
 
-    /// True for an action or a try, which a participant may reject.
+    /// Whether this is a branch's first operation: an action or a try. A participant may reject these.
     package var isFirst: Bool { origin == nil }
     package var undoes: Bool { self == .compensation || self == .cancel }
 

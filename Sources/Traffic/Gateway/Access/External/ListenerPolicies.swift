@@ -63,7 +63,7 @@ private struct PolicyFilter: RequestFilter {
             if read.isChanged { request.edit(HeadEdits(target: read.normalized + (read.query.map { "?\($0)" } ?? ""))) }
             path = read
         }
-        // `remoteIpBlocks` in a policy tests the last entry of `X-Forwarded-For`, so put the client's address there.
+        // A policy's `remoteIpBlocks` tests the last entry of `X-Forwarded-For`. Make the client's address that entry.
         var client = MeshVerdict.Admission()
         client.removedHeaders = ["x-forwarded-for"]
         client.addedHeaders = [.init(name: "x-forwarded-for", value: request.provenClientAddress)]
