@@ -83,7 +83,7 @@ extension ServiceClient {
 
     /// Classifies a failed attempt for the service-wide circuit breaker. The attempt is ignored if it was rejected
     /// before the handler ran (`isBeforeWork`), if its response was too long, or if a retry goes to another instance.
-    /// Every attempt that times out counts as a failure. Other failures count at most once per call.
+    /// Every per-attempt timeout (`isTimeout`) counts as a failure. Other failures count at most once per call.
     private func outcome(of error: any Error, of call: ClientCall, _ callee: Callee) -> CircuitBreaker.Outcome {
         guard let failure = error as? Attempt.Failure else { return Self.isTimeout(error) ? .failure : .ignored }
         if failure.problem.isBeforeWork { return .ignored }

@@ -39,7 +39,7 @@ extension ServiceClient {
         while let lease = try pick(for: call) {
             var outcome = EndpointTable.Outcome.ignored
             // Record a neutral outcome before the stream starts. This call may be the probe of a half-open circuit
-            // breaker, and a probe without an outcome would block further probes for as long as the stream lasts.
+            // breaker. Without an outcome, it would hold its probe slot until the stream ends or `openFor` has passed.
             endpoints.withLock { $0.record(lease, .ignored, at: time.now()) }
             defer { finish(lease, outcome) }
             do {

@@ -38,7 +38,6 @@ final class Worker {
     /// The maximum number of failed requests that one event loop logs in a second.
     static let maxFailureLines = 5
 
-    /// The maximum number of output buffers that are kept for reuse by later responses.
     static let maxSpareOutputs = 16
 
     struct Timeouts {
@@ -125,7 +124,8 @@ final class Worker {
 
     // MARK: Updates
 
-    /// Builds the router that `commit` activates. Returns the TLS settings for which `commit` must be given contexts.
+    /// Builds the router that `commit` activates. Returns the upstream TLS settings that the new router uses. The
+    /// caller must pass a TLS context for each of them to `commit`.
     func prepare(_ routing: Routing, _ next: GatewaySettings) -> Set<UpstreamTLS> {
         for pool in pools.values { pool.isRouted = false }
         // Swap in the new settings temporarily, because `Router.init` reads them from the worker.
@@ -174,7 +174,6 @@ final class Worker {
         clients.append(client)
     }
 
-    /// Removes a connection from `clients`, and returns whether it was there.
     func unlist(_ client: ClientHandler) -> Bool {
         guard clients.indices.contains(client.position), clients[client.position] === client else { return false }
         let last = clients.removeLast()
@@ -280,7 +279,6 @@ final class Worker {
             metadata: ["service": "\(instance.service)", "instance": "\(instance.id)", "reason": "\(reason)"])
     }
 
-    /// Updates `peakBuffered` with the bytes queued in `channel`, plus `pending` bytes that the caller still holds.
     func noteBuffered(_ channel: any Channel, plus pending: Int) {
         let waiting = (try? channel.syncOptions?.getOption(.bufferedWritableBytes)) ?? 0
         peakBuffered = max(peakBuffered, waiting + pending)

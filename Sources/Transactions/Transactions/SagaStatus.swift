@@ -2,9 +2,9 @@ public import Foundation
 
 /// The phase of a saga as a whole.
 public enum SagaPhase: String, Hashable, Sendable, Codable {
-    /// Followed by `succeeded`, `compensating` or `stuck`.
+    /// The steps are being run. The next phase is `succeeded`, `compensating` or `stuck`.
     case running
-    /// Followed by `compensated` or `stuck`.
+    /// The steps are being undone. The next phase is `compensated` or `stuck`.
     case compensating
     /// Every step is done. Final.
     case succeeded
@@ -18,15 +18,15 @@ public enum SagaPhase: String, Hashable, Sendable, Codable {
 
 /// The phase of one step of a saga.
 public enum SagaStepPhase: String, Hashable, Sendable, Codable {
-    /// Followed by `running` or `skipped`.
+    /// The step has not begun. The next phase is `running` or `skipped`.
     case pending
-    /// Includes the waits between attempts. Followed by `succeeded` or `failed`.
+    /// The action is running or waiting for a retry. The next phase is `succeeded` or `failed`.
     case running
-    /// Final, unless it is followed by `compensating`.
+    /// The action succeeded. The step moves on to `compensating` only if the saga has to be undone.
     case succeeded
-    /// Final, or followed by `compensating` if the step may have taken effect.
+    /// The action failed. The step moves on to `compensating` only if the action may have taken effect.
     case failed
-    /// Includes the waits between attempts. Followed by `compensated`.
+    /// The compensation is running or waiting for a retry. The next phase is `compensated`.
     case compensating
     /// The step was undone. Final.
     case compensated
@@ -84,12 +84,13 @@ public struct SagaStepStatus: Hashable, Sendable, Codable {
     /// The error of the last failed attempt.
     public let error: String?
     public let startedAt: Date?
-    /// When the last attempt ended: the compensation's if the step was compensated, and otherwise the action's.
+    /// The time at which the action ended. For a compensated step, it is the time at which the compensation ended.
     public let endedAt: Date?
     /// The time of the next attempt, while the step is waiting for one.
     public let retryAt: Date?
     public let role: SagaStepRole?
-    /// When the compensation, cancel or confirm became overdue (see `SagaCoordinator.Settings.overdueAfter`), or nil.
+    /// The time at which the compensation, cancel or confirm became overdue (`SagaCoordinator.Settings.overdueAfter`).
+    /// It is nil before that, and again once the operation has ended.
     public let overdueSince: Date?
     /// The latest intervention of an operator.
     public let intervention: SagaIntervention?

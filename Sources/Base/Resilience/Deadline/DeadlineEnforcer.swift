@@ -3,11 +3,11 @@ import Synchronization
 
 /// Tracks the task that a deadline cancels.
 ///
-/// An unstructured `Task` inherits `Deadline.current` but not the cancellation, so code that relies on being cancelled
-/// must check `isCurrentTask`.
+/// An unstructured `Task` inherits `Deadline.current`, but is not cancelled when that deadline passes. Code that relies
+/// on the deadline to cancel it must therefore check `isCurrentTask`.
 @usableFromInline
 final class DeadlineEnforcer: Sendable {
-    /// The address of the task that runs the body of `Deadline.run`; zero before `begin`, and `ended` after `end`.
+    /// The address of the task that runs the body of `Deadline.run`. It is 0 until `begin()`; `end()` sets it to -1.
     private let task = Atomic(0)
     private let wasCancelled: Bool
     // Safe: only the task that created this object accesses `alarm`, through `setAlarm` and `cancelAlarm`.
@@ -16,7 +16,6 @@ final class DeadlineEnforcer: Sendable {
     /// The value of `task` once the body has ended. No task has this address.
     private static let ended = -1
 
-    /// Records whether the current task is already cancelled. If so, `begin` cancels the task that runs the body too.
     @usableFromInline
     init() {
         wasCancelled = Task.isCancelled

@@ -1,7 +1,7 @@
 public import ApusPrimitives
 
 extension QuotaShares {
-    /// Takes `permits` from this instance's share, as `RateLimiter.acquire` does.
+    /// Takes `permits` from this instance's share, like `RateLimiter.acquire`. Returns how long the caller must wait.
     ///
     /// - Parameter retryAfter: the `retryAfter` of the error if this instance has no share at all.
     /// - Throws: a `ResilienceError` with the code `.rateLimited`.

@@ -12,7 +12,8 @@ extension PolicyState {
         let isDropped: Bool
     }
 
-    /// What a call does after a failed attempt, with any resulting change of the breaker or the concurrency limit.
+    /// The call's next action after a failed attempt. `transition` and `limit` are set if the failure changed the
+    /// breaker's state or the concurrency limit.
     struct Step {
         let next: Next
         let transition: CircuitBreaker.Transition?

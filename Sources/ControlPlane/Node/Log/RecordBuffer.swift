@@ -17,7 +17,8 @@ struct RecordBuffer {
         for _ in 0..<SegmentRecord.headerBytes / 8 { writer.write(UInt64(0)) }
     }
 
-    /// Pads the record to a multiple of `alignment`, with at least one byte. Returns the payload's length. Idempotent.
+    /// Pads the record to a multiple of `alignment`, and returns the payload's length. Idempotent. There is always at
+    /// least one padding byte (0xFF), so a record whose last byte reads as zero was not completely written.
     mutating func finish(alignment: Int) -> Int {
         let end = payloadEnd ?? count
         payloadEnd = end

@@ -5,7 +5,7 @@ import ApusStorage
 /// An invalid record counts as a torn write, and marks the end of the log, only if it is in the last segment, no valid
 /// record header follows it, and one of these is true:
 /// - Its header is zero from some byte to the end of the sector, so the header was not completely written.
-/// - Its header is valid, but its last byte or a whole sector is unexpectedly zero, so the rest was partly written.
+/// - Its header is valid, but the record's last byte or a whole sector is unexpectedly zero, so the write was partial.
 ///
 /// Any other invalid record is corruption.
 struct SegmentReader {
@@ -22,7 +22,7 @@ struct SegmentReader {
 
     enum Item {
         case record(Record)
-        /// The end of the acknowledged records, followed by `tornBytes` of an incomplete write.
+        /// No more valid records follow. `tornBytes` is the size of an incomplete write after the last one, or 0.
         case end(tornBytes: Int)
     }
 
@@ -89,7 +89,7 @@ struct SegmentReader {
         let inSector = UnsafeRawBufferPointer(
             rebasing: rest[..<min(DiskSectors.end(after: offset) - offset, rest.count)])
         if DiskSectors.isZero(inSector) { return 0 }
-        // A complete header ends in a nonzero byte. In a torn one, that byte and the rest of the sector are zero.
+        // A complete header ends in a nonzero magic byte. In a torn one, that byte and the rest of the sector are zero.
         guard DiskSectors.isZero(UnsafeRawBufferPointer(rebasing: inSector[(SegmentRecord.headerBytes - 1)...])) else {
             throw damage("invalid record")
         }

@@ -127,7 +127,7 @@ final class ClientCore: Sendable {
         settings.balancer == .consistentHash ? head.routingKey.map { Bytes($0) } : nil
     }
 
-    /// The current time for the balancer. The pick-first policy never uses it, so it gets zero to save a clock read.
+    /// The current time for the balancer. It is zero with pick-first, which ignores the time, to save a clock read.
     private var now: MonotonicTime { connectsToAll ? TimeSource.continuous.now() : .zero }
 
     /// Waits for a ready connection. Unless `head.waitForReady` is set, throws as soon as all endpoints have failed.
@@ -136,7 +136,7 @@ final class ClientCore: Sendable {
             state.nextWaiting += 1
             return state.nextWaiting
         }
-        // A cancellation just after the wait has ended adds `id` to `cancelled`. Remove it, so that it does not leak.
+        // `onCancel` can run just after the wait has ended, and then adds `id` to `cancelled`. Do not leave it there.
         defer { state.withLock { _ = $0.cancelled.remove(id) } }
         return try await withTaskCancellationHandler {
             try await withCheckedThrowingContinuation { continuation in
@@ -206,7 +206,6 @@ final class ClientCore: Sendable {
         serveWaiting()
     }
 
-    /// Registers a connection. Returns false if the client has stopped.
     func opened(_ handle: ClientHandle) -> Bool {
         state.withLock { state in
             guard !state.isClosed else { return false }
@@ -237,6 +236,7 @@ final class ClientCore: Sendable {
 
     // MARK: Shutdown
 
+    /// Rejects new calls, and lets running ones finish.
     func drain() {
         stop(with: .drain)
     }

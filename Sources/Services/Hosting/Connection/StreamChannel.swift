@@ -165,7 +165,7 @@ final class StreamChannel: Channel, ChannelCore, @unchecked Sendable {
     func tick(now: MonotonicTime) {
         if let writeDue, writeDue <= now { return gate.http2.reset(stream, .cancel) }
         if let moment = readDue, moment <= now {
-            // Do not time out the client while the handler has not consumed the buffered body.
+            // Extend the deadline if the handler has yet to read the buffered body, or the route has its own timeout.
             if unreadBytes > 0 || control.waitsForBody { readDue = due(limits.readTimeout) } else { fail(.bodyTimeout) }
         }
         gate.wake(at: min(readDue ?? .distantFuture, writeDue ?? .distantFuture))

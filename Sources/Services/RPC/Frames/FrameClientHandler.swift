@@ -9,7 +9,7 @@ final class FrameClientHandler: ChannelInboundHandler, @unchecked Sendable {
     typealias InboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer
 
-    /// A call was not sent, because it is encoded by field number and the server's schemas differ from the client's.
+    /// The error for a call that is not sent, because the server does not list the call's `fingerprint`.
     struct SchemaMismatch: Error {}
 
     // Safe: the event loop sets `stream` before it resumes `waiter`, and only the event loop uses `number`.
@@ -22,7 +22,7 @@ final class FrameClientHandler: ChannelInboundHandler, @unchecked Sendable {
         let fingerprint: UInt64?
         /// Whether the call may share a `FrameEnvelope` with other calls of the same method.
         let mayShareFrame: Bool
-        /// Completed with the output, or for a streaming call as soon as the server has accepted it.
+        /// Receives the call's output. For a streaming call, it receives an empty buffer once the server accepts it.
         let waiter: Waiter<ByteBuffer>
         fileprivate(set) var stream: FrameStream?
         fileprivate var number: UInt64?
@@ -100,7 +100,6 @@ final class FrameClientHandler: ChannelInboundHandler, @unchecked Sendable {
 
     func channelWritabilityChanged(context: ChannelHandlerContext) { flush() }
 
-    /// Fails all calls and closes the connection.
     func end(_ reason: String) {
         greeting?.cancel()
         connected.fail(FrameClient.ConnectionError(reason: reason))
@@ -228,7 +227,7 @@ final class FrameClientHandler: ChannelInboundHandler, @unchecked Sendable {
         }
     }
 
-    /// - Throws: a problem that ends the connection.
+    /// Handles a frame from the server. If this throws, the connection is closed.
     private func receive(_ frame: Frame) throws(Problem) {
         switch frame.kind {
         case .hello:

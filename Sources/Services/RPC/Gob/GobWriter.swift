@@ -116,7 +116,7 @@ final class GobWriter {
         frame.isWritten = true
     }
 
-    /// Writes a field of the current structure. A zero value is omitted if the field is not optional and `omitsZero`.
+    /// Writes a field of the current structure. Omits a zero value, unless the field is optional, a structure or a map.
     @inline(__always)
     func field(_ name: String, _ write: (_ node: Int) throws -> Void) throws {
         var field = frame.expected

@@ -24,10 +24,10 @@ public struct RouteBody: Sendable {
         RouteBody(contentTypes: ["text/event-stream"], kind: .events(TypeSchema.withAllCases(type)))
     }
 
-    /// Raw bytes of these content types, such as "text/csv" or "image/*". `application/octet-stream` is always added,
-    /// because every OpenAPI client generator supports it.
+    /// Describes a body of raw bytes of these content types, such as "text/csv" or "image/*".
+    /// `application/octet-stream` is always added, because every OpenAPI client generator supports it.
     ///
-    /// If `contentTypes` is empty, an upload may have any content type except multipart.
+    /// If you pass no content types, an upload may have any content type except multipart.
     public static func raw(_ contentTypes: String...) -> RouteBody {
         RouteBody(contentTypes: contentTypes.map { $0.lowercased() } + [binary], kind: .other(schema: file))
     }

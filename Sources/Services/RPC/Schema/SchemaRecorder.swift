@@ -23,8 +23,8 @@ final class SchemaRecorder {
     }
 
     @TaskLocal private static var hasMetClass: Locked<Bool>?
-    /// Whether schemas also list the cases of enums that are not `CaseIterable`. It stays false for protobuf, where
-    /// newly listed cases would change the type of existing `.proto` fields from an integer to an enum.
+    /// Whether a schema lists the cases of an enum even if the enum is not `CaseIterable`. It stays false for protobuf,
+    /// where newly listed cases would change the type of existing `.proto` fields from an integer to an enum.
     @TaskLocal static var findsAllCases: Bool = false
 
     /// Returns whether `type` and everything that it decodes are value types; false if that cannot be determined.
@@ -95,7 +95,7 @@ final class SchemaRecorder {
         }
     }
 
-    /// Returns the type's name as an identifier for other languages, without the punctuation of generic arguments.
+    /// Returns the type's name as an identifier for other languages. For example, `Page<User>` becomes `Page_User`.
     static func name(of type: any Any.Type) -> String {
         let words = "\(type)".split { !$0.isLetter && !$0.isNumber && $0 != "_" }
         return words.count > 1 ? words.joined(separator: "_") : String(words.first ?? "Value")

@@ -8,7 +8,7 @@ struct JSONPayload: RPCPayload {
     var isStrict: Bool = true
     /// The names of the empty query parameters. If one fails to decode (as a `UUID`, say), it is treated as absent.
     var emptyMembers: Set<String> = []
-    /// The size of the input, for the method's size limit. It is 0 for REST, because the host limits the HTTP body.
+    /// The size that is checked against the method's limit. It is 0 for REST, because the host limits the HTTP body.
     var byteCount: Int = 0
 
     func decode<Value: Decodable>(_ type: Value.Type) throws -> Value {

@@ -14,7 +14,7 @@ struct LinkDialer: Sendable {
     /// `connect`, because on a slow link `connect` may time out before it has tried the second key.
     private let preferred: Locked<Int> = Locked(0)
 
-    /// - Throws: `LinkFailure`, `CancellationError`.
+    /// Connects with each key in turn, until one is accepted. Throws `LinkFailure` or `CancellationError`.
     func connect() async throws -> any LinkTransport {
         let first: Int = preferred.withLock { $0 }
         for offset in keys.indices {

@@ -4,7 +4,8 @@ import ApusPatterns
 import ApusTraffic
 
 /// Builds the `GatewayRulesHeader` for the requests of one routing rule. The header lists the paths that the gateway
-/// hides or protects with other access rules, so that an Apus service can reject a request that reaches one of them.
+/// hides or protects with other access rules. A non-REST call can reach an RPC method without using the method's REST
+/// path, and only the service knows that path. So the service checks such calls against the header.
 final class RouteExposure {
     private struct Entry {
         let rule: GatewayRulesHeader.Rule
@@ -27,7 +28,7 @@ final class RouteExposure {
     private let own: RouteGuard
     private let isCatchAll: Bool
     private var entries: [Entry] = []
-    /// The precomputed header value; nil if the value depends on the request.
+    /// The precomputed value of the `GatewayRulesHeader`; nil if the value depends on the request.
     private var fixed: String?
     /// Whether the entries exceed the header's size limits. If so, the header tells the service to deny every RPC call.
     private(set) var isTooLong = false
@@ -56,8 +57,8 @@ final class RouteExposure {
             let (route, isOpen) = (policy.routes[other.route].traffic, own.covers(table.guards[other.route]))
             let path = route.pathAtService(other.match.path) ?? other.match.path
             let isRewritten = route.pathRewrite != nil
-            // Skip `other` if it rewrites paths and forwards to a different service, as its paths are usually unrelated
-            // to this service. Keep it only if it has stricter access rules and rewrites to a specific path.
+            // If `other` rewrites paths for a different service, its paths are usually unrelated to this service. Skip
+            // it then, unless it has stricter access rules and also rewrites to a specific path.
             if isRewritten, isOpen || !path.isSpecific, !route.clusters.contains(where: traffic.clusters.contains) {
                 continue
             }

@@ -4,7 +4,8 @@ import ApusResilience
 
 /// A fetch from the service after a cache miss. Other requests for the same response wait for it, on any event loop.
 ///
-/// Waiters do not get the response directly. Each repeats its cache lookup, which checks that it may see the response.
+/// Waiters do not get the response directly. Each one repeats its cache lookup, which checks whether that request may
+/// see the response.
 final class CacheFill: Sendable {
     enum Outcome: Sendable {
         /// A response was stored, or the fetching request was cancelled. The waiters repeat their cache lookup.

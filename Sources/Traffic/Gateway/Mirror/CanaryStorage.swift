@@ -74,8 +74,9 @@ final class CanaryStorage: Sendable {
                 if own.supersedes(stored) { try await write(JSONCoding.encode(own)) }
             } catch {
                 failure = "\(canary.id): \(error)"
-                // After a failed read, do not mark the canary as loaded, so it stays without traffic. "Permission
-                // denied" is the exception: this gateway cannot have saved any state in a store that it may not use.
+                // After a failed read, give the canary no traffic yet: the stored state may say that it was stopped.
+                // "Permission denied" is the exception, because this gateway cannot have saved any state in a store
+                // that it may not use.
                 if !hasRead, (error as? CoordinationError)?.code.rawValue != "permission denied" { isRead = false }
             }
         }

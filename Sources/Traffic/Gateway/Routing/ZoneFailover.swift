@@ -7,7 +7,8 @@ final class ZoneFailover {
     private let cluster: UpstreamCluster?
     /// One `Forwarding` for each group of zones ("tier"), in order of preference. There is always at least one.
     private let tiers: [Forwarding]
-    /// The instance list from which `occupied`, the tiers that have instances, was last computed.
+    /// The service's instances at the last `refresh`. `occupied`, the tiers that have instances, is recomputed only
+    /// when this list changes.
     private var registered: [ServiceInstance]?
     private var occupied: [Forwarding] = []
 

@@ -3,7 +3,7 @@ import ApusPrimitives
 import NIOCore
 
 extension RequestHead {
-    /// Returns the key for consistent hashing: the first value of the header `name`, ignoring case, or else the path.
+    /// Returns the key for consistent hashing: the first value of the header `name` (in any case), or the path if none.
     func routingKey(_ name: String?) -> Bytes {
         bytes.withUnsafeReadableBytes { bytes in
             guard var name else { return Bytes(Array(bytes[path])) }

@@ -4,9 +4,9 @@ import Foundation
 
 /// Encrypts the messages of one legacy (pre-TLS) connection between sites, with one key for each direction.
 ///
-/// Both keys are derived from an X25519 exchange and the shared `SiteKey`. So a recorded connection cannot be replayed,
-/// nor decrypted with a `SiteKey` that is stolen later. Each call has a number, which is the nonce of both its request
-/// and its response, and so ties the two together.
+/// Both keys are derived from the shared `SiteKey` and an X25519 exchange of ephemeral keys. So a recorded connection
+/// cannot be replayed, nor decrypted with a `SiteKey` that is stolen later. Each call has a number, which is the nonce
+/// of both its request and its response. This ties the response to the request.
 struct LinkCipher: Sendable {
     /// One side's part of the X25519 key exchange.
     struct Handshake {
@@ -24,7 +24,7 @@ struct LinkCipher: Sendable {
             return text + HMAC<SHA256>.authenticationCode(for: text, using: key.secret)
         }
 
-        /// Derives the cipher from `other`, the peer's `greeting`. Returns nil if the peer has another key or version.
+        /// Derives the cipher from `other`, the peer's `greeting`. Returns nil if its `SiteKey` or version differs.
         func finish(_ other: [UInt8], asCaller: Bool) -> LinkCipher? {
             let (text, proof) = (other.prefix(1 + Self.keyBytes), Array(other.dropFirst(1 + Self.keyBytes)))
             guard text.first == Self.version,
