@@ -37,8 +37,8 @@ extension ServiceHost {
             router.on(RouterPath(method.path), method: verb) { request, context in
                 let path = method.pathNames.map { context.parameters.get($0) ?? "" }
                 let body = try await method.hasBody ? json(of: request, context) : ByteBuffer()
-                // Enforce the gateway's path rules only if the gateway forwarded the request by a catch-all route. If
-                // it used a route that names this path, it has already allowed the request.
+                // Check the gateway's path rules only if the request came through a gateway route that matches every
+                // path. A more specific route has already allowed this path.
                 let rules = GatewayRules(request).flatMap { $0.isCatchAll ? $0 : nil }
                 return try await GatewayRules.applying(rules) {
                     try await context.runningCalls {

@@ -4,8 +4,8 @@ import Hummingbird
 import NIOCore
 
 extension HostSettings {
-    /// The name that the gateway used in local development puts in the `Via` header. That gateway validates `Host`, so
-    /// the service need not, but the service must still validate `Origin`.
+    /// The name of the local development gateway in the `Via` header. That gateway validates `Host`, so the service
+    /// need not. The service must still validate `Origin`.
     package static let developmentGateway: String = "apus-dev"
 }
 
@@ -17,7 +17,6 @@ extension Request {
 }
 
 extension ServiceResponder {
-    /// Returns why the `CrossSiteGuard` rejects a request, or nil.
     func crossSiteRejection(of request: Request, on channel: any Channel) -> CrossSiteGuard.Rejection? {
         let head = request.head
         return crossSite.rejection(

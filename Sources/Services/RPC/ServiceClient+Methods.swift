@@ -2,8 +2,8 @@ import ApusPlacement
 
 /// Calls that send and expect JSON.
 ///
-/// When a call throws a 5xx `Problem`, its `failedService` names the service that failed. If the problem came from a
-/// response and a handler rethrows it, the handler's response has that name in `ServiceResponse.failedServiceHeader`.
+/// When a call throws a 5xx `Problem`, its `failedService` names the service that failed. If a handler rethrows a
+/// problem that it received, its own response names that service in `ServiceResponse.failedServiceHeader`.
 extension ServiceClient {
     /// - Throws: the `Problem` that the service responds with, or an error of `send`.
     public func get<Result: Decodable>(

@@ -45,9 +45,9 @@ extension SagaCoordinator {
 
     var isStopping: Bool { active.withLock { $0.isStopping } }
 
-    /// The time until which a graceful shutdown keeps claiming and running sagas: a third of `shutdownTimeout` after
-    /// the shutdown began, or nil before then. By default that is long enough for a step's retries. It is also too
-    /// short for other coordinators' recent claims to expire, so this coordinator does not get their sagas to finish.
+    /// The time until which a graceful shutdown keeps claiming and running sagas; nil if no shutdown has begun. This
+    /// period is the first third of `shutdownTimeout`. By default it is long enough for a step's retries. It is also
+    /// too short for another coordinator's recent claims to expire, which would give this one more sagas to finish.
     private var finishingEnd: MonotonicTime? {
         active.withLock { $0.stoppingSince }.map { $0 + settings.shutdownTimeout / 3 }
     }
@@ -75,7 +75,7 @@ extension SagaCoordinator {
             }
             var nextPoll = time.now()
             var nextSave = nextPoll + settings.pollInterval
-            // A child task that throws cancels the group but not this task, so the loop must check `hasExpired`.
+            // When `renewClaims` throws, the group is cancelled but this task is not, so the loop checks `hasExpired`.
             while !mustLeave, !Task.isCancelled, !hasExpired.withLock({ $0 }) {
                 execute(active.withLock { $0.takeReady() }, in: &group)
                 if active.withLock({ exchange(&$0.needsPoll, with: false) }) || time.now() >= nextPoll {
@@ -119,7 +119,7 @@ extension SagaCoordinator {
                 return active.room > 0
             }
             execute(found.sagas, in: &group)
-            // With a backlog, query again now if a slot is free. Otherwise the next saga to free one triggers a query.
+            // With a backlog, query again now if a slot is free. If none is, freeing a slot triggers the next query.
             if hasBacklog { return hasRoom ? time.now() : later }
             return min(later, nextDue ?? later)
         } catch {
@@ -132,7 +132,7 @@ extension SagaCoordinator {
     }
 
     /// Saves the sagas whose progress has been unsaved for `maxUnsavedTime`. It is called once per poll interval, so no
-    /// step needs its own timer, and the number of extra saves stays limited when overload makes every saga slow.
+    /// step needs its own timer. Even if overload makes every saga slow, each gets at most one extra save per interval.
     private func saveSlowSagas(in group: inout ThrowingDiscardingTaskGroup<any Error>) {
         let limit = clock.now() - settings.maxUnsavedTime.milliseconds
         for progress in active.withLock({ Array($0.sagas.values) }) {
@@ -162,7 +162,6 @@ extension SagaCoordinator {
         _ = wakeUps.trySend(())
     }
 
-    /// Waits until `wakeLoop` is called, `moment` is reached, or the task is cancelled.
     private func waitForWakeUp(until moment: MonotonicTime) async {
         try? await select {
             receive(from: wakeUps) { _ in }

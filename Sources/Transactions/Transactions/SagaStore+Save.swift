@@ -24,7 +24,7 @@ extension SagaStore {
     final class Save: Sendable {
         struct Call: Sendable {
             let save: Save
-            /// Whether an earlier attempt reported a failure, but may have been committed.
+            /// Whether this is a retry of `save`. The earlier attempt reported a failure, but may have been committed.
             let isRepeated: Bool
         }
 
@@ -90,7 +90,8 @@ extension SagaStore {
     func write(_ save: Save, isRepeated: Bool = false) async throws -> Bool {
         let call = Save.Call(save: save, isRepeated: isRepeated)
         do {
-            // Even a save that needs its own transaction first goes through `saves`, so it cannot overtake older saves.
+            // Every save first joins the `saves` batch, so that it cannot overtake older saves. This includes a save
+            // that turns out to need its own transaction.
             do {
                 return try await saves(call, timer: save.timer).get()
             } catch let error as SQLError where error.code == .needsOwnTransaction {
@@ -111,8 +112,8 @@ extension SagaStore {
                 in: self))
     }
 
-    /// Writes one batch of `saves`, and returns false for each save whose claim was lost. Batches run one at a time, so
-    /// a save that passes its `isOutdated` check cannot overwrite a newer save.
+    /// Writes one batch of saves, and returns false for each save whose claim was lost. Batches run one at a time, so a
+    /// save that passes its `isOutdated` check cannot overwrite a newer save.
     static func write(_ calls: [Save.Call], in connection: any SQLConnection) throws -> [Result<Bool, any Error>] {
         let fallible: [Bool] = calls.map { $0.save.timer != nil }
         let shared = connection as? any SQLSavepoints
@@ -126,7 +127,8 @@ extension SagaStore {
             return results
         }
         // The `fallible` saves run application code, which may throw. If the batch fails, each of them is repeated in
-        // its own savepoint. Bisecting the batch instead could take more commits than there are sagas.
+        // its own savepoint. If the error were thrown instead, `SQLBatch` would halve the batch until it found the
+        // failing save, which could take more commits than there are sagas.
         if try savepoints.inSavepoint({ try write(Array(calls.indices)) }) == nil { return results }
         try write(calls.indices.filter { !fallible[$0] })
         for index in calls.indices where fallible[index] {
@@ -192,8 +194,8 @@ extension SagaStore {
         }
     }
 
-    /// Returns the SQL expression for the due time of a saga whose claim is being released. It gives `due`, or a past
-    /// time if an awaited signal has arrived, because a signal that arrives during a claim does not make the saga due.
+    /// Returns the SQL expression for the due time of a saga whose claim is being released. This is normally `due`. A
+    /// signal does not make a claimed saga due, so if an awaited signal has arrived, the result is a time in the past.
     private static func due(_ due: Int64, of record: SagaRecord) -> SQLQuery {
         let awaited = record.steps.filter(\.awaitsSignal).map(\.name)
         guard record.phase == .running, !awaited.isEmpty else { return "\(due)" }

@@ -3,12 +3,12 @@ import ApusResilience
 
 /// The stored failures of a step of a saga or workflow. Times are in milliseconds since 1970.
 ///
-/// `RetryPolicy.maxAttempts` limits the failures rather than the attempts that have begun, so that neither a restart
-/// nor an unavailable peer uses up the attempts of a healthy step.
+/// `RetryPolicy.maxAttempts` is compared with the number of failures, not the number of attempts begun. A restart or an
+/// unreachable peer therefore does not use up the attempts of a healthy step.
 struct StepFailures: Hashable, Sendable, Codable {
     /// For a step without a deadline, how long calls that cannot be sent are retried before they count as failures.
     private static let maxFreeOutage: Duration = .seconds(60)
-    /// During an outage, a retry waits at least half this long, so that a policy without backoff does not busy-loop.
+    /// The lowest outage backoff, so that a policy without backoff does not busy-loop. Jitter can halve it.
     private static let minOutageInterval: Duration = .milliseconds(500)
 
     /// The number of failures that count against `RetryPolicy.maxAttempts`.

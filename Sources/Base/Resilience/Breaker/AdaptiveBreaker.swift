@@ -7,8 +7,9 @@ public import ApusPrimitives
 /// window. `accepts` counts the successful calls, and `requests` counts all calls, including those rejected here.
 ///
 /// The formula alone takes about a window to recover after an outage. To recover sooner, one call is always admitted in
-/// each `probeInterval`. After a success, the probability falls linearly to zero over `recovery`, and the counts are
-/// discarded if no later call fails by then. This is a pure value whose owner passes in the time and random numbers.
+/// each `probeInterval`. After a success, the probability falls linearly to zero over `recovery`. If no later call has
+/// failed by then, the next success discards the counts. This is a pure value whose owner passes in the time and random
+/// numbers.
 public struct AdaptiveBreaker: Sendable {
     public typealias Outcome = CircuitBreaker.Outcome
 

@@ -2,7 +2,7 @@ public import ApusChannels
 public import ApusPrimitives
 
 extension Deadline {
-    /// Runs `body` with the earlier of `Deadline.current` and this deadline as its `Deadline.current`.
+    /// Runs `body` with `Deadline.current` set to this deadline. If `Deadline.current` is already earlier, it is kept.
     ///
     /// When the deadline passes, `body` and its child tasks are cancelled. `run` still waits for `body` to end, even if
     /// `body` ignores cancellation. Anything that `body` returns or throws after the deadline is replaced by the
@@ -52,8 +52,8 @@ extension Deadline {
 
     /// Runs `body` under this deadline in the current task, which saves the new task that `run(on:_:)` creates.
     ///
-    /// The caller must have the current task cancelled when this deadline passes. `Deadline.current` is replaced, so it
-    /// must not be earlier than this deadline.
+    /// This method sets no timer, so the caller must arrange to cancel the task when this deadline passes. It also
+    /// overwrites `Deadline.current`, so the caller must ensure that `Deadline.current` is not an earlier deadline.
     @inlinable
     package func runInCurrentTask<Value>(on time: TimeSource, _ body: () async throws -> Value) async throws -> Value {
         try check(at: time.now())
@@ -91,7 +91,7 @@ extension Deadline {
         if hasPassed(at: now) { throw error(at: now, cause: cause) }
     }
 
-    /// Whether this deadline will cancel the current task, which is true in the task that runs the closure of `run`.
+    /// Whether this deadline will cancel the current task. This is true in the task that runs the `body` of `run`.
     var isEnforcedHere: Bool { enforcer?.isCurrentTask ?? false }
 
     /// Runs `body` and cancels it when this deadline passes.

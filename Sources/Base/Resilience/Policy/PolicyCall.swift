@@ -12,18 +12,17 @@ struct PolicyCall: Sendable {
     private(set) var isEnforced = false
     /// The policy's settings; nil before the call arrives and after it ends.
     var settings: PolicySettings?
-    /// The time at which the call's rate-limit permit is due; nil if it need not wait.
+    /// The time until which the rate limit makes the call wait; nil if the call need not wait.
     var reservation: PolicyPermit<MonotonicTime>?
     /// The call's permit from the `ConcurrencyLimit` that sheds load; nil if it holds none.
     var limitPermit: LimitPermit?
-    /// Whether the call has passed the rate limit, load shedding and any bulkhead, whose permit it then holds.
+    /// Whether the call has passed the rate limit and load shedding, and holds a bulkhead permit if it needs one.
     var isAdmitted = false
     var attempts = 0
     /// The backoff before the current attempt.
     var wait = Duration.zero
     var breakerPermits = BreakerPermits()
     private(set) var begun: MonotonicTime
-    /// The time limit of the current attempt.
     private(set) var cutOff = CutOff(moment: nil, isOurs: false)
     var failure: (any Error)?
 
@@ -86,7 +85,7 @@ struct PolicyCall: Sendable {
         @usableFromInline let isHedged: Bool
     }
 
-    /// Returns the time limit for one of a hedged attempt's concurrent calls, which starts at `now` in its own task.
+    /// Returns the time limit for one concurrent call of a hedged attempt. That call starts at `now`, in its own task.
     func hedgedCutOff(at now: MonotonicTime) -> CutOff {
         CutOff(after: attemptTimeout, within: expires, isEnforced: false, from: now)
     }
@@ -155,8 +154,8 @@ final class PolicySettings: Sendable {
     }
 }
 
-/// An error from one stage of a policy, such as its breaker or rate limit, with the stage that rejected the call. It is
-/// a class so that a `PolicyRejection?` result is only one pointer wide, which keeps successful calls cheap.
+/// A rejection's error, together with the part of the policy that rejected the call, such as the breaker. It is a class
+/// so that a `PolicyRejection?` result is only one pointer wide, which keeps successful calls cheap.
 final class PolicyRejection: Error {
     let part: ResiliencePolicy.Part
     let error: ResilienceError

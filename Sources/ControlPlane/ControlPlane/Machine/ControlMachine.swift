@@ -79,7 +79,8 @@ struct ControlMachine: StateMachine {
         }
     }
 
-    /// Applies a key-value command. A transaction's operation count was checked before proposal, so no limit applies.
+    /// Applies a key-value command. The limit on operations per transaction is not checked here, because it was checked
+    /// before the command was proposed.
     private mutating func apply(_ command: Command) throws(KVError) -> CommandResponse {
         if case .txn(let request) = command { return .txn(try store.txn(request, maximumOperations: .max)) }
         return try store.apply(command, at: .zero)

@@ -70,7 +70,7 @@ final class StreamOutbox<Element: Sendable>: Sendable {
     }
 
     /// Returns how many more bytes may be added before the queue reaches `share` or `limitBytes`, whichever is lower.
-    /// If the result is zero or negative, `whenRoom` is called once the queue has room again.
+    /// If the result is zero or negative, `whenRoom` is called once a `take` leaves the queue below `limitBytes`.
     func room(_ share: Int = .max) -> Int {
         state.withLock { state in
             let room = min(share, limitBytes) - state.bytes - state.takenBytes

@@ -3,7 +3,7 @@ import ApusPrimitives
 import ApusRPC
 import ApusResilience
 
-/// Admits, queues or rejects the requests of one `Kind`. It is used only if `HostSettings.maxWaitingRequests` is set.
+/// Admits, queues or rejects the requests of one `Kind`. It is not used if `HostSettings.maxWaitingRequests` is 0.
 final class Admission: Sendable {
     /// A category of requests. Each has its own concurrency limit and queue, so that none starves another.
     enum Kind: Hashable {
@@ -27,7 +27,7 @@ final class Admission: Sendable {
     /// cheaper, because concurrent requests can share work such as a database write.
     private static let targetLatency: Duration = .milliseconds(250)
     private static let initialLimit: Int = 256
-    /// The maximum number of 503 responses that are held back at one time to slow down clients that retry too fast.
+    /// The maximum number of 503 responses being delayed at one time. The delay slows clients that retry too fast.
     private static let maxDelayed: Int = 10_000
 
     private let kind: Kind
@@ -68,7 +68,7 @@ final class Admission: Sendable {
     ///
     /// - Parameters:
     ///   - client: returns a key that identifies the request's client.
-    ///   - connection: nil for an RPC call. Its rejection is never delayed, so the caller can retry another instance.
+    ///   - connection: nil for an RPC call. Such calls are rejected without delay, so they can try another instance.
     ///   - hasFailed: returns whether a result represents an error.
     /// - Throws: `Problem` 503 without running `body`; `CancellationError`; the error of `body`.
     @inline(__always)
@@ -124,8 +124,9 @@ final class Admission: Sendable {
         if let retry = connection?.retry, retry.client == client, retry.time > start {
             try await time.sleep(until: min(retry.time, halfway))
         }
-        // Requests below normal priority are not queued. Critical requests all share one client key, 0. They get a turn
-        // in each round of the round-robin, but a flood of requests that claim to be critical gets no more than that.
+        // Requests below normal priority are not queued. The queue serves clients round-robin, and all critical
+        // requests count as one client (key 0). They are therefore served in every round, but a flood of requests that
+        // claim to be critical gets only one client's share of the permits.
         if terms.priority >= .normal,
             let permit = try await permit(of: terms.priority == .critical ? 0 : client, until: deadline, on: time)
         {
@@ -186,7 +187,7 @@ final class Admission: Sendable {
             }
             queued = (request, time.setAlarm(at: entry.expiry) { if request.begin() { request.answer(.success(nil)) } })
             entry.evicted?.answer(.success(nil))
-            // A permit may have been released between the failed `admit` and `enqueue`.
+            // If a permit was released between the failed `admit` and `enqueue`, hand it out now.
             startNext(at: now)
         }
         return permit
@@ -194,7 +195,6 @@ final class Admission: Sendable {
 }
 
 extension ServiceHost {
-    /// Returns the `Admission` for `kind`, created on first use; nil if `HostSettings.maxWaitingRequests` is 0.
     func admission(of kind: Admission.Kind) -> Admission? {
         guard settings.maxWaitingRequests > 0 else { return nil }
         return admissions.withLock { all in

@@ -6,11 +6,11 @@ import HummingbirdCore
 import NIOCore
 
 extension ServiceResponder {
-    /// A request with a longer body counts as an upload.
+    /// A request whose body is longer than this counts as an upload.
     private static let maxSmallBodyBytes: Int = 16 << 10
 
-    /// Whether `policy` has a rate limit, a bulkhead or load shedding. If so, `HostSettings.servesMethodsDirectly` is
-    /// ignored. Those limits must apply before a request is queued, but with that setting the queue would come first.
+    /// Whether `policy` has a rate limit, a bulkhead or load shedding. These must apply before a request is queued.
+    /// `HostSettings.servesMethodsDirectly` would queue the request first, so that setting is ignored if this is true.
     var policyLimitsRequests: Bool {
         let parts: ResiliencePolicy.Configuration = policy.configuration
         return parts.rateLimit != nil || parts.bulkhead != nil || parts.loadShedding != nil
@@ -42,9 +42,9 @@ extension ServiceResponder {
         ) { try await routed(request, context) }
     }
 
-    /// Queues a request that bypasses Hummingbird's request loop, then calls `reply` with nil or the rejection.
-    ///
-    /// Queuing before `respond` is called saves memory, as a waiting request does not yet hold its async frames.
+    /// Queues a request that bypasses Hummingbird's request loop. Calls `reply` with nil once the request is admitted,
+    /// or with the error if it is rejected. The request is queued before `reply` calls `respond`. This saves memory,
+    /// because a waiting request does not hold the large async frames of `respond`.
     @inline(never)
     func whenAdmitted(
         _ request: DirectRequest, on channel: any Channel, _ control: ConnectionControl,
@@ -80,8 +80,8 @@ extension ServiceResponder {
 
     private static func isRead(_ head: HTTPRequest) -> Bool { [.get, .head, .options].contains(head.method) }
 
-    /// Returns the key that identifies a client for fair queuing. The headers are not verified, but a client that
-    /// forges a new key for each request gains no more than a first-come, first-served queue would give it.
+    /// Returns the key that identifies a client for fair queuing. The headers are not verified, so a client can forge a
+    /// new key for each request. It then gets no larger share than it would in a first-come, first-served queue.
     private static func client(of head: HTTPRequest, at address: SocketAddress?) -> Int {
         let fields: HTTPFields = head.headerFields
         return (fields[.authorization] ?? fields[RequestRules.forwardedFor] ?? address?.ipAddress).hashValue

@@ -2,14 +2,14 @@ import ApusPrimitives
 
 /// Computes and caches the protobuf message layouts (`ProtobufShape`) of types.
 struct ProtobufShapes {
-    // Safe: a shape does not change once it is made.
+    // `@unchecked Sendable` is safe, because a shape does not change once it is built.
     private struct Known: @unchecked Sendable {
         let root: ProtobufField.Pointer
     }
 
     private static let known = Locked<[ObjectIdentifier: Known]>([:])
 
-    /// Returns the layout of `type` as a synthetic field that has no tag and represents the whole top-level message.
+    /// Returns the layout of `type`, wrapped in a root field. That field has no tag, and stands for the whole message.
     ///
     /// - Throws: `TypeSchema.Unknown` for a type without a schema, or with field numbers that protobuf does not allow.
     static func of(_ type: any Decodable.Type) throws(TypeSchema.Unknown) -> ProtobufField.Pointer {
@@ -143,7 +143,7 @@ private protocol OptionalValue {}
 extension Optional: OptionalValue {}
 
 extension TypeSchema {
-    /// A one-word name, used to build message names.
+    /// The type's name as one word, such as `BoolList`. It is used in generated message names and in error messages.
     var word: String {
         switch self {
         case .bool: "Bool"

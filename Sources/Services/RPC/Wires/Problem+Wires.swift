@@ -14,7 +14,6 @@ extension Problem {
         }
     }
 
-    /// Returns a 502 for a response that cannot be decoded as the expected type.
     static func undecodable(_ reason: any Error) -> Problem {
         .badGateway("The response of another service could not be decoded: \(reason).")
     }
@@ -26,7 +25,7 @@ extension Problem {
         return problem.markedAsNotSent
     }
 
-    /// A copy with `wasNotSent` set. Circuit breakers still count such a problem, unless `isBeforeWork` is set too.
+    /// A copy with `wasNotSent` set. Unlike `isBeforeWork`, this flag does not make a breaker ignore the failure.
     var markedAsNotSent: Problem {
         var problem = self
         problem.wasNotSent = true

@@ -1,7 +1,7 @@
 import NIOCore
 import NIOTLS
 
-/// The first handler of an accepted connection. It reports whether the first byte begins a TLS handshake.
+/// The first handler of an accepted connection. It tells `choose` whether the first byte begins a TLS handshake.
 final class LinkProtocolChooser: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
 

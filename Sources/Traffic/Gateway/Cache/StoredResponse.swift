@@ -26,8 +26,8 @@ struct StoredResponse: Sendable {
     var scope = ""
     /// The fields that `Vary` names, with their values in the original request.
     var selectors: [String: String?] = [:]
-    /// Whether the response may also be served to requests with credentials (RFC 9111, section 3.5). Unlike in the RFC,
-    /// `must-revalidate` does not allow this, because personalized pages use that directive too.
+    /// Whether the response may also be served to requests with credentials (RFC 9111, section 3.5). The RFC lets
+    /// `must-revalidate` allow this. This cache does not, because personalized pages use that directive too.
     private(set) var isPublic: Bool = false
     /// The cache directives in force: from a header such as `CDN-Cache-Control` if present, else from `Cache-Control`.
     private var control = CacheControl(nil)
@@ -97,7 +97,7 @@ struct StoredResponse: Sendable {
     }
 
     /// Returns whether the response expired less than `seconds` ago and may be served stale. As in nginx, `s-maxage`
-    /// does not forbid serving it stale, because frameworks send `s-maxage` together with `stale-while-revalidate`.
+    /// does not forbid this, or it would disable the `stale-while-revalidate` that frameworks send along with it.
     private func mayBeStale(for seconds: Int64?, now: Int64) -> Bool {
         guard let seconds, !["no-cache", "must-revalidate", "proxy-revalidate"].contains(where: control.has) else {
             return false

@@ -11,7 +11,7 @@ extension Request {
         responseEnded(nil)
     }
 
-    /// - Returns: false if an observer has replaced the response, so that its body must be discarded.
+    /// Begins the response. Returns false if an observer has replaced the response, whose body must then be discarded.
     func responseBegan(_ head: ResponseHead, isOwn: Bool) -> Bool {
         var response = Response(head: head, isOwn: isOwn)
         for index in (0..<listeningObservers).reversed() {

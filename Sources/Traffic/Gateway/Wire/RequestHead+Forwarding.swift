@@ -19,7 +19,7 @@ struct ForwardedFacts {
     var certificate: String?
     /// The value of `X-Forwarded-Client-Cert`.
     var identity: String?
-    /// Whether the client is the sidecar's own service, for which no `X-Forwarded-*` headers are added.
+    /// Whether the gateway is a sidecar and the client is its local service. If so, no `X-Forwarded-*` header is added.
     var isLocal = false
     /// The value of `apus-gateway-rules`, which tells the service which paths this request may not reach.
     var rules: String?

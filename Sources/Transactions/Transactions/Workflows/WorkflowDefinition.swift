@@ -12,7 +12,8 @@ struct WorkflowDefinition: Sendable {
         /// The worker is stopping, and another worker may continue the run immediately.
         case yields
         case stuck(String)
-        /// The body catches every error in an endless loop. To stop the loop, its task is suspended forever, and leaks.
+        /// The body catches every error in an endless loop. To stop the loop, the body's task is suspended forever,
+        /// which leaks its memory.
         case runaway
         /// A save failed or the task was cancelled, so the run has to be replayed from what the database holds.
         case abandoned(any Error)
@@ -42,7 +43,7 @@ struct WorkflowDefinition: Sendable {
 
     /// Replays `history`, and continues from its end.
     ///
-    /// - Parameter execution: if nil, the code is only checked against `history`, and no step is run.
+    /// - Parameter execution: if nil, the code is only checked against `history`: it stops at its end and runs no step.
     func play(_ history: WorkflowHistory, in execution: WorkflowExecution?) async -> Pass {
         let task = Locked<Task<Void, Never>?>(nil)
         return await withTaskCancellationHandler {
