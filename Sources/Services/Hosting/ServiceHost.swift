@@ -76,7 +76,7 @@ public struct ServiceHost: Service {
 
     /// Creates a host with both HTTP routes and `RPCService`s. The RPC methods are served over REST and JSON-RPC 2.0
     /// (`POST /rpc`), behind the middleware that `routes` adds. `GET /openapi.json` describes them in OpenAPI 3.1.
-    /// `HostSettings.rpcPort` also serves them over `RPCWire.frames`, gRPC, net/rpc, and JSON-RPC on plain TCP.
+    /// If `HostSettings.rpcPort` is set, that port serves them over `RPCWire.frames`, gRPC, net/rpc and TCP JSON-RPC.
     ///
     ///     let host = ServiceHost("arith", rpc: [arith]) { router in router.get("/") { _, _ in "Arithmetic" } }
     ///
@@ -165,7 +165,7 @@ public struct ServiceHost: Service {
     }
 }
 
-/// Picks a host's metrics registry at each use, because the process may set up its registry after creating the host.
+/// Provides a host's metrics registry. It looks again at each use, as the process may set up its registry later.
 struct MetricsSource: Sendable {
     let given: PrometheusRegistry?
     private let fallback = PrometheusRegistry()

@@ -83,7 +83,7 @@ struct ClientEndpoints {
         update(instances, of: nil).flatMap { $0.balancer.table.owner(of: Bytes(key)) }.map { instances[$0.position] }
     }
 
-    /// - Throws: `ResilienceError` if the circuit breaker of the instance that `key` hashes to rejects the call.
+    /// Leases the instance that `key` hashes to. Throws if that instance's circuit breaker rejects the call.
     private mutating func pickOwner(
         of key: String, from instances: [ServiceInstance], of partition: Int?, at now: MonotonicTime
     ) throws(ResilienceError) -> Lease? {
@@ -136,8 +136,8 @@ struct ClientEndpoints {
         return service
     }
 
-    /// Returns the indices of the in-process targets, which calls should prefer. Returns none if the strategy is not
-    /// `leastRequest` or the weights differ (as in a canary rollout), because a preference would override that choice.
+    /// Returns the indices of the in-process targets, which calls should prefer. Returns none if a preference would
+    /// override the configured balancing: a strategy other than `leastRequest`, or unequal weights (a canary rollout).
     private func preferred(among targets: [Target]) -> [Int] {
         let weight = targets[0].instance.weight
         guard configuration.balancing == .leastRequest, targets.allSatisfy({ $0.instance.weight == weight }) else {

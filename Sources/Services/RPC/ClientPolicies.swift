@@ -25,8 +25,8 @@ struct ClientPolicies {
         return callee
     }
 
-    /// Replaces the default configuration. Returns the `Callee`s that use it, which the caller must update after
-    /// releasing the lock.
+    /// Replaces the default configuration, and returns the `Callee`s that use the default. The caller must update them
+    /// after it releases the lock on `ServiceClient.policies`.
     mutating func update(_ configuration: ResiliencePolicy.Configuration) -> [Callee] {
         self.configuration = configuration
         return callees.values.filter { !$0.isDedicated } + (others.map { [$0] } ?? [])

@@ -1,22 +1,22 @@
 import Foundation
 
-/// The response of another service.
+/// The status, headers and body that a call to another service returned.
 public struct ServiceResponse: Sendable {
     public let status: Int
     public let headers: [(name: String, value: String)]
     public let body: [UInt8]
     /// The ID of the instance that responded.
     public let instance: String
-    /// True if an error status may not be the instance's fault (a 501, or any net/rpc error), so breakers ignore it.
+    /// Whether breakers ignore the error status: a 501 only means a missing method, and net/rpc has no real statuses.
     var isInconclusive = false
 
-    /// The header on a 503 that says that the instance has not started the request, so a retry is always safe. It is a
-    /// header instead of a member of the `Problem` body, so that a service that relays the problem does not pass it on.
+    /// The header that marks a 503 as safe to retry, because the instance has not started the request. The mark is kept
+    /// out of the `Problem` body, so that a service that relays the problem to its own caller does not relay the mark.
     public static let unprocessedHeader = Problem.unprocessedHeader
 
-    /// The header that names the downstream service that caused a 5xx. The caller neither counts such a failure against
-    /// the responding instance nor retries it, since retries at every level multiply the load on the failing service.
-    /// An instance that could not reach the downstream service at all omits the header, as the fault may then be local.
+    /// The header that names the downstream service that caused a 5xx. If A calls B, and B fails because C did, B's
+    /// response names C. A then does not count the failure against B. Nor does A retry, since retries at every level
+    /// multiply the load on C. B omits the header if it could not reach C at all, as the fault may then be B's own.
     public static let failedServiceHeader = "apus-failed-service"
 
     /// The first header of that name, case-insensitively.

@@ -54,7 +54,7 @@ struct LinkProber: Sendable {
         return due
     }
 
-    /// Returns whether the endpoint is usable, and closes `link`, which carries the calls, when it becomes unusable. An
+    /// Returns whether the endpoint is usable for calls, and closes `link` when the endpoint stops being usable. An
     /// endpoint is usable if it responds to probes on time. A late endpoint is also usable, provided that it still
     /// counts as reachable and no other endpoint of its site responds on time.
     private func updateCallConnection(wasUsable: Bool) async -> Bool {

@@ -18,7 +18,7 @@ public struct GatewayRoute: Sendable, Hashable {
     /// The time that the service has to begin its response, counted from the last byte of the request. A client can
     /// shorten this time with the `apus-timeout-ms` header.
     public var timeout: Duration
-    /// The size and time limits with which this route overrides those of `GatewaySettings`.
+    /// The route's own size and time limits, which override those of `GatewaySettings`.
     public var limits: RouteLimits = RouteLimits()
     /// Changes to the headers of requests; nil for none.
     public var requestHeaders: HeaderRules?

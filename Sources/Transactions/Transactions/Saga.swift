@@ -14,7 +14,7 @@ public struct Saga<State: Codable & Sendable>: Sendable {
     let records: [SagaStepRecord]
     /// Whether the steps only read the state. If true, the state is encoded only once, and any change to it is lost.
     public var hasFixedState = false
-    /// Replaces `JSONEncoder` for a new saga's state. Use it with `hasFixedState`. It must return JSON for `State`.
+    /// A custom encoder for a new saga's state, for use with `hasFixedState`. Its JSON must decode as `State`.
     public var encodeFixedState: (@Sendable (State) -> [UInt8])?
     /// When progress is saved. `.decisions` requires `hasFixedState`; `SagaCoordinator.register` traps otherwise.
     public var checkpoints = SagaCheckpoints.everyStep
@@ -54,8 +54,8 @@ public struct SagaCheckpoints: Hashable, Sendable {
     /// Saves the progress before each attempt of a step begins.
     public static let everyStep = SagaCheckpoints(name: "everyStep")
 
-    /// Saves once for several steps. The save marks all coming steps as "may have run", up to but excluding the first
-    /// step that cannot be undone: a TCC confirm, or a step without a compensation.
+    /// Lets one save cover several steps. The save marks the coming steps as "may have run". The marks stop before the
+    /// first step that cannot be undone: a TCC confirm, or a step without a compensation.
     ///
     /// The saga saves again before a step that cannot be undone, after a failure or a wait, after a step that calls
     /// `SagaContext.atCommit`, at its end, and when it is slow (`SagaCoordinator.Settings.maxUnsavedTime`). After a
@@ -95,9 +95,9 @@ public struct SagaStep<State: Codable & Sendable>: Sendable {
 
     /// - Parameters:
     ///   - retry: the maximum number of attempts of the action (three by default), and the backoff. An attempt that a
-    ///     restart interrupts does not count. Attempts whose call could not be sent (no instance, connection refused,
-    ///     open breaker) do not count either: they are repeated until `deadline`. If `deadline` is nil, they start to
-    ///     count after 60 s. Such an attempt always counts if `classify` returns `.stop` for its error.
+    ///     restart interrupts does not count. Nor does an attempt whose call could not be sent (no instance, connection
+    ///     refused, open breaker), unless `classify` returns `.stop` for its error. Unsent calls are retried until
+    ///     `deadline`. If `deadline` is nil, they start to count as attempts once the outage has lasted 60 s.
     ///   - timeout: the time limit for each attempt of the action or the compensation; it sets `Deadline.current`.
     ///   - deadline: how long after its first attempt the action may still be retried; nil for no limit. If a retry
     ///     would be due later, the saga is compensated instead. A retry that was scheduled in time still runs, even if
@@ -124,7 +124,7 @@ public struct SagaStep<State: Codable & Sendable>: Sendable {
 }
 
 extension RetryPolicy {
-    /// Retries forever. The backoff starts at 0 to 1 s and doubles with each attempt, up to a minute.
+    /// Retries forever. The backoff is random, below a limit that starts at 1 s and doubles up to a minute.
     public static let untilCompensated = RetryPolicy(
         maxAttempts: .max, baseDelay: .seconds(1), multiplier: 2, maxDelay: .seconds(60), jitter: .full)
 }
@@ -134,8 +134,8 @@ extension RetryPolicy {
 public struct SagaAbort: Error, Hashable, Sendable, CustomStringConvertible {
     /// A human-readable explanation, which is stored in the saga's status.
     public let reason: String
-    /// Whether the called service would also reject a late duplicate of the call. If false, the aborted step is itself
-    /// compensated, so that a duplicate cannot take effect. Nil means true for an action, and false for a TCC try.
+    /// Whether the rejection is permanent. If it is not, a delayed duplicate of the call could still succeed, so the
+    /// saga compensates the aborted step too. Nil means false for the try of a TCC branch, and true for other steps.
     public let isFinal: Bool?
 
     public init(_ reason: String) {
@@ -151,8 +151,8 @@ public struct SagaAbort: Error, Hashable, Sendable, CustomStringConvertible {
 
 /// Thrown by a step that has to wait for something, such as its turn in a queue. The step runs again after `pause`.
 ///
-/// Waiting is not a failure: it uses no retry budget, and attempts count from 1 again. The step's `deadline` still
-/// applies. If the step fails after waiting, its compensation runs, for example to give up its position in the queue.
+/// Waiting is not a failure: it uses no retry budget, and resets the step's attempt count. The step's `deadline` still
+/// applies. If the step fails after waiting, its compensation runs, for example to leave the queue.
 public struct SagaWait: Error, Hashable, Sendable {
     /// A human-readable explanation, which the step's status shows during the wait.
     public let reason: String

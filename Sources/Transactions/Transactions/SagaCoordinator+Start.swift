@@ -10,7 +10,7 @@ extension SagaCoordinator {
         _ saga: Saga<State>, id: String, state: State, in connection: any SQLConnection
     ) throws {
         let row = try store.newRow(record(of: saga, id: id, state: state), isClaimed: false)
-        // `insert` may defer its statement. This one runs now, because the caller expects a duplicate ID to throw here.
+        // Avoid `store.insert`: on PostgreSQL it reports a duplicate ID later, but the caller expects the error here.
         try connection.execute(store.insertion(of: row, due: row.createdAt))
         traces.remember(id, startedIn: SagaTraces.active)
     }
@@ -39,7 +39,7 @@ extension SagaCoordinator {
     /// Runs `body` and creates a saga in one transaction. If the saga can run without queuing, the same commit also
     /// claims it and records its first step as begun, which avoids two further commits.
     ///
-    /// - Parameter body: the caller's own writes. It returns nil, or a reason to commit them without a saga.
+    /// - Parameter body: the caller's own writes. If it returns a reason, they are committed but no saga is created.
     /// - Returns: what `body` returned.
     /// - Throws: the errors of `enqueue`, or the error of `body`.
     public func start<State, Reason: Sendable>(
@@ -69,12 +69,12 @@ extension SagaCoordinator {
     }
 
     private enum Start {
-        /// The saga may run without queuing. It starts from memory as soon as its row is committed.
+        /// The saga skips the queue. It runs as soon as its row is committed, without being read back.
         case admitted(ClaimedSaga, session: Int)
         case queued(id: String, hasTrace: Bool)
     }
 
-    /// Creates a saga. `commit` must insert the given row and return nil, or return the reason why it did not.
+    /// Creates a saga and returns the result of `commit`: nil if it inserted the row, or else the reason why not.
     func create<State, Reason>(
         _ saga: Saga<State>, id: String, state: State, commit: (SagaStore.NewRow) async throws -> Reason?
     ) async throws -> Reason? {

@@ -31,8 +31,8 @@ struct AutoCompactor: Service {
         }
     }
 
-    /// Keeps the history of the last `period`: samples the revision ten times per period (or per hour, if that is
-    /// shorter), and compacts at the revision that was sampled one period ago.
+    /// Keeps the history of the last `period`. Once per `interval`, it compacts at the revision that was current one
+    /// `period` ago. To know that revision, it samples the current revision ten times per `interval`.
     private func keep(_ period: Duration) async {
         let interval = min(period, .seconds(3_600))
         let step = interval / 10

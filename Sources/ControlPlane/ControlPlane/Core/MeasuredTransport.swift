@@ -61,8 +61,8 @@ final class MeasuredTransport: NodeTransport {
             for message in messages {
                 peers[message.to]?.sent.increment(by: message.size)
                 guard case .heartbeat(_, let round) = message.body else { continue }
-                // If an earlier heartbeat is still being timed, keep its start time: a reset would make a slow peer
-                // look fast. The exception is a round number that has gone down, which can happen in a new term.
+                // Keep timing an earlier unacknowledged heartbeat, as a restart would make a slow peer look fast. But
+                // start over if the round number has gone down, which can happen in a new term.
                 if let waiting = peers[message.to]?.heartbeat, waiting.round <= round { continue }
                 peers[message.to]?.heartbeat = (round, .now())
             }

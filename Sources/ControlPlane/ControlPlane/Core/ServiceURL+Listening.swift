@@ -19,7 +19,7 @@ extension ServiceURL {
         return HostPort(host: host, port: port).description
     }
 
-    /// `::` if the system has dual-stack sockets, and otherwise `0.0.0.0`.
+    /// The wildcard address: `::` if the system has dual-stack sockets, and otherwise `0.0.0.0`.
     private static let everyAddress: String = {
         let descriptor = socket(AF_INET6, SocketType.stream, 0)
         guard descriptor >= 0 else { return "0.0.0.0" }

@@ -3,7 +3,7 @@ import ApusKV
 
 /// Compacts the history in several commands, so that other requests, heartbeats and watches can run in between.
 struct Compactor: Sendable {
-    /// The maximum number of old key versions that one compaction command discards. Discarding this many blocks the
+    /// The maximum number of old key versions that one compaction command discards. A command of this size occupies the
     /// event loop for about 5 ms.
     private static let step = 2_000
 
@@ -26,7 +26,7 @@ struct Compactor: Sendable {
 }
 
 extension Result<ControlOutcome, EtcdError> {
-    /// Whether compaction can continue: this step succeeded, or a concurrent compaction already passed its revision.
+    /// Whether the next step can follow: this step succeeded, or another compaction had already done its work.
     fileprivate var isStep: Bool {
         guard case .success(let outcome) = self else { return false }
         if case .failure(let error) = outcome.result { return error == .compacted }

@@ -6,7 +6,7 @@ enum RecordItem: Equatable {
     case hardState(HardState)
     /// Consecutive entries, which replace the log from the first one's index onwards.
     case entries([Entry])
-    /// A snapshot replaced the whole log. `index` and `term` are those of its last entry; new entries follow it.
+    /// A snapshot replaced the whole log. New entries follow the snapshot's last entry, which has `index` and `term`.
     case reset(index: LogIndex, term: Term)
 
     private enum Kind: UInt8 {

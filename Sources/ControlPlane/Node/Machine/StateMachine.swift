@@ -28,8 +28,8 @@ public protocol StateMachine: Sendable {
     /// Writes the whole state to a snapshot. It is called on a background thread, on a copy of the state machine.
     func write(to snapshot: inout SnapshotOutput) throws
 
-    /// Replaces the whole state with the output of `write(to:)` on any node. Runs on a background thread, on a copy of
-    /// the node's initial machine.
+    /// Replaces the whole state with a snapshot, which `write(to:)` may have written on another node. It runs on a
+    /// background thread, on a copy of the node's initial machine.
     mutating func restore(from snapshot: inout SnapshotInput) throws
 }
 

@@ -8,7 +8,7 @@ enum ProtobufCoding {
         return ByteBuffer(bytes: bytes)
     }
 
-    /// - Throws: `.invalidArgument`, because the caller is at fault.
+    /// - Throws: `.invalidArgument` if the bytes do not decode, because the client that sent them is at fault.
     @Sendable
     static func decodeRequest<Request: Message>(_ bytes: ByteBuffer) throws -> Request {
         do {
@@ -19,7 +19,7 @@ enum ProtobufCoding {
         }
     }
 
-    /// - Throws: `.internalError`, because the server is at fault.
+    /// - Throws: `.internalError` if the bytes do not decode, because the server that sent them is at fault.
     @Sendable
     static func decodeReply<Reply: Message>(_ bytes: ByteBuffer) throws -> Reply {
         do {

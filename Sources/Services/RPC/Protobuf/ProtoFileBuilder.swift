@@ -85,8 +85,8 @@ struct ProtoFileBuilder {
     // MARK: Messages
 
     private mutating func message(_ shape: ProtobufShape.Pointer) -> String {
-        // Identify a message by its name and its own fields, without expanding nested messages. A recursive type then
-        // has the same key in `known` wherever the recursion was entered, and is declared only once.
+        // The key has the message's name and own fields, and does not expand nested messages. So if A and B contain
+        // each other, A gets the same key whether the traversal began at A or at B, and is declared only once.
         let key = "\(shape.pointee.name):" + shape.pointee.fields.map(\.layout).joined(separator: ",")
         if let name = known[key] { return name }
         let name = name(for: shape.pointee.name)

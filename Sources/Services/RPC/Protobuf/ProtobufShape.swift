@@ -7,7 +7,7 @@ struct ProtobufShape {
     let isBox: Bool
     let fields: UnsafeBufferPointer<ProtobufField>
     let keys = ProtobufKeys()
-    /// Maps field numbers up to `maximumDense` to indices in `fields`, or to -1 if no field has that number.
+    /// Maps a field number to its index in `fields`, or to -1 if unused. Numbers above `maximumDense` need a search.
     private let dense: UnsafeMutableBufferPointer<Int16>
 
     static let maximumDense = 1024
@@ -61,7 +61,6 @@ struct ProtobufField {
     let element: Pointer?
     let packed: Pointer?
 
-    /// The protobuf wire type: 0, 1, 2 or 5.
     var wire: UInt8 { Self.wire(of: form) }
 
     static func wire(of form: Form) -> UInt8 {

@@ -31,7 +31,8 @@ struct GatewayRanking: Sendable {
     /// Whether the best gateway is healthy and has responded to a probe.
     var hasFavourite: Bool { order.first.map { entries[$0].tier == 0 && entries[$0].latency != nil } ?? false }
 
-    /// Records an outcome and re-ranks the gateways. Only probes pass `probeTime`, as other requests vary in duration.
+    /// Records an outcome and re-ranks the gateways. `probeTime` is a probe's latency. It is nil for other requests,
+    /// whose durations vary too much to be compared.
     mutating func note(_ outcome: Outcome, of gateway: Int, probeTime: Duration? = nil) {
         if outcome == .failed {
             entries[gateway].penalty = Self.failurePenalty

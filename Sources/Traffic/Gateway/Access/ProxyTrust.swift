@@ -8,7 +8,7 @@ struct ProxyTrust {
     private static let identityHeaders = Principal.headers + ["x-original-url", "x-rewrite-url"]
 
     private let isEnabled: Bool
-    /// The `trustedProxies` of all routes together. If the list is empty, `trustForwarded` trusts every peer.
+    /// The `trustedProxies` of all routes together. If it is empty and `trustForwarded` is on, every peer is trusted.
     private let proxies: [IPNetwork]
 
     init(_ policy: GatewayPolicy, _ settings: GatewaySettings) {
@@ -20,8 +20,8 @@ struct ProxyTrust {
     /// Whether any access policy has `trustedProxies`. If none has, every route trusts the same peers.
     var listsProxies: Bool { !proxies.isEmpty }
 
-    /// Returns whether `peer` is a trusted proxy. If the route's `access` lists `trustedProxies`, only that list is
-    /// used instead of the combined list of all routes.
+    /// Returns whether `peer` is a trusted proxy. A peer with a mutual TLS identity always is. If the route's `access`
+    /// lists `trustedProxies`, that list is used instead of the combined list of all routes.
     func trusts(_ peer: Peer, on access: AccessPolicy? = nil) -> Bool {
         if peer.mutual?.identity != nil { return true }
         guard isEnabled, !proxies.isEmpty else { return isEnabled }
@@ -33,8 +33,8 @@ struct ProxyTrust {
     /// Sets `request.forwarded` from a trusted proxy's headers. Call it before routing, and again once the route's
     /// `access` policy is known, since that policy may trust other proxies.
     func identifyClient(of request: Request, on access: AccessPolicy? = nil) {
-        // Do nothing in a sidecar (`role` is set), where the mesh's policy decides which proxies are trusted. Also, any
-        // `X-Forwarded-*` headers from the local service describe a request that the service received, not this one.
+        // Skip this in a sidecar (`role` is set), where the mesh's policy decides which proxies are trusted. If the
+        // local service sends `X-Forwarded-*` headers, they describe a request that it received, not this one.
         guard request.peer.role == nil else { return }
         let own = access?.addresses.trustedProxies ?? []
         let peer = IPAddress(request.peer.address)
@@ -46,8 +46,8 @@ struct ProxyTrust {
             request.head, peer: peer, proxies: own.isEmpty ? proxies : own, readsURL: request.isFromTrustedProxy)
     }
 
-    /// Warns if `allow` lists are used with `trustForwarded` but without `trustedProxies`. The forwarded address could
-    /// then be forged, so `allow` is checked against the proxy's address, which may not be what the operator expects.
+    /// Warns about `allow` lists if `trustForwarded` is on without `trustedProxies`. Any peer could then forge the
+    /// client's address, so `allow` checks the connection's address instead. Behind a proxy, that is the proxy's own.
     func warnings(for policies: [AccessPolicy]) -> [String] {
         guard isEnabled, proxies.isEmpty, policies.contains(where: { $0.addresses.allow != nil }) else { return [] }
         return [
@@ -56,7 +56,7 @@ struct ProxyTrust {
         ]
     }
 
-    /// Returns whether only a trusted proxy may send the header `name`. It covers names that `FieldKind` does not know.
+    /// Returns whether only a trusted proxy may send `name`, a header that `FieldKind` classifies as `.plain`.
     /// Spellings such as `X_Real_IP` count too, because CGI-style servers read them as `X-Real-IP`.
     static func reserves(_ name: UnsafeRawBufferPointer) -> Bool {
         guard name.count >= 9,

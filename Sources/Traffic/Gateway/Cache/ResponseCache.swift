@@ -35,8 +35,8 @@ public final class ResponseCache: Sendable {
 
     /// Creates a cache with a custom lock timeout. The default is 5 seconds.
     ///
-    /// - Parameter lockTimeout: how long a request waits for another request that is fetching the same response. After
-    ///   that time, the waiting request is forwarded to the service. With zero, requests never wait for each other.
+    /// - Parameter lockTimeout: how long a request waits for another request that is fetching the same response, before
+    ///   it is forwarded to the service itself. Zero turns this waiting (request collapsing) off.
     public convenience init(maxBytes: Int = defaultBytes, maxEntryBytes: Int = defaultEntryBytes, lockTimeout: Duration)
     {
         self.init(maxBytes: maxBytes, maxEntryBytes: maxEntryBytes, lockTimeout: lockTimeout) {
@@ -74,12 +74,12 @@ public final class ResponseCache: Sendable {
 
     func withFills<Result>(_ body: (inout CacheFills) -> Result) -> Result { state.withLock { body(&$0.fills) } }
 
-    /// Wakes the requests that wait on `fill`, without recording whether the response for `key` is cacheable.
+    /// Ends the fetch `fill` and wakes its waiters, without recording whether the response for `key` is cacheable.
     func end(_ fill: CacheFill, of key: String, _ outcome: CacheFill.Outcome) {
         withFills { $0.remove(key, expected: fill) }?.end(outcome)
     }
 
-    /// Ends the fill for `key`, no matter which request started it, and wakes its waiters. Also records `isReusable`.
+    /// Ends any request's fetch of `key` and wakes its waiters. Unless `isReusable`, later requests skip waiting.
     func endFill(of key: String, isReusable: Bool) {
         let now = now()
         let fill = withFills { fills in

@@ -33,7 +33,7 @@ final class UpstreamPool {
     convenience init(_ plan: UpstreamCluster, worker: Worker, seed: UInt64) {
         self.init(plan, worker: worker, seed: seed, partitions: PartitionPools(plan, worker: worker)) {
             [registered = worker.core.instances] _ in
-            // Skip instances that own a partition, even newly registered ones, since `partitions` has their pools.
+            // Skip partition owners, which belong in `partitions`. One can register before `partitions` has noticed it.
             plan.instances { registered($0).filter { $0.partition == nil } }
         }
     }
@@ -70,8 +70,8 @@ final class UpstreamPool {
         if !exchange.needsNewConnection, let kept = endpoint.takeIdle(notIdleSince: now - age) {
             return exchange.attach(kept, kept: true, at: now)
         }
-        // At the connection limit, close an idle connection to make room. This overtakes no exchange in `pending`,
-        // because that queue is empty whenever a connection is idle.
+        // At the connection limit, close an idle connection to make room. This does not jump the `pending` queue,
+        // because `servePending` serves that queue as soon as a connection becomes idle.
         if !hasRoom { set.endpoints.first { $0.hasIdle }?.closeOldest() }
         if hasRoom { return connect(exchange, to: endpoint) }
         guard pending.count < plan.limits.maxPendingRequests ?? Self.maxPending else { return exchange.overflowed() }

@@ -7,10 +7,10 @@ protocol BatchWriter: AnyObject {
 /// Defers writes until the event loop has read all ready sockets. One task then performs all the writes, so a peer is
 /// woken once for many messages. While the loop is busy, that task keeps alternating between reads and writes.
 final class WriteBatch {
-    /// The most bytes that all `DirectSocket`s together keep here. Further bytes are written through the channels.
+    /// The buffer's size, shared by all `DirectSocket`s. Bytes that do not fit are written through NIO's channels.
     static let capacity: Int = 256 << 10
 
-    /// With at least this many writers in one iteration, the loop counts as busy, and the batch also reads the sockets.
+    /// The loop counts as busy when an iteration has at least this many writers. `run` then reads the sockets too.
     static let busyWriters: Int = 4
     /// The number of reads after which the batch's task yields, so that the event loop can serve timers and sockets.
     static let maxReads: Int = 256
@@ -29,7 +29,8 @@ final class WriteBatch {
 
     deinit { storage.deallocate() }
 
-    /// Appends `bytes` to the stored range `earlier`, moving it if needed. The storage is reset after all writers run.
+    /// Stores `bytes` directly after the writer's `earlier` bytes. If other bytes already follow those, the earlier
+    /// bytes are first copied to the end of the storage. Stored bytes stay valid until all writers have run.
     ///
     /// - Returns: the range in the storage of the earlier and the new bytes together; nil if there is no room.
     func store(_ bytes: UnsafeRawBufferPointer, after earlier: Range<Int>) -> Range<Int>? {
@@ -60,7 +61,7 @@ final class WriteBatch {
         write()
         var total = 0
         while isBusy, total < Self.maxReads, let count = reads?.read() {
-            // Write before checking `count`, since `read` can return 0 although it has delivered some input.
+            // Write even if `count` is 0: `read` also returns 0 when it has delivered input but more may remain.
             write()
             guard count > 0 else { break }
             total += count

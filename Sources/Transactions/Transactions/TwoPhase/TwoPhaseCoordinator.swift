@@ -10,12 +10,13 @@ public import ServiceLifecycle
 /// Commits a transaction in several databases, or in none: two-phase commit with presumed abort (Mohan, Lindsay and
 /// Obermarck, "Transaction Management in the R* Distributed Database Management System", 1986).
 ///
-/// Each branch is prepared in its database, the decision to commit is written to the log, and then the branches are
-/// committed. `run` ends the branches that a failure has left prepared, so it must run while `transaction` is used.
+/// A *branch* is the part of a transaction in one database. Each branch is prepared, the decision to commit is written
+/// to the log, and then the branches are committed. `run()` ends the branches that a failure has left prepared, so it
+/// must be running while `transaction` is used.
 ///
-/// Coordinators can share a log. Each registers in it as a *run*, and can write decisions only while that run is still
-/// registered. Recovery rolls back another coordinator's branch only after evicting that coordinator's run, so
-/// atomicity depends on no clock.
+/// Coordinators can share a log. Each registers in it, and can write decisions only while that registration (its *run*)
+/// exists. Recovery evicts another coordinator's registration before it rolls back that coordinator's branch. The
+/// evicted coordinator can then no longer decide to commit, so atomicity depends on no clock.
 public final class TwoPhaseCoordinator: Service {
     public struct Settings: Sendable {
         /// The timeout for the body of one attempt, and separately for writing its decision.
@@ -59,7 +60,7 @@ public final class TwoPhaseCoordinator: Service {
     let state = Locked(State())
     private let registration = Semaphore(permits: 1)
 
-    /// Creates a coordinator without calling any database, so they may be unavailable.
+    /// Creates a coordinator. It calls no database, so the databases need not be available yet.
     ///
     /// - Parameters:
     ///   - databases: keyed by names, which must mean the same after a restart and to all coordinators of the log.
@@ -67,7 +68,7 @@ public final class TwoPhaseCoordinator: Service {
     ///     needs a connection pool of its own.
     ///   - owner: the name of this instance. Keep it across restarts, so that recovery immediately ends the branches
     ///     left from before. Two processes with the same name corrupt nothing, but make each other's transactions fail.
-    /// - Throws: `SQLError`: `cannotPrepare` for an engine without prepared transactions; `misuse`.
+    /// - Throws: `SQLError`: `cannotPrepare` if a database cannot prepare transactions; `misuse` for invalid arguments.
     public init(
         databases: [String: any SQLDatabase], log: any SQLDatabase, owner: String, settings: Settings = Settings(),
         time: TimeSource = .continuous, logger: Logger = Logger(label: "apus.two-phase")

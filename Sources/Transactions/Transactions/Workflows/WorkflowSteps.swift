@@ -101,7 +101,7 @@ public final class WorkflowSteps {
         return event
     }
 
-    /// Commits `progress` and `change` in one transaction. Throws if the run must wait or cannot continue.
+    /// Commits the unsaved `progress` together with `change`. Throws `Interruption` if the run must wait or stop.
     @discardableResult func commit(
         in execution: WorkflowExecution, _ change: @escaping @Sendable (WorkflowRow) throws -> WorkflowRow.Transition
     ) async throws -> Event? {
@@ -148,7 +148,7 @@ public final class WorkflowSteps {
         return Interruption()
     }
 
-    /// Returns `ending` if the body has replayed the whole history, and `.stuck` if it ended before making every call.
+    /// Returns `ending`, or `.stuck` if the body ended without repeating all the calls that its history records.
     func verified(_ ending: WorkflowDefinition.Ending) -> WorkflowDefinition.Ending {
         guard let next = upcoming else { return ending }
         return switch ending {

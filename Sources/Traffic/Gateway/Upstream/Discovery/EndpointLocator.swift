@@ -30,7 +30,7 @@ final class EndpointLocator {
         let weighted: [Bool?] = zip(targets, health).filter { $0.0.instance.weight > 0 }.map(\.1)
         let hasHealthy = weighted.contains(true)
         isFailingOpen = healthScope.check.failsOpen && weighted.allSatisfy { $0 == false }
-        // An endpoint without a probe result may still be starting, so it is used only if none is healthy.
+        // An endpoint without a probe result may still be starting, so it is used only if no other is healthy.
         for index in targets.indices { targets[index].isReady = isFailingOpen || health[index] ?? !hasHealthy }
         return targets
     }
