@@ -5,6 +5,8 @@ import ApusPlacement
 /// When a call throws a 5xx `Problem`, its `failedService` names the service that failed. If a handler rethrows a
 /// problem that it received, its own response names that service in `ServiceResponse.failedServiceHeader`.
 extension ServiceClient {
+    /// Sends a GET request for `path` to `service`, and decodes the JSON response.
+    ///
     /// - Throws: the `Problem` that the service responds with, or an error of `send`.
     public func get<Result: Decodable>(
         _ service: String, _ path: String, headers: [String: String] = [:], as type: Result.Type = Result.self
@@ -12,6 +14,8 @@ extension ServiceClient {
         try await call(service, ServiceRequest("GET", path, headers: Self.list(headers)))
     }
 
+    /// Sends `body` as JSON in a POST request to `service`, and decodes the JSON response.
+    ///
     /// - Parameter idempotencyKey: identifies the operation, and allows the client to retry the call.
     /// - Throws: the `Problem` that the service responds with, or an error of `send`.
     public func post<Body: Encodable, Result: Decodable>(
@@ -23,6 +27,8 @@ extension ServiceClient {
         return try await call(service, request)
     }
 
+    /// Sends `body` as JSON in a PUT request to `service`, and decodes the JSON response.
+    ///
     /// - Throws: the `Problem` that the service responds with, or an error of `send`.
     public func put<Body: Encodable, Result: Decodable>(
         _ service: String, _ path: String, body: Body, headers: [String: String] = [:],
@@ -33,6 +39,8 @@ extension ServiceClient {
         return try await call(service, request)
     }
 
+    /// Sends a DELETE request for `path` to `service`, and decodes the JSON response.
+    ///
     /// - Throws: the `Problem` that the service responds with, or an error of `send`.
     public func delete<Result: Decodable>(
         _ service: String, _ path: String, headers: [String: String] = [:], as type: Result.Type = Result.self

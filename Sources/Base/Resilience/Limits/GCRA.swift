@@ -3,7 +3,7 @@ import ApusPrimitives
 /// The generic cell rate algorithm (ITU-T I.371, Annex A, "virtual scheduling"). It stores the time at which the next
 /// call would arrive at an even rate, and lets a call come up to one burst earlier.
 ///
-/// It admits the same calls as a token bucket, but needs half the state. That matters when each key has a limiter.
+/// It admits the same calls as a token bucket, and its whole state is that one time.
 struct GCRA: Sendable {
     /// When the next call would arrive at an even rate, in nanoseconds times `LimitRate.permits` to avoid fractions.
     private var arrival: Int128

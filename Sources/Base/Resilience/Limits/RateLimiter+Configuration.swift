@@ -3,7 +3,7 @@ extension RateLimiter {
     public enum Algorithm: String, Hashable, Sendable, Codable, CaseIterable {
         /// A bucket of `burst` tokens that refills evenly, with `permits` in each period.
         case tokenBucket
-        /// Makes the same decisions as the token bucket with less memory, which suits large numbers of keys.
+        /// The generic cell rate algorithm, which makes the same decisions as the token bucket from a single timestamp.
         case gcra
         /// At most `permits` in any interval of length `per`, with no additional burst.
         case slidingWindow

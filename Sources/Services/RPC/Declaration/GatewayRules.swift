@@ -12,7 +12,7 @@ package struct GatewayRules: Sendable {
     /// The gateway rules that apply to the call that the current task handles.
     @TaskLocal static var current: GatewayRules?
 
-    /// Whether the request came through a gateway route that matches every path.
+    /// Whether the request came through a gateway route that matches every path, or matches paths by a regex.
     package let isCatchAll: Bool
     private var lists: [[(rule: Rule, regex: LinearRegex?)]] = []
 
