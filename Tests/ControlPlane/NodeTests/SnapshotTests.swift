@@ -75,6 +75,36 @@ import Testing
         }
     }
 
+    @Test func `a command in a snapshot is not repeated after its session was evicted`() async throws {
+        let network = InProcessNetwork()
+        let transports = (1...3).map { _ in network.transport() }
+        let cluster = Cluster(settings: Self.small, transport: { transports[Int($0.rawValue) - 1] })
+        try await withCluster(cluster) { cluster in
+            let leader = try await cluster.leader()
+            let followers = try await cluster.followers()
+            let (follower, other) = (followers[0], followers[1])
+            _ = try await cluster.whileTicking { try await follower.write("before") }
+            network.cut(from: leader.id, to: follower.id)
+            let proposal = Task { try await follower.write("once") }
+            try await eventually { try await leader.readLocally { $0.lines.contains("once") } }
+            // The other follower opens as many sessions as if it had restarted that often.
+            let applied = try await leader.status.appliedIndex.rawValue
+            let openings = (1...UInt64(Sessions.limit)).map { Envelope.openSession($0, knowing: applied) }
+            transports[Int(other.id.rawValue) - 1].send([
+                Message(from: other.id, to: leader.id, term: leader.standing.term, body: .proposal(openings))
+            ])
+            try await write(0..<300, to: leader, in: cluster)
+            try await cluster.until { try await leader.status.raft.firstIndex > LogIndex(1_200) }
+            network.heal()
+            let error = await #expect(throws: NodeError.self) {
+                try await cluster.whileTicking { try await proposal.value }
+            }
+            #expect(error?.mayHaveHappened == true)
+            _ = try await cluster.whileTicking { try await follower.write("after") }
+            #expect(try await cluster.converge(303).filter { $0 == "once" }.count == 1)
+        }
+    }
+
     @Test func `a request to remove the leader completes through a snapshot`() async throws {
         try await withCluster(Cluster(5, settings: Self.small)) { cluster in
             let leader = try await cluster.leader()

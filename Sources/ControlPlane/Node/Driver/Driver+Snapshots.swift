@@ -136,7 +136,14 @@ extension Driver {
     /// Fails this node's outstanding proposals that the snapshot already includes, since their results are unknown.
     private func failProposalsInSnapshot() {
         guard case .open(let id) = session else { return }
-        guard sessions.contains(id) else { return sessionLost() }
+        guard sessions.contains(id) else {
+            // This node's session was evicted, so the snapshot no longer shows which proposals it includes. Proposing
+            // them again in a new session could apply them twice.
+            let error = NodeError(
+                .timeout, "this node fell too far behind to learn the command's outcome", mayHaveHappened: true)
+            for waiter in outstanding.removeAll() { finish(waiter) { $0.fail(error) } }
+            return sessionLost()
+        }
         for sequence in outstanding.firstSequence..<outstanding.nextSequence where sessions.has(id, applied: sequence) {
             if let waiter = outstanding.remove(sequence) { finish(waiter) { $0.fail(answerLost()) } }
         }
