@@ -730,7 +730,7 @@ house.tests(
 house.tests(
     "Node", on: ["counter", "Primitives", "Raft", "Storage", "Node"],
     support: ["DiskSimulation", "TestSupport", "TestTiers"],
-    using: [.logging, .nioCore, .nioPosix, .nioSSL])
+    using: [.logging, .nioCore, .nioPosix, .nioSSL, .lifecycle])
 house.tests(
     "ControlPlane", on: ["Primitives", "KV", "Raft", "GRPC", "EtcdAPI", "Bolt", "Node", "ControlPlane"],
     support: ["DiskSimulation", "TestSupport", "TestTiers"],

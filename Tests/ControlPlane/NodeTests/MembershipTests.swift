@@ -2,10 +2,43 @@ import ApusNode
 import ApusPrimitives
 import ApusRaft
 import NIOPosix
+import ServiceLifecycle
 import TestSupport
 import Testing
 
 @Suite struct MembershipTests {
+    @Test func `a leader that shuts down hands over to a voter, even if a learner is as far`() async throws {
+        var settings = NodeSettings.test
+        // Only a node with a clock hands over. This clock is too slow to cause an election.
+        settings.ticks = .every(.seconds(3_600))
+        let cluster = Cluster(settings: settings)
+        let voters = Array(cluster.founders.dropFirst())
+        let leader = Cluster.Node(
+            NodeID(3), machine: Ledger(), beginning: .founding(voters), storage: MemoryStorage(),
+            transport: cluster.network.transport(), settings: settings, logger: .silent)
+        let group = ServiceGroup(services: [leader], logger: .silent)
+        let run = Task { try await group.run() }
+        let learner = try cluster.start(1, beginning: .joining(voters))
+        let voter = try cluster.start(2, beginning: .founding(voters))
+        try await eventually {
+            if leader.standing.role != .leader { leader.tick() }
+            return try await leader.status.raft.standing.role == .leader
+        }
+        _ = try await leader.write("first")
+        try await leader.change([.addLearner(Member(learner.id, at: "n1"))])
+        try await eventually {
+            leader.tick()
+            let raft = try await leader.status.raft
+            return raft.peers.allSatisfy {
+                $0.matchIndex == raft.lastIndex && ($0.isRecentlyActive || $0.id == raft.id)
+            }
+        }
+        await group.triggerGracefulShutdown()
+        try await run.value
+        try await eventually { voter.standing.role == .leader }
+        await cluster.stopAll()
+    }
+
     @Test func `a node joins, catches up, votes, and leaves`() async throws {
         try await withCluster(Cluster()) { cluster in
             let leader = try await cluster.leader()
