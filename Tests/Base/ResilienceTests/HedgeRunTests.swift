@@ -150,6 +150,24 @@ import Testing
         #expect(begun.withLock { $0 } == [1])
     }
 
+    @Test func noLaterExtraCallStartsAfterTheDeadline() async throws {
+        hedge.withLock {
+            $0 = Hedge(configuration: Hedge.Configuration(delay: .fixed(.seconds(1)), maxExtraCalls: 2, budget: 1))
+        }
+        fillBudget()
+        let call = Deadline.$current.withValue(Deadline(after: .milliseconds(1_500), from: time.now)) {
+            start([.seconds(3), .seconds(100), .seconds(100)])
+        }
+        try await pass([2])
+        try await eventually { begun.withLock { $0.count } == 2 && time.sleeperCount >= 2 }
+        time.advance(by: .seconds(1))
+        // Give a third call the chance to start before the first one ends.
+        try await Task.sleep(for: .milliseconds(50))
+        time.advance(by: .seconds(1))
+        #expect(try await call.value == 1)
+        #expect(begun.withLock { $0 } == [1, 2])
+    }
+
     @Test func extraCallsAreReported() async throws {
         fillBudget()
         let reported = Locked<[Int]>([])

@@ -8,7 +8,7 @@ extension Locked where State == Hedge {
     /// the other calls are cancelled. If all calls fail, the first failure is thrown. A failure does not start an extra
     /// call; use a retry for that. `run` waits for all of its calls to end, even if they ignore cancellation.
     ///
-    /// No extra call starts once the task is cancelled, or if `Deadline.current` expires before the delay ends.
+    /// No extra call starts once the task is cancelled, or if `Deadline.current` expires before that call is due.
     ///
     /// - Parameters:
     ///   - isFailure: returns true if the callee is at fault (a refused connection, a 5xx), and false for a 4xx.
@@ -42,6 +42,7 @@ extension Locked where State == Hedge {
                 }
                 guard withLock({ call <= $0.configuration.maxExtraCalls }) else { return }
                 let due = start + delay * call
+                if let deadline: Deadline = .current, deadline.expires <= due { return }
                 group.addTask {
                     try? await time.sleep(until: due)
                     return .due
