@@ -159,7 +159,9 @@ struct GobOutput {
     /// Writes `value`, which `GobWriter` encoded, preceded by any type definitions that the stream has not yet sent.
     mutating func append(_ value: ByteBuffer, to output: inout ByteBuffer) {
         let id = value.withCursor { (cursor) throws(GobMalformed) in try cursor.typeID() }
-        if case .success(let id) = id, id >= GobTypes.firstID {
+        if case .success(GobTypes.interface) = id {
+            defineRegistered(to: &output)
+        } else if case .success(let id) = id, id >= GobTypes.firstID {
             if !defined.contains(id), let plan = GobPlan.with(id: id) {
                 define(plan, to: &output)
                 if plan.containsInterface { withInterfaces.insert(id) }

@@ -66,6 +66,12 @@ import Testing
         #expect(throws: EncodingError.self) { try GobWriter.encode(GoInterface(GoSide.Factors(a: 1, b: 2))) }
     }
 
+    @Test func `an interface that is the whole value comes with the definition of its type`() throws {
+        GoInterface.register(GoSide.Circle.self, as: "main.Circle")
+        let value = try GobSamples.roundTrip(GoInterface(GoSide.Circle(radius: 2)))
+        #expect(value.value as? GoSide.Circle == .init(radius: 2))
+    }
+
     /// Encodes its fields in another order than it decodes them.
     private struct Reversed: Codable, Equatable {
         var a: Int, b: String, c: [Int]
