@@ -89,15 +89,17 @@ extension ServiceHost {
     private func perConnection<Server: Sendable>(
         _ services: [RPCService], _ make: @escaping @Sendable ([RPCService]) -> Server
     ) -> @Sendable (any NIOCore.Channel) throws -> Server {
-        guard let mesh = settings.mesh else {
-            guard settings.needsRequestRules else { return { [shared = make(services)] _ in shared } }
-            return { [settings] channel in
-                make(services.map { $0.within(RequestRules(settings: settings, peer: channel.remoteAddress)) })
+        if settings.mesh == nil, !settings.needsRequestRules { return { [shared = make(services)] _ in shared } }
+        return { [settings] channel in
+            var wrapped: [RPCService] = services
+            if settings.needsRequestRules {
+                wrapped = wrapped.map { $0.within(RequestRules(settings: settings, peer: channel.remoteAddress)) }
             }
-        }
-        return { channel in
-            guard let peer = MutualPeer.of(channel) else { throw ChannelError.ioOnClosedChannel }
-            return make(services.map { $0.within(HostMesh.CallGuard(mesh: mesh, peer: peer)) })
+            if let mesh: HostMesh = settings.mesh {
+                guard let peer = MutualPeer.of(channel) else { throw ChannelError.ioOnClosedChannel }
+                wrapped = wrapped.map { $0.within(HostMesh.CallGuard(mesh: mesh, peer: peer)) }
+            }
+            return make(wrapped)
         }
     }
 

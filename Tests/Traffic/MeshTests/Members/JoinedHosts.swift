@@ -17,6 +17,7 @@ import TestSupport
 /// An authority, a `bank` that is in the mesh in its own process, and its callers.
 final class JoinedHosts: Sendable {
     static let who = RPCMethod<String, String>("Bank.Who")
+    static let rules = RPCMethod<String, String>("Bank.Rules")
     static let rob = RPCMethod<String, String>("Bank.Rob", rest: "POST /internal/rob")
 
     let store = EmbeddedStore()
@@ -87,9 +88,13 @@ final class JoinedHosts: Sendable {
     private func bank() -> ServiceHost {
         var settings = HostSettings()
         settings.rpcPort = 0
+        settings.hasMillisecondDates = true
         settings.join(member("bank"))
         let rpc = RPCService("Bank") { service in
             service.on(Self.who) { _ in CallingWorkload.id ?? "nobody" }
+            service.on(Self.rules) { _ in
+                "\(RequestRules.clientAddress?.description ?? "none") \(MillisecondDates.isOn)"
+            }
             service.on(Self.rob) { _ in "robbed" }
         }
         return ServiceHost("bank", store: store, settings: settings, rpc: [rpc]) { router in

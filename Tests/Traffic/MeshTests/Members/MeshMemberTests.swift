@@ -30,6 +30,15 @@ struct MeshMemberTests {
         }
     }
 
+    @Test func `on every protocol a handler has the client's address and the host's date format`() async throws {
+        try await JoinedHosts.run(policy: Self.permissive) { mesh, _ in
+            let teller = try await mesh.client(mesh.member("teller"))
+            for wire in Self.wires {
+                #expect(try await ask(teller, by: wire, JoinedHosts.rules) == "127.0.0.1 true", "\(wire)")
+            }
+        }
+    }
+
     @Test func `on every protocol a handler knows its caller, and plaintext is allowed unless the policy is strict`()
         async throws
     {
