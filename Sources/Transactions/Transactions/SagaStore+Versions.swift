@@ -87,8 +87,13 @@ extension SagaRecord {
         phase = stuckPhase
         self.stuckPhase = nil
         error = nil
-        guard phase == .compensating else { return }
-        // `error` held the failure that started the rollback, until the saga became stuck. Restore it from the steps.
+        restoreRollbackCause()
+    }
+
+    /// Sets a missing `error` of a compensating saga to the failure that started the rollback. That failure is
+    /// overwritten when a saga becomes stuck, so it is looked up in the steps' failed attempts.
+    mutating func restoreRollbackCause() {
+        guard phase == .compensating, error == nil else { return }
         for step in steps {
             guard let failure = step.failedAttempts?.last(where: { !$0.isCompensation }) else { continue }
             error = "\(step.name): \(failure.error)"

@@ -44,6 +44,26 @@ import Testing
         #expect(bench.world.names == ["+a", "+b"], "a saga keeps the steps it began with")
     }
 
+    @Test func aStuckCompensationKeepsItsCauseWhenARestartResumesIt() async throws {
+        let bench = try await Bench()
+        let (first, second) = (bench.coordinator(), bench.coordinator())
+        for coordinator in [first, second] { coordinator.register(bench.world.saga()) }
+        bench.world.fail("c", with: SagaAbort("declined"))
+        bench.world.fail("-b", with: Broken())
+        try await whileRunning(first) {
+            try await first.start(bench.world.saga(), id: "s1", state: Trip())
+            try await eventually { bench.world.names.contains("-b") }
+            try await bench.pass(.zero, whenIdle: first)
+        }
+        try await bench.database.execute(
+            "UPDATE apus_sagas SET stuck_phase = phase, phase = 'stuck', error = 'the state cannot be decoded'")
+        bench.clock.advance(by: .seconds(60))
+        try await whileRunning(second) {
+            try await eventually { try await second.status(of: "s1")?.phase == .compensated }
+        }
+        #expect(try await second.status(of: "s1")?.error == "c: declined")
+    }
+
     @Test func aStateThatDoesNotDecodeIsStuck() async throws {
         struct Other: Codable { let number: Int }
         let bench = try await Bench()
