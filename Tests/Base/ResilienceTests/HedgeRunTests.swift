@@ -159,11 +159,8 @@ import Testing
             start([.seconds(3), .seconds(100), .seconds(100)])
         }
         try await pass([2])
-        try await eventually { begun.withLock { $0.count } == 2 && time.sleeperCount >= 2 }
-        time.advance(by: .seconds(1))
-        // Give a third call the chance to start before the first one ends.
-        try await Task.sleep(for: .milliseconds(50))
-        time.advance(by: .seconds(1))
+        // Only the two calls sleep: there is no timer for a third one.
+        try await pass([2, 2])
         #expect(try await call.value == 1)
         #expect(begun.withLock { $0 } == [1, 2])
     }

@@ -149,7 +149,7 @@ struct LeaseService: Sendable {
 
     private func keepAlive(_ id: Int64, into outbox: StreamOutbox<ByteBuffer>) {
         // Read the header's revision before renewing. Otherwise the lease could be revoked at revision 3, just after
-        // the renewal, and the client could be told that it was still alive at revision 4.
+        // the renewal, and the response could report the lease as still alive at revision 4.
         let header = member.wireHeader(member.view.revision)
         askLeader(.keepAlive(LeaseID(id))) { result in
             switch result {

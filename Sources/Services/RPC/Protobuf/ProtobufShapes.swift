@@ -2,7 +2,7 @@ import ApusPrimitives
 
 /// Computes and caches the protobuf message layouts (`ProtobufShape`) of types.
 struct ProtobufShapes {
-    // `@unchecked Sendable` is safe, because a shape does not change once it is built.
+    // Safe: a shape never changes once it is built, so threads can share this pointer.
     private struct Known: @unchecked Sendable {
         let root: ProtobufField.Pointer
     }
