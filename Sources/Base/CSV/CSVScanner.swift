@@ -23,7 +23,6 @@ struct CSVScanner {
         return 0x0A
     }
 
-    /// Consumes the current line if it is a comment.
     mutating func skipComment() -> Bool {
         guard bytes[offset...].starts(with: "# ".utf8) else { return false }
         while let byte = next(), byte != 0x0A {}

@@ -42,7 +42,6 @@ extension ChannelState where Element: ~Copyable {
         return waiter
     }
 
-    /// Removes a receiver from its queue, if it is still there.
     @inlinable
     mutating func withdrawReceiver(_ node: Node) -> Waiter? {
         guard let waiter = node.pointee.waiter.take() else { return nil }

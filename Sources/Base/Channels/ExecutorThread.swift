@@ -6,7 +6,6 @@
     internal import Darwin
 #endif
 
-/// The executor's interface to POSIX threads.
 enum ExecutorThread {
     private static let workerKey: pthread_key_t = {
         var key = pthread_key_t()
@@ -18,14 +17,12 @@ enum ExecutorThread {
         pthread_getspecific(workerKey).map { Unmanaged<ExecutorWorker>.fromOpaque($0).takeUnretainedValue() }
     }
 
-    /// Clears the worker of the current thread.
     static func leave() {
         pthread_setspecific(workerKey, nil)
     }
 
     static var cores: Int { max(1, sysconf(Int32(_SC_NPROCESSORS_ONLN))) }
 
-    /// Starts a thread that runs the worker to its end.
     static func start(_ worker: ExecutorWorker) {
         let context = Unmanaged.passRetained(worker).toOpaque()
         #if canImport(Darwin)

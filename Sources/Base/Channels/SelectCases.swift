@@ -100,7 +100,6 @@ extension SelectCases where Self: ~Copyable {
     }
 }
 
-/// The synchronous or async handler of a case.
 @usableFromInline
 enum SelectHandler<Input: ~Copyable, Output> {
     case atOnce((consuming sending Input) throws -> Output)

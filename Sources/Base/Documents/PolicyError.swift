@@ -1,4 +1,3 @@
-/// The validation errors of policy files.
 package struct PolicyError: Error, Hashable, CustomStringConvertible {
     /// Each like `gateway.yaml:4: routes[0].to: …`.
     package let problems: [String]

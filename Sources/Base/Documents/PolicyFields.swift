@@ -18,7 +18,6 @@ package final class PolicyFields {
         try refuseOthers()
     }
 
-    /// Nil if the member is absent or null.
     package subscript(name: String) -> PolicyNode? {
         asked.insert(name)
         return entries.first { $0.name == name && !$0.node.isNull }?.node
@@ -33,7 +32,6 @@ package final class PolicyFields {
         throw node.error("'\(name)' is missing" + (found.isEmpty ? "" : " (found: \(found))"))
     }
 
-    /// Empty if the member is absent.
     package func list(_ name: String) throws -> [PolicyNode] { try self[name]?.list() ?? [] }
 
     /// Accepts members that have no effect on traffic.

@@ -1,6 +1,5 @@
 import Foundation
 
-/// The content of one policy file.
 package struct PolicyText: Hashable, Sendable {
     private static let maxFiles = 1_000
 

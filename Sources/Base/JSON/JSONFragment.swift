@@ -23,7 +23,6 @@ package struct JSONFragment: Sendable {
         bytes = try JSONCoding.encodeQuickly(value)[...]
     }
 
-    /// - Returns: nil if `JSONScanner` rejects the text.
     package init?(checking text: String) {
         let bytes = Array(text.utf8)
         guard (try? JSONScanner.check(bytes)) != nil else { return nil }

@@ -10,7 +10,6 @@ package struct PathKey: CodingKey {
 }
 
 extension DecodingError {
-    /// Returns a type mismatch without a path.
     package static func misfit(_ type: any Any.Type) -> DecodingError {
         .typeMismatch(type, .init(codingPath: [], debugDescription: "another kind of value"))
     }

@@ -15,7 +15,6 @@ extension LinearRegex {
             .map { String(decoding: $0, as: UTF8.self) }
     }
 
-    /// Whether any part of the text matches.
     package func isFound(in text: String) -> Bool { slots(in: Array(text.utf8), from: 0, isWhole: false) != nil }
 
     /// The limit on an expansion. It exceeds what any caller accepts, so callers reject a truncated result.

@@ -50,7 +50,6 @@ package struct PathReadings: Sendable {
         return result
     }
 
-    /// Splits a path at slashes and backslashes.
     package static func segments(_ path: [UInt8]) -> [ArraySlice<UInt8>] {
         path.dropFirst().split(omittingEmptySubsequences: false) { $0 == .slash || $0 == .backslash }
     }

@@ -24,7 +24,6 @@ package final class BlockingQueue: Sendable {
         waiting = Locked([Int](repeating: 0, count: count))
     }
 
-    /// The number of running and waiting jobs in all lanes.
     var count: Int { waiting.withLock { $0.reduce(0, +) } }
 
     /// Runs `body` on a lane. It is skipped if the caller is cancelled before it starts.

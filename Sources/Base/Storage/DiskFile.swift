@@ -111,7 +111,6 @@ package final class DiskFile: Sendable {
         return true
     }
 
-    /// Blocks until it has a shared or an exclusive lock.
     func waitForLock(shared: Bool) throws(DiskError) {
         while flock(descriptor, shared ? LOCK_SH : LOCK_EX) != 0 {
             guard errno == EINTR else { throw failure("lock", errno) }

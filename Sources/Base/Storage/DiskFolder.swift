@@ -67,7 +67,6 @@ package struct DiskFolder: Sendable {
         }
     }
 
-    /// Returns the names of the directory's entries, sorted.
     package func names() throws(DiskError) -> [String] {
         do {
             return try FileManager.default.contentsOfDirectory(atPath: path).sorted()

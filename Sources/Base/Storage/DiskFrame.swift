@@ -15,7 +15,6 @@ package enum DiskFrame {
         package var checksum: UInt32
         package var index: UInt32
 
-        /// The length including the header and the padding.
         package var frameBytes: Int {
             (headerBytes + length + alignment - 1) / alignment * alignment
         }
@@ -39,7 +38,6 @@ package enum DiskFrame {
         encode(payload, index: .random(in: 1 << 31..<1 << 32))
     }
 
-    /// Returns nil unless the bytes begin with a valid header.
     package static func header(of bytes: ArraySlice<UInt8>) -> Header? {
         var reader = ByteReader(bytes)
         guard let length = try? reader.read(UInt32.self), let checksum = try? reader.read(UInt32.self),

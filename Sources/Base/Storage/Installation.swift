@@ -8,7 +8,6 @@
 /// To go on without a part, the operator creates the empty file `<part>.afresh`, which the next `record` of that part
 /// consumes. `installation.afresh` does the same for the record itself.
 package struct Installation: Sendable {
-    /// The name of the record.
     package static let recordName = "installation"
     /// The name of the file with the ID, which shows that there was a record, and which one. It is rewritten if it is lost.
     package static let idName = "installation.id"
@@ -99,7 +98,6 @@ package struct Installation: Sendable {
         try change()
     }
 
-    /// Forgets files and removes them.
     package func remove(_ names: [String]) throws(DiskError) {
         try forget(names) { () throws(DiskError) in
             for name in names { try folder.remove(name) }

@@ -17,7 +17,6 @@ struct Blowfish: ~Copyable {
         state.deallocate()
     }
 
-    /// Mixes a key into the state, and with it a salt, if there is one.
     func expand(key: [UInt8], salt: [UInt8] = []) {
         var position = 0
         for index in 0..<Self.boxes { state[index] ^= Self.word(of: key, &position) }

@@ -19,7 +19,6 @@ public struct ConfigGrant: Hashable, Codable, Sendable {
     public var permissions: [String: Set<ConfigPermission>] = [:]
 }
 
-/// The stored access control list.
 struct AccessList: Codable, Sendable {
     static let key = Bytes(ConfigLayout.root + ".access")
     static let everywhere = "*"

@@ -44,7 +44,6 @@ public struct ConfigError: Error, Hashable, Sendable, CustomStringConvertible {
         Self(.invalid, message, line: line, key: key)
     }
 
-    /// Calls a document parser, and rethrows its error as `.invalid`.
     static func rethrowing<Value>(_ read: (String) throws(DocumentError) -> Value, _ text: String) throws(Self) -> Value
     {
         do { return try read(text) } catch { throw invalid(error.message, line: error.line) }

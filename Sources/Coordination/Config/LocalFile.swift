@@ -2,7 +2,6 @@ package import ApusCoordination
 import ApusText
 import Foundation
 
-/// Settings files on this machine.
 package enum LocalFile {
     /// - Parameter path: `-` is the standard input.
     package static func text(at path: String, format: ConfigFormat) throws(ConfigError) -> String {

@@ -17,7 +17,6 @@ package struct BreakingMigrations: Codable, Equatable, Sendable {
         self.labels = labels
     }
 
-    /// Returns the breaking migrations of all applications.
     package static func all(in store: any CoordinationStore) async throws -> [BreakingMigrations] {
         try await store.list(prefix: keyPrefix).kvs.compactMap {
             try? JSONDecoder().decode(Self.self, from: Data($0.value.array))
@@ -30,7 +29,6 @@ package struct BreakingMigrations: Codable, Equatable, Sendable {
         _ = try await store.put(key, Bytes(try JSONEncoder().encode(self)))
     }
 
-    /// Returns whether a deployed service is named after the application or the component.
     package func concerns(_ service: String) -> Bool {
         [application, component, "\(application)-\(component)"].contains(service)
     }

@@ -39,7 +39,6 @@ package final class VisibleState: Sendable {
         return result
     }
 
-    /// Replaces the state, and wakes the watchers.
     package func publish(_ store: KVStore) {
         let woken = state.withLock { state in
             state.store = store
@@ -74,7 +73,6 @@ package final class VisibleState: Sendable {
         consumer?.resume(returning: .unknown)
     }
 
-    /// Waits for the next changes of a watcher.
     func nextBatch(for id: WatcherID) async throws -> WatchBatch {
         while true {
             switch try await nextOutput(for: id) {

@@ -45,6 +45,5 @@ extension KVStore {
 }
 
 extension Point {
-    /// The greatest point less than this one.
     var predecessor: Point { sub > 0 ? Point(main: main, sub: sub - 1) : .end(of: main - 1) }
 }

@@ -1,6 +1,5 @@
 public import ApusPrimitives
 
-/// A key that is attached to a lease.
 struct Attachment: Comparable, Sendable {
     let lease: LeaseID
     let key: Bytes
@@ -10,7 +9,6 @@ struct Attachment: Comparable, Sendable {
     }
 }
 
-/// When a lease ends.
 struct Expiry: Comparable, Sendable {
     let time: MonotonicTime
     let lease: LeaseID

@@ -1,5 +1,4 @@
 extension PersistentMap {
-    /// Returns the number of keys less than `key`.
     func count(below key: Key) -> Int {
         var node = root
         var rank = 0

@@ -84,7 +84,6 @@ struct CassandraAddress: Sendable {
 }
 
 extension StringProtocol {
-    /// Whether this is a valid name for a keyspace or a table.
     var isCQLName: Bool {
         (1...48).contains(count) && allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "_") }
     }

@@ -45,7 +45,6 @@ public enum Consistency: Hashable, Sendable {
         if case .readYourWrites(let token) = self { token } else { SessionToken() }
     }
 
-    /// Whether a replica of this staleness is within the bound, if there is one.
     func admits(_ staleness: Duration?) -> Bool {
         guard case .boundedStaleness(let bound) = self else { return true }
         return staleness.map { $0 <= bound } ?? false

@@ -1,4 +1,3 @@
-/// The keyword that a statement begins with.
 package struct FirstWord {
     private static let usual = ["SELECT", "UPDATE", "INSERT", "DELETE"]
 

@@ -22,7 +22,6 @@ enum EdgeMetrics {
         } while (try? await Task.sleep(for: interval)) != nil
     }
 
-    /// Runs `store`, and counts its reports as accepted or rejected.
     static func counting(_ reports: Int, _ store: () async throws -> Void) async throws {
         var outcome: String = "rejected"
         defer { Counter(label: "apus_edge_reports_total", dimensions: [("outcome", outcome)]).increment(by: reports) }

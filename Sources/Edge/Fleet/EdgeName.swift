@@ -1,4 +1,3 @@
-/// The rules for names and keys.
 package enum EdgeName {
     package static let maxNameBytes = 63
     package static let maxKeyBytes = 256

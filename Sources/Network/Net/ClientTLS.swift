@@ -1,7 +1,6 @@
 import Foundation
 package import NIOSSL
 
-/// The TLS settings of a client, with certificates and key in PEM files.
 package struct ClientTLS: Sendable {
     package enum File: Sendable { case authority, certificate, key }
 

@@ -17,7 +17,6 @@ package struct PEMFile {
     /// The labels of its blocks: CERTIFICATE, EC PRIVATE KEY.
     private let kinds: [String]
 
-    /// - Throws: `Unusable` for a file that cannot be read.
     package init(_ path: String) throws(Unusable) {
         guard let data = try? TextFile.bytes(at: path, maxBytes: Self.maxBytes) else {
             let reason =

@@ -10,7 +10,6 @@ import NIOHTTP1
 import NIOSSL
 import SwiftProtobuf
 
-/// The host and port of a collector's URL.
 struct OTLPAddress {
     let host: String
     let port: Int

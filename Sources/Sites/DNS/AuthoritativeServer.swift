@@ -51,7 +51,6 @@ package final class AuthoritativeServer: Service {
         }
     }
 
-    /// Starts a reload, and ignores its result.
     @available(*, deprecated, message: "use reload()")
     package func requestReload() { Task { try? await reload() } }
 

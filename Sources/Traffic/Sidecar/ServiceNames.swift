@@ -8,7 +8,6 @@ import NIOCore
 
 /// Resolves a host that the service calls to a registered service, one of its instances, or an external host.
 final class ServiceNames: Sendable {
-    /// The maximum size of `known`.
     static let maxKnown = 10_000
     private static let clusterSuffixes = [".svc.cluster.local", ".svc"]
 

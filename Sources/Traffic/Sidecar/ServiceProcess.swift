@@ -57,7 +57,6 @@ struct ServiceProcess {
     }
 }
 
-/// The Unix user of a service.
 struct ServiceUser {
     let id: uid_t
     private let group: gid_t

@@ -90,7 +90,6 @@ extension PolicyGuard {
 }
 
 extension InboundVerdict {
-    /// Returns nil if the verdict is pending.
     fileprivate init?(_ verdict: MeshVerdict, on request: MeshRequest, by policy: PolicyGuard) {
         switch verdict {
         case .pending: return nil

@@ -1,6 +1,5 @@
 import ApusGateway
 
-/// The settings of a sidecar: its service and its listeners.
 package struct SidecarSettings: Sendable {
     /// The protocol of the service's port.
     package enum Wire: String, CaseIterable, Sendable {

@@ -11,7 +11,6 @@ public import ServiceLifecycle
 ///
 ///     host.add(broker, ConfigBusListener(host.config, broker: broker, logger: host.logger))
 public final class ConfigBusListener: Service {
-    /// The timeout for a relay's response.
     private static let responseTimeout = Duration.seconds(3)
     /// The interval of the requests that check whether a relay is still there.
     private static let checkInterval = Duration.seconds(30)

@@ -56,7 +56,6 @@ extension Participant where Request: Encodable {
     }
 }
 
-/// An HTTP call to a participant.
 struct HTTPCall {
     struct Target {
         let url: String

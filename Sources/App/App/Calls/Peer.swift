@@ -84,7 +84,6 @@ public struct Peer: Sendable {
     public var partitions: (numbers: [Int], isComplete: Bool) { routing?.directory.partitions(of: name) ?? ([], false) }
 }
 
-/// Carries calls between components.
 package protocol PeerTransport: Sendable {
     func call<Input, Output>(_ method: RPCMethod<Input, Output>, _ input: Input, at component: String) async throws
         -> Output

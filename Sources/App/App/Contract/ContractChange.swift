@@ -1,4 +1,3 @@
-/// One difference between two contracts.
 package struct ContractChange: Hashable, Sendable {
     /// Whether both versions can run side by side, and either can follow the other.
     package let isCompatible: Bool

@@ -51,7 +51,6 @@ extension ComponentDatabase {
 extension AppRuntime {
     private static let schemaInterval: Duration = .seconds(2)
 
-    /// The first database of each component in this process, with the component's name.
     var mainDatabases: [(component: String, database: ComponentDatabase)] {
         layout.schemas.compactMap { schema in data.databases(of: schema.name).first.map { (schema.name, $0) } }
     }

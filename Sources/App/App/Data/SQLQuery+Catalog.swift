@@ -4,7 +4,6 @@ extension SQLQuery.StringInterpolation {
         appendInterpolation(SQLQuery(stringLiteral: text))
     }
 
-    /// Appends any name as a quoted identifier.
     mutating func appendInterpolation(quoted name: String) { appendInterpolation(quoted: [name]) }
 
     mutating func appendInterpolation(quoted names: [String]) {
@@ -25,6 +24,5 @@ extension SQLQuery {
 }
 
 extension SQLConnection {
-    /// Returns the first column of each row.
     func strings(_ statement: SQLQuery) throws -> [String] { try query(statement).map { try $0.decode(at: 0) } }
 }

@@ -127,7 +127,6 @@ extension StoredDatabase {
         return required + lists.joined().filter { seen.insert($0.historyRow).inserted }
     }
 
-    /// Returns the group and the name of each applied migration.
     func history(_ connection: any SQLConnection) throws -> [[String]] {
         guard try tables(connection).contains("apus_migrations") else { return [] }
         return try connection.query(#"SELECT "group", name FROM apus_migrations ORDER BY 1, position"#).map {

@@ -35,7 +35,6 @@ public final class StoredDatabase: Sendable, CustomStringConvertible {
         try await self.init(schema, shard: shard, of: layout, at: location, for: .maintenance)
     }
 
-    /// - Parameter creates: whether a missing file is created.
     init(
         _ schema: DatabaseSchema, shard: Int = 1, of layout: DataLayout, at location: DataLocation,
         for purpose: Purpose,
@@ -168,7 +167,6 @@ public final class StoredDatabase: Sendable, CustomStringConvertible {
 
     func isVacant() async throws -> Bool { try await database.read { try self.isVacant($0) } }
 
-    /// Opens or creates the same schema and shard at another location.
     func counterpart(at location: DataLocation) async throws -> StoredDatabase {
         try await StoredDatabase(schema, shard: shard, of: layout, at: location, for: .maintenance, creates: true)
     }

@@ -1,6 +1,5 @@
 import ApusObservability
 
-/// Helpers for the templates of manifests.
 enum ManifestText {
     /// Returns a double-quoted string, which YAML never reads as a Boolean or a number.
     static func quoted(_ text: String) -> String { JSONText.quoted(text) }

@@ -21,7 +21,6 @@ extension DataLayout {
         return schema
     }
 
-    /// Returns the control database of a partition, followed by those of its components.
     func schemas(ofPartition number: Int) -> [DatabaseSchema] {
         ([controlSchema] + partitionedSchemas).map { $0.inPartition(number) }
     }

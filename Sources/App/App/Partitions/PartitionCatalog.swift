@@ -45,7 +45,6 @@ struct PartitionCatalog: Codable, Sendable, Equatable {
         return true
     }
 
-    /// Returns whether this is a later version of the same installation's catalog.
     func succeeds(_ other: PartitionCatalog) -> Bool { identity == other.identity && version > other.version }
 
     /// Stores this version unchanged, whatever the table has.

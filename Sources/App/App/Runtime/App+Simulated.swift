@@ -8,7 +8,6 @@ package import ServiceLifecycle
 package protocol SimulatedEngines: AnyObject, Sendable {
     /// Connects the current process to the control plane.
     func connectStore() -> any CoordinationStore & Service
-    /// Connects the current process to the broker.
     func connectBroker() -> any MessageBroker & Service
     /// Makes a call to a peer or an outside system, and notes where it comes from.
     func calling<Output>(with input: some Sendable, _ call: () async throws -> Output) async throws -> Output

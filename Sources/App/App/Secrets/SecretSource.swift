@@ -5,7 +5,6 @@ import Foundation
 package struct SecretSource: Sendable, Equatable {
     static let maxBytes: Int = 64 * 1024
     static let keyBytes: Int = 32
-    /// The values that the current test has given.
     @TaskLocal package static var testValues: [Secret: String] = [:]
 
     /// Nil stands for the environment of this process.
@@ -36,7 +35,6 @@ package struct SecretSource: Sendable, Equatable {
         return value
     }
 
-    /// Returns a key that is written in Base64.
     func key(_ name: String) throws(AppError) -> [UInt8]? {
         guard let text = try text(name) else { return nil }
         guard let key = Data(base64Encoded: text.filter { !$0.isWhitespace }), key.count == Self.keyBytes else {

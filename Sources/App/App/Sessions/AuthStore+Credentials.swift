@@ -41,7 +41,6 @@ extension AuthStore {
         ).isEmpty
     }
 
-    /// Returns the IDs of a user's ended sessions that are not published yet.
     func unpublishedRevocations(of userID: String) async throws -> [String] {
         try await database.query(
             "SELECT id FROM sessions WHERE user_id = \(userID) AND is_published = 0 AND revoked_at IS NOT NULL",

@@ -36,7 +36,6 @@ final class CallScript: Sendable {
         crashes.withLock { $0.append(crash) }
     }
 
-    /// Removes the first crash that is planned after this call, and returns its component.
     func takeCrash<Input, Output>(after method: RPCMethod<Input, Output>, _ input: Input) -> String? {
         crashes.withLock { crashes in
             let index = crashes.firstIndex { $0.method == method.signature.name && $0.matches(input) }

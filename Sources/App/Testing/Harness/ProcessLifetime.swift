@@ -22,7 +22,6 @@ final class ProcessLifetime: Sendable {
 
     var isAlive: Bool { state.withLock { $0.isAlive } }
 
-    /// Throws `CancellationError` after `end`.
     func check() throws {
         guard isAlive else { throw CancellationError() }
     }

@@ -17,7 +17,6 @@ struct ReadWriteState<Waiter> {
         return true
     }
 
-    /// Returns nil if the lock is acquired immediately.
     mutating func lock(_ access: Access, _ waiter: Waiter) -> Ticket? {
         tryLock(access) ? nil : waiters.join((access, waiter))
     }

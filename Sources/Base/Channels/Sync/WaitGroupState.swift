@@ -16,7 +16,6 @@ struct WaitGroupState<Waiter> {
         return .counted(sum == 0 ? waiters.popAll() : [])
     }
 
-    /// Returns nil if the count is already zero.
     mutating func wait(_ waiter: Waiter) -> Ticket? {
         count == 0 ? nil : waiters.join(waiter)
     }

@@ -80,7 +80,6 @@ public struct TimeSource: Sendable {
         }
     }
 
-    /// An alarm that has been set.
     package struct Alarm: Sendable {
         fileprivate enum Kind {
             case shared(Alarms, Alarms.Alarm)

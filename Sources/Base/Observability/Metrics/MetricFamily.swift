@@ -20,7 +20,6 @@ struct MetricFamily {
         return new
     }
 
-    /// Returns whether the series belonged to this family.
     mutating func remove(_ gone: MetricSeries) -> Bool {
         guard series[gone.labels] === gone else { return false }
         series[gone.labels] = nil

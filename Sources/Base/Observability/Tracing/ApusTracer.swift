@@ -6,7 +6,6 @@ public import Tracing
 ///
 /// A running `TelemetryExporter` makes it the process's tracer, unless that has another one.
 public struct ApusTracer: Tracer {
-    /// A span in an `InstrumentationContext`.
     struct Entry: InstrumentationContextKey, Equatable {
         typealias Value = Entry
 

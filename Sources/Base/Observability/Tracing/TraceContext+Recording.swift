@@ -37,7 +37,6 @@ extension TraceContext {
     /// The service that the current task works for; nil for the process as a whole.
     package static var activeOrigin: SharedOrigin? { current?.origin ?? SharedOrigin.current }
 
-    /// A child of the active span, or the first span of a trace.
     package static func next() -> TraceContext { active?.child() ?? root() }
 
     /// Ends this span.

@@ -41,7 +41,6 @@ extension Request {
         HTTPField.Name(name).flatMap { headers[$0] }?.unlessEmpty
     }
 
-    /// The rest of `Authorization`, if it has this scheme.
     func credentials(scheme: String) -> String? {
         let words = headers[.authorization]?.split(separator: " ", maxSplits: 1) ?? []
         return words.count == 2 && words[0].lowercased() == scheme.lowercased() ? String(words[1]) : nil

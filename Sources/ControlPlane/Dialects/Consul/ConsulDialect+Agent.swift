@@ -53,7 +53,6 @@ extension ConsulDialect {
         }
     }
 
-    /// Reads the fields `Check` and `Checks`.
     static func checkDefinitions(in fields: LooseFields) throws -> [LooseFields] {
         let definitions = try ([fields.object("Check")] + fields.objects("Checks")).filter(\.isSet)
         guard definitions.count <= Registration.maximumChecks else {
@@ -128,7 +127,6 @@ extension ConsulDialect {
 }
 
 extension [JSONValue] {
-    /// Returns an object that maps each element's value of `member` to the element.
     func keyed(by member: String) -> JSONValue {
         .object(Dictionary(map { ($0[member].stringValue ?? "", $0) }) { first, _ in first })
     }

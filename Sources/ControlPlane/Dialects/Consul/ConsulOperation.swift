@@ -23,7 +23,6 @@ struct ConsulOperation: Sendable {
     var index: Int64 = 0
     var session = ""
 
-    /// The ranges that the operation must read.
     var reads: [KeyRange] {
         let entry = ConsulKeys.entries + key
         switch verb {

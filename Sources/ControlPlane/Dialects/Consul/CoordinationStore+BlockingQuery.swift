@@ -3,7 +3,6 @@ import ApusKV
 import ApusPrimitives
 
 extension CoordinationStore {
-    /// Reads several ranges at one revision.
     func snapshot(of ranges: [KeyRange]) async throws -> (found: [[KeyValue]], revision: Revision) {
         let response = try await txn(TxnRequest(success: ranges.map { .range(RangeRequest($0)) }))
         return (response.responses.map { if case .range(let range) = $0 { range.kvs } else { [] } }, response.revision)

@@ -17,17 +17,14 @@ extension JSONValue {
 
     var text: String { String(decoding: bytes, as: UTF8.self) }
 
-    /// Empty for anything but an object.
     var members: [String: JSONValue] {
         if case .object(let members) = self { members } else { [:] }
     }
 
-    /// Empty for anything but an array.
     var elements: [JSONValue] {
         if case .array(let elements) = self { elements } else { [] }
     }
 
-    /// A string, a number or a Boolean as text.
     var scalarText: String? {
         switch self {
         case .string(let text): text

@@ -37,7 +37,6 @@ struct SpringDirectory {
             + splits.filter { $0.environment != ConfigScope.standard }
     }
 
-    /// Splits a path before the dot of its extension.
     static func split(_ file: String) -> (stem: String, suffix: String) {
         guard let dot = file.lastIndex(of: "."), !file[dot...].contains("/") else { return (file, "") }
         return (String(file[..<dot]), String(file[dot...]))

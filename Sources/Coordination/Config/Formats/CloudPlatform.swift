@@ -34,7 +34,6 @@ extension ConfigItem {
     /// Whether the value is the `CloudPlatform` to which a document is restricted.
     var isPlatformCondition: Bool { !value.isEmpty && Self.platformKeys.contains(key) }
 
-    /// Whether the item restricts its document to some profiles or to a platform.
     var isCondition: Bool { isProfileCondition || isPlatformCondition }
 
     private static let platformKeys: [String] = ["on-cloud-platform", "onCloudPlatform", "on_cloud_platform"].map {

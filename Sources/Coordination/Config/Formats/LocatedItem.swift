@@ -1,13 +1,11 @@
 import ApusCoordination
 
-/// An item, and where it is in its file.
 struct LocatedItem {
     var item: ConfigItem
     var lines: ClosedRange<Int>
 }
 
 extension ConfigNode {
-    /// Returns the leaves of a document as items.
     func flattened() throws(ConfigError) -> [LocatedItem] {
         if case .scalar(_, let kind) = content, kind != .null {
             throw .invalid("expected keys with values (key: value), found a single value", line: line)

@@ -61,7 +61,6 @@ extension ConfigCenter {
     }
 }
 
-/// All settings at one moment.
 struct ConfigCenterSnapshot: ConfigSnapshot {
     let providerName: String
     let values: [String: SettingValue]

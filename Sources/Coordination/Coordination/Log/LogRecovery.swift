@@ -4,7 +4,6 @@ import ApusStorage
 
 /// Recovers a store from its directory: loads the snapshot, then replays the log after it.
 struct LogRecovery {
-    /// The recovered store, and the position at which appends continue.
     struct Outcome {
         var store: KVStore
         var nextIndex: UInt64

@@ -48,6 +48,5 @@ extension ServiceInstance {
     /// The partition that the instance serves; nil unless `metadata` has a valid label. Every access parses it.
     public var partition: PartitionLabel? { PartitionLabel(metadata) }
 
-    /// Whether the instance serves a partition that this process owns.
     package var isInLocalPartition: Bool { metadata[PartitionLabel.processKey] == PartitionLabel.process }
 }

@@ -1,7 +1,6 @@
 public import ApusEtcdAPI
 import ApusGRPC
 
-/// The lease service.
 extension EtcdClient {
     /// Grants a lease. A request without an ID may be retried after a lost response; the orphaned lease expires.
     public func leaseGrant(_ request: EtcdLeaseGrantRequest) async throws -> EtcdLeaseGrantResponse {

@@ -11,7 +11,6 @@ struct EtcdMethod: Sendable {
 
     let path: String
     let effect: Effect
-    /// Whether the member needs a leader to respond.
     let needsLeader: Bool
 
     private init(_ service: String, _ name: String, _ effect: Effect, needsLeader: Bool = true) {

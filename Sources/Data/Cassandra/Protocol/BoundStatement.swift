@@ -9,7 +9,6 @@ struct PreparedStatement: Hashable, Sendable {
     let partitionKey: [Int]
 }
 
-/// A statement with its encoded values.
 struct BoundStatement: Sendable {
     let statement: CQLStatement
     /// Nil for a statement without values, which is sent as text.

@@ -23,7 +23,6 @@ final class RedisDialer: Sendable {
         tls = try address.tls?.context()
     }
 
-    /// The deadline of a command that starts now.
     var deadline: MonotonicTime { TimeSource.continuous.now() + settings.timeout }
 
     /// - Throws: `RedisError`, `CancellationError`.

@@ -28,7 +28,6 @@ extension SQLiteDatabase: CrashStoring {
     package var crashStorage: CrashStorage? { path.map { .file($0 + "-crashes") } }
 }
 
-/// The storage of a `CrashLog`'s records.
 package enum CrashStorage: CrashStoring {
     /// One JSON object on each line. SQLite needs it, because the trapped thread may be its only writer.
     case file(String)

@@ -21,7 +21,6 @@ package struct MigrationHistory: Sendable {
     /// The labels of the migrations after which the program that had run before could no longer start.
     package var breakingUpgrades: [String] { applied.filter { $0.details?.excludesPredecessor == true }.map(\.label) }
 
-    /// Returns the applied migrations that are not among `migrations`.
     package func unknown(to migrations: [SQLMigration]) -> [AppliedMigration] {
         applied.filter { record in !migrations.contains(where: record.matches) }
     }

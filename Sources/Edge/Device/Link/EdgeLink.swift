@@ -7,7 +7,6 @@ import NIOSSL
 
 /// One connection to the next tier, which multiplexes concurrent calls.
 package final class EdgeLink: Sendable {
-    /// Opens connections for one credential.
     package struct Dialer: Sendable {
         private let credential: EdgeCredential
         private let tls: NIOSSLContext

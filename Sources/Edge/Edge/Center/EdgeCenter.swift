@@ -25,7 +25,6 @@ public final class EdgeCenter: Service {
     let ledger: FleetLedger
     let revocations: StoredValue<RevocationList>
     let reports: ReportLog
-    /// Allows one training run at a time.
     let training = Semaphore(permits: 1)
     /// The sizes of the canary group and of the rest, counted before this center sent the canary model to any node.
     let enrolled = Locked((running: 0, trial: 0, rest: 0))

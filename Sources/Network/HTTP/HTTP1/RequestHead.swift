@@ -1,7 +1,6 @@
 import ApusText
 public import NIOCore
 
-/// How long a message's body is.
 package enum BodyLength: Hashable, Sendable {
     case none
     case bytes(Int)

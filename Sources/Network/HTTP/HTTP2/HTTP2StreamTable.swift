@@ -25,7 +25,6 @@ struct HTTP2StreamTable: ~Copyable {
         @inline(__always) _modify { yield &slots[Int(slot)] }
     }
 
-    /// The slot of the open stream with this number.
     @inline(__always)
     func slot(of id: UInt32) -> Int32? {
         guard !index.isEmpty else { return nil }

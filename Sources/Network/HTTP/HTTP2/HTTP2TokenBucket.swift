@@ -10,7 +10,6 @@ struct HTTP2TokenBucket: Sendable {
         filled = now
     }
 
-    /// Takes a token, or returns false if none is left.
     @inline(__always)
     mutating func take(now: Int64) -> Bool {
         if tokens < rate.burst, now > filled { refill(now) }

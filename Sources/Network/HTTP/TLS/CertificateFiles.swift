@@ -37,7 +37,6 @@ package final class CertificateFiles: Sendable {
     private let logger: Logger
     private let state: Locked<State>
 
-    /// - Throws: if the files are unreadable or invalid.
     package init(certificate: String, key: String, logger: Logger = Logger(label: "apus.server")) throws {
         self.logger = logger
         self.certificate = certificate

@@ -7,7 +7,6 @@ package import NIOSSL
 /// Terminates TLS for a listener. Clients of the same kind share one context, and with it the keys of session tickets: a
 /// session is resumed on any event loop, and across the renewal of a certificate.
 package final class TLSFront: Sendable {
-    /// The state of one certificate.
     package struct Status: Sendable {
         package let file: String
         package let isAutomatic: Bool

@@ -43,7 +43,6 @@ public final class PublishedKeys: Sendable {
         (limits, self.time, self.ask) = (Limits(), time, ask)
     }
 
-    /// - Parameter timeout: the time limit of a fetch.
     package init(timeout: Duration, time: TimeSource, ask: @escaping @Sendable () async throws -> JSONWebKeySet) {
         (limits, self.time, self.ask) = (Limits(timeout: timeout), time, ask)
     }

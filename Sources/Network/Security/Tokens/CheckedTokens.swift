@@ -1,7 +1,6 @@
 import ApusPrimitives
 import Crypto
 
-/// A cache of tokens whose signature has been verified.
 package struct CheckedTokens<Entry: Sendable>: Sendable {
     /// The total token length at which the cache is cleared. Each token then needs one more verification.
     private let maxBytes: Int

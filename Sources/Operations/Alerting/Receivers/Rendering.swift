@@ -1,7 +1,6 @@
 import ApusJSON
 import Logging
 
-/// A field of a receiver that is a template.
 struct FieldTemplate: Sendable {
     /// Nil for a field that is neither set nor has a default.
     let template: Result<GoTemplate, TemplateValue.Failure>?

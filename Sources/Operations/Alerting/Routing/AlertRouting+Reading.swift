@@ -76,7 +76,6 @@ extension AlertRouting.Route {
 }
 
 extension PolicyNode {
-    /// Returns the entry that this node names.
     fileprivate func entry<Value>(in table: [String: Value], kind: String) throws -> Value {
         let name: String = try string()
         guard let value = table[name] else {

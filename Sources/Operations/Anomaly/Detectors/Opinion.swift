@@ -1,4 +1,3 @@
-/// One detector's assessment of a sample.
 struct Opinion {
     /// The sum of the novelties of the detector's signals; 0 if nothing is new.
     let evidence: Double

@@ -6,7 +6,6 @@ struct CoveredRanges: Sendable {
     private var ranges = InlineArray<9, (low: Double, high: Double)>(repeating: (0, 0))
     private(set) var count = 0
 
-    /// Returns the minimum and maximum of the covered values and `value`.
     func extent(with value: Double) -> (low: Double, high: Double) {
         count == 0 ? (value, value) : (min(value, ranges[0].low), max(value, ranges[count - 1].high))
     }

@@ -7,7 +7,6 @@ import HTTPTypes
 import Hummingbird
 import NIOCore
 
-/// The principal of a request, and its permissions.
 struct Principal: Sendable {
     /// Nil without a valid token.
     var holder: String?

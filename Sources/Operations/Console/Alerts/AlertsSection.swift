@@ -99,7 +99,6 @@ extension Alert {
 }
 
 extension AlertService {
-    /// Nil while nothing fires.
     func firingCard() -> HTML? {
         let firing = alerts.filter { $0.state == .firing }
         guard !firing.isEmpty else { return nil }

@@ -9,7 +9,6 @@ extension HTML {
         text.utf8.count > maxInlineBytes || text.lineCount > 1 ? "<pre>\(text)</pre>" : "<code>\(text)</code>"
     }
 
-    /// Returns the non-empty `fields`, followed by the attributes.
     static func fields(_ fields: KeyValuePairs<String, String>, _ attributes: [TelemetryAttribute]) -> HTML {
         let own: [(String, HTML)] = fields.filter { !$0.value.isEmpty }.map { ($0.key, verbatim($0.value)) }
         let all: [(String, HTML)] = own + attributes.map { ($0.key, verbatim($0.value.description)) }
@@ -31,7 +30,6 @@ extension String {
         return lines
     }
 
-    /// The number of lines that are not empty.
     var lineCount: Int { utf8.split(separator: 0x0A).count }
 
     /// Returns a summary on one line: the first line, and for a Python traceback also the last, which names the exception.

@@ -29,7 +29,6 @@ struct PartitionedService {
         }
     }
 
-    /// The slots that no serving instance announces.
     var unservedSlots: RangeSet<Int> {
         let served: Set<Int> = Set(members.filter(\.isServing).flatMap(\.label.slots))
         return (0..<PartitionRoute.slotCount).indices { !served.contains($0) }

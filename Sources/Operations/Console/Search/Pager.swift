@@ -1,6 +1,5 @@
 import ApusJSON
 
-/// Splits results into numbered pages.
 struct Pager: Sendable {
     let size: Int
     /// The requested page, from 1.

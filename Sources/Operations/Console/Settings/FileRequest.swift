@@ -80,7 +80,6 @@ struct FileRequest {
         """
     }
 
-    /// A button that sends its form to another target.
     func button(_ label: String, to target: String) -> HTML {
         "<button formaction='\(path.link(target))'>\(label)</button>"
     }

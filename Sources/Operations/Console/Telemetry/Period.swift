@@ -102,7 +102,6 @@ extension SerialWork {
 }
 
 extension TelemetryStore {
-    /// The values at the end of the period.
     func instant(_ query: String, in period: Period) throws -> [InstantSample] {
         try queryEngine.instant(Query(query), at: period.milliseconds.upperBound, in: self).samples ?? []
     }

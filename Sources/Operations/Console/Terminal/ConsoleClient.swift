@@ -5,7 +5,6 @@ import Foundation
 import NIOCore
 import NIOHTTP1
 
-/// Queries the JSON API of a console.
 package struct ConsoleClient: Sendable {
     private static let maximumBytes = 256 << 20
     private static let timeout = Duration.seconds(20)

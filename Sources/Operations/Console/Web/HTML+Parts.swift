@@ -135,7 +135,6 @@ extension String {
         return ["passw", "secret", "token", "credential"].contains { key.contains($0) } || key.hasSuffix("key")
     }
 
-    /// This path with a query, without the empty fields.
     func with(_ query: KeyValuePairs<String, String>) -> String {
         let fields = query.filter { !$0.value.isEmpty }.map { "\($0.key)=\($0.value.percentEncoded)" }
         return fields.isEmpty ? self : self + (contains("?") ? "&" : "?") + fields.joined(separator: "&")

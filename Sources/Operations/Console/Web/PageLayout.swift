@@ -2,7 +2,6 @@ struct PageLayout: Sendable {
     var name = "Apus"
     let tabs: [ConsoleTab]
 
-    /// Renders a page with links to the console's own style and script files.
     func render(_ page: ConsolePage, at path: String, for principal: Principal) -> HTML {
         let head: HTML = """
             <link rel='icon' href='/icon.svg'><link rel='stylesheet' href='/console.css'>

@@ -66,7 +66,6 @@ struct Placeholders {
 }
 
 extension PolicyNode {
-    /// The absolute path of the directory of the node's file.
     var folder: String { URL(filePath: file).standardizedFileURL.deletingLastPathComponent().path }
 
     func duration(in range: ClosedRange<Duration>) throws -> Duration {

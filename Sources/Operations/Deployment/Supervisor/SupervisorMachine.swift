@@ -96,7 +96,6 @@ struct SupervisorMachine {
         return id
     }
 
-    /// Returns the revision that the instance was last started from.
     func revision(of id: ID) -> String? { services[id.service].instances.first { $0.id == id }?.view.revision }
 
     // MARK: Commands

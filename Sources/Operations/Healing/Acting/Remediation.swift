@@ -24,7 +24,6 @@ public enum HealingStep: Hashable, Codable, Sendable {
     }
 }
 
-/// A playbook's action on one target.
 struct Remediation: Hashable, Codable, Sendable {
     /// The reason why a matching playbook may not run.
     struct PlanError: Error {

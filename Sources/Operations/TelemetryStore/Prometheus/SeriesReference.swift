@@ -28,7 +28,6 @@ package final class SeriesReference: @unchecked Sendable {
 
     package var labels: Labels { key.labels }
 
-    /// Whether the store accepts its labels.
     package var isWithinBounds: Bool { key.isWithinBounds }
 }
 

@@ -6,7 +6,6 @@ extension TelemetryStore {
     /// The number of samples written under one hold of the metrics lock, which bounds the wait of queries.
     private static let samplesUnderLock: Int = 2000
 
-    /// An engine with the version of PromQL in the settings.
     package var queryEngine: QueryEngine {
         var engine = QueryEngine()
         engine.version = settings.promQLVersion

@@ -20,7 +20,6 @@ struct ProcessState: Sendable {
     /// Whether the process has replaced another that fell silent.
     var isSuccessor: Bool = false
     var isForeign: Bool = false
-    /// Whether the process has reported a graceful shutdown.
     var hasStopped: Bool = false
     /// The protocols for which it has metrics of the requests that it serves.
     private(set) var protocols: Set<String> = []

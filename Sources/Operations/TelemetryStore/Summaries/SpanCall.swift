@@ -69,7 +69,6 @@ struct SpanCall: Sendable {
     /// Whether the peer may be a service that sends spans itself.
     var expectsCallee: Bool { !series.isServed && series.protocolName != "db" && series.protocolName != "messaging" }
 
-    /// Returns `host:port`, without the default ports of HTTP.
     static func address(_ host: String, port: String) -> String {
         ["", "80", "443"].contains(port) || host.hasSuffix(":" + port) ? host : "\(host):\(port)"
     }

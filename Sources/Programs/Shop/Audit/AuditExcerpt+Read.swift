@@ -1,7 +1,6 @@
 import ApusSQL
 
 extension AuditExcerpt {
-    /// Adds the records that one database has for a range of order IDs.
     mutating func readRecords(in range: AuditRange, of database: AuditDatabase, _ connection: any SQLConnection) throws
     {
         guard let part = database.part else { return }

@@ -59,7 +59,6 @@ extension AuditSnapshot {
         }
     }
 
-    /// Combines the rows that `read` adds from each database.
     private func excerpt(
         _ read: @escaping @Sendable (inout AuditExcerpt, AuditDatabase, any SQLConnection) throws -> Void
     )

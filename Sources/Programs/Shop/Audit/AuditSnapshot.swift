@@ -1,7 +1,6 @@
 import ApusApp
 import Foundation
 
-/// All databases of a shop at one moment.
 struct AuditSnapshot: Sendable {
     let location: DataLocation
     private(set) var databases: [AuditDatabase] = []

@@ -4,7 +4,6 @@ import ApusApp
 ///
 /// A cart is addressed by the index of its user in the list that it was loaded for.
 struct CartRepository {
-    /// A line as it is stored, in a cart or in a checkout.
     struct Row {
         let productID: String
         var quantity: Int64

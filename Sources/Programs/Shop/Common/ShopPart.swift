@@ -7,6 +7,5 @@ enum ShopPart: String, CaseIterable, Sendable {
     /// The components that have a database and an instance in every partition, in the order of their start.
     static let partitioned: [ShopPart] = [.cart, .inventory, .payment, .order]
 
-    /// The schema of a component that has a database.
     var schema: DatabaseSchema { DataLayout.shop.schemas.filter { $0.name == rawValue }[0] }
 }

@@ -108,7 +108,6 @@ struct DashboardSource: Sendable {
         return shown
     }
 
-    /// Returns the details of the checks in a health report.
     private static func reasons(_ body: ByteBuffer) -> String? {
         struct Report: Decodable {
             struct Check: Decodable {

@@ -1,6 +1,5 @@
 import ApusApp
 
-/// The stock that is reserved for one order.
 struct Reservation: Hashable, Sendable {
     enum State: String, Codable, Sendable, SQLBindable, SQLDecodable {
         /// Reserved until the lease ends, if there is one. It can become committed, released or expired.

@@ -1,6 +1,5 @@
 import ApusApp
 
-/// One request to change the reservation of an order.
 struct ReservationStep: Sendable {
     enum Action: Sendable {
         /// Reserves all lines, which are sorted by product, or none. Repeating it renews the lease, which ends at `expiresAt`.

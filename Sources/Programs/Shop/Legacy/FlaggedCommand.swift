@@ -26,7 +26,6 @@ struct FlaggedCommand<Command: AsyncParsableCommand, Flags: ShopFlags>: AsyncPar
 extension ShopFlags {
     func adjust(_ variables: inout AppVariables) {}
 
-    /// Calls `body` with the current variables and those of the flags.
     func reading<Value>(_ body: (AppVariables) throws -> Value) throws -> Value {
         var variables: AppVariables = .current
         for (flag, variable, value) in entries where value != nil {

@@ -135,7 +135,6 @@ struct OrderShards: Sendable {
 }
 
 extension OrderManager {
-    /// Returns the index in `services` of the one that has the user's orders.
     func index(of user: String) throws -> Int { try shards?.location(of: user).index ?? 0 }
 }
 

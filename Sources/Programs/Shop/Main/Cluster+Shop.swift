@@ -82,7 +82,6 @@ extension GatewayRoute {
         GatewayRoute(.exact(LocalSite.path), to: Orders.name, methods: ["GET", "HEAD"]),
     ]
 
-    /// The same route to the partition of the token's user.
     private var byBuyer: GatewayRoute {
         var route: GatewayRoute = self
         route.partitionKey = .tokenSubject

@@ -40,7 +40,6 @@ extension ComponentContext {
         PeriodicWork(name: name, pause: interval, logger: logger, work: work)
     }
 
-    /// Repeats `work`, but not while the topology is idle.
     func repeatingWhileActive(_ name: String, every interval: Duration, _ work: @escaping PeriodicStep) -> any Service {
         repeating(name, every: interval, topology?.whileActive(work) ?? work)
     }

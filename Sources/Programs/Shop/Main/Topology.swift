@@ -48,7 +48,6 @@ protocol SharedSupply: StockSource {
     func shown(_ products: [Product]) async throws -> [Product]
     /// Returns when `admits` is true, or throws `Problem` 503.
     func waitUntilSettled(for orderID: String?) async throws
-    /// Applies the `PendingStock` of these products.
     func applyPending(_ ids: [String]) async throws
     func serve(in app: ComponentContext)
 }

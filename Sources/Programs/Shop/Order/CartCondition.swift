@@ -7,7 +7,6 @@ struct CartCondition: Codable, Sendable {
     /// The expected total in minor units; nil accepts any.
     let total: Int64?
 
-    /// Returns nil if there is nothing to check.
     init?(tags: [String]?, total: Int64?) {
         guard tags != nil || total != nil else { return nil }
         (self.tags, self.total) = (tags, total)

@@ -1,6 +1,5 @@
 import ApusSQL
 
-/// The payment of one order.
 struct Charge: Encodable, Hashable, Sendable {
     enum State: String, Codable, Sendable, SQLBindable, SQLDecodable {
         /// The bank was asked and has not responded, so it may have taken the money. Any other state can follow.

@@ -2,7 +2,6 @@ import ApusApp
 import ApusSecurity
 import ApusText
 
-/// Creates accounts and verifies their passwords.
 struct UserService: Sendable {
     /// In grapheme clusters, so a family emoji counts as one.
     static let nameLength = 1...100

@@ -33,7 +33,6 @@ struct UserStore: Sendable {
 
     func user(id: String) async throws -> Account? { try await users(ids: [id]).first }
 
-    /// Returns those of the users that exist and are not deleted.
     func users(ids: [String]) async throws -> [Account] {
         try await accounts(ids: ids).filter { !$0.state.isDeleted }
     }

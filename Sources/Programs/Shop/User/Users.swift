@@ -3,7 +3,6 @@ import ApusCluster
 import ApusCoordination
 import ApusSecurity
 
-/// The accounts, with their passwords.
 struct Users: Component {
     static let name: String = "user"
     static let migrations: [SQLMigration] = UserStore.migrations

@@ -58,7 +58,6 @@ struct SeriesAnalysis {
         }
     }
 
-    /// Whether the series outlasted the warm-up.
     var isAnalyzed: Bool { points.count > warmUp }
 
     var summary: String {

@@ -66,7 +66,6 @@ struct ChangeOptions: ParsableArguments {
         try await report(name, on: opened)
     }
 
-    /// Waits for a change of the service if `--wait` is given, and prints its instances.
     func report(_ name: String, on deployment: any Deployment) async throws {
         if let limit = wait.flatMap(GoDuration.parse) { try await deployment.settled(name, within: limit) }
         print(DeploymentTable([try await deployment.service(name)]).text)

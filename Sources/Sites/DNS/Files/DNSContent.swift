@@ -23,7 +23,6 @@ package struct DNSContent: Sendable {
 
     var zoneCount: Int { zones.count }
 
-    /// A line for each zone and each steered name.
     package var summary: [String] {
         zones.map { "zone \($0.apex) has \($0.recordCount) records" }
             + names.map {

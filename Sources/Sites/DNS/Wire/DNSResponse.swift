@@ -1,4 +1,3 @@
-/// The response to a `DNSQuery`.
 package struct DNSResponse {
     package enum Code: UInt16, Sendable {
         case success, formatError, serverFailure, noSuchName, notImplemented, refused

@@ -1,4 +1,3 @@
-/// An `AuthorizationPolicy`, a `PeerAuthentication` or a `RequestAuthentication`.
 package struct MeshPolicy: Hashable, Sendable {
     package enum Kind: String, CaseIterable, Sendable {
         case authorization = "AuthorizationPolicy"

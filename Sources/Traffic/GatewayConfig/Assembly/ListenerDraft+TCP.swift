@@ -10,7 +10,6 @@ extension ListenerDraft {
         return isAlike ? nil : ServerNameTable(serverNames)
     }
 
-    /// Whether the listener serves HTTP or has a TCP route.
     var isUsed: Bool { socket.servesHTTP || serverNames.contains(where: \.isTCP) }
 
     /// Assigns server names to an HTTPS server, or reserves them for the TCP routes of a server.

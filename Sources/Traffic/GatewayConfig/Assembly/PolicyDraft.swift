@@ -48,7 +48,6 @@ final class PolicyDraft {
         }
     }
 
-    /// - Returns: the route's index.
     func add(_ route: GatewayPolicy.Route) -> Int {
         routes.append(route)
         return routes.count - 1
@@ -81,7 +80,6 @@ final class PolicyDraft {
         objects[kind]?[qualifiedName]
     }
 
-    /// Reads the `spec` of every object of a kind.
     func each(_ kind: KubernetesObject.Kind, _ read: (KubernetesObject, PolicyFields) throws -> Void) {
         for object in all(kind) { attempt { try object.spec.fields { try read(object, $0) } } }
     }

@@ -76,7 +76,6 @@ extension GatewayAPIReader {
         parents[object.title] = parent
     }
 
-    /// Nil for UDP.
     private static func mode(_ fields: PolicyFields) throws -> ServerMode? {
         let name = try fields.require("protocol")
         if try name.string() == "UDP" { return nil }

@@ -1,6 +1,5 @@
 import ApusDocuments
 
-/// A reference from one object to another, by `group`, `kind`, `namespace` and `name`.
 struct ObjectReference {
     let node: PolicyNode
     let kind: String

@@ -65,7 +65,6 @@ extension HostMesh.Reply {
 }
 
 extension HostMesh.Verdict {
-    /// Returns nil if the verdict is pending.
     fileprivate init?(_ verdict: MeshVerdict) {
         switch verdict {
         case .pending: return nil

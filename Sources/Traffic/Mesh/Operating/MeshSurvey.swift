@@ -34,7 +34,6 @@ package struct MeshSurvey: Sendable {
         now = clock.seconds
     }
 
-    /// The reports of instances that have not stopped.
     var running: [WorkloadReport] { reports.filter { !$0.hasStopped } }
     package var runningCount: Int { running.count }
 

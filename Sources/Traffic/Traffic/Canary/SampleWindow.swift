@@ -1,4 +1,3 @@
-/// The outcome of one request.
 package struct ResponseSample: Sendable {
     package let latency: Duration
     package let isFailure: Bool

@@ -1,4 +1,3 @@
-/// The conditions that a request must meet for a rule to apply.
 package struct RequestMatch: Hashable, Sendable, CustomStringConvertible {
     package var path: TextMatch
     package var conditions: [RequestCondition] = []

@@ -47,7 +47,6 @@ package struct RuleTable: Hashable, Sendable {
         return table
     }
 
-    /// A copy in which paths match case-insensitively.
     package var ignoringPathCase: Self {
         var table = self
         for index in rules.indices { table.rules[index].match.path.ignoresCase = true }

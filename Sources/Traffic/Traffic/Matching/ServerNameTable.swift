@@ -22,7 +22,6 @@ package struct ServerNameTable: Hashable, Sendable {
             self.action = action
         }
 
-        /// Whether the rule leads to a TCP route.
         package var isTCP: Bool {
             switch action {
             case .forward, .terminate: true

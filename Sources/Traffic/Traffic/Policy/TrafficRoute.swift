@@ -45,7 +45,6 @@ package struct TrafficRoute: Hashable, Sendable {
         destinations.compactMap(\.cluster) + mirrors.map(\.cluster) + (canary.map { [$0.mirror.cluster] } ?? [])
     }
 
-    /// The route's own rewrite, or else those of its destinations.
     package var pathRewrites: [PathRewrite] { pathRewrite.map { [$0] } ?? destinations.compactMap(\.pathRewrite) }
 
     package var totalWeight: Int { destinations.reduce(0) { $0 + $1.weight } }

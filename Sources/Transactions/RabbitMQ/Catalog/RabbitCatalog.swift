@@ -28,12 +28,10 @@ struct RabbitCatalog: Sendable {
 
     func groups(of topic: String) -> [ConsumerGroup] { groups[topic, default: [:]].values.sorted { $0.name < $1.name } }
 
-    /// Returns the entries of the topics and groups that `other` lacks.
     func entries(missingFrom other: RabbitCatalog = RabbitCatalog()) -> [Message] {
         entries.filter { other.entries[$0.key] == nil }.sorted { $0.key < $1.key }.map(\.value)
     }
 
-    /// Returns this catalog with the topics and groups that only `other` has.
     func completed(by other: RabbitCatalog) -> RabbitCatalog {
         var catalog: RabbitCatalog = self
         for entry in other.entries(missingFrom: self) { catalog.add(entry) }

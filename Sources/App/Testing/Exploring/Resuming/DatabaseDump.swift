@@ -42,7 +42,6 @@ enum DatabaseDump {
         return union
     }
 
-    /// Runs the statements of a dump.
     static func load(_ statements: [String], into database: SQLiteDatabase) async throws {
         try await database.transaction { connection in
             try connection.execute("PRAGMA defer_foreign_keys = ON")

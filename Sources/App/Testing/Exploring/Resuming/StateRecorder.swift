@@ -112,7 +112,6 @@ final class StateRecorder {
         recordedKeys = keys
     }
 
-    /// Records the last state, and returns all of them.
     func finish(topics: [TopicStatus]) -> Recording {
         noteState("after the scenario")
         isRecording = false

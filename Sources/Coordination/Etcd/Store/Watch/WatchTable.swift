@@ -130,7 +130,6 @@ struct WatchTable {
         }
     }
 
-    /// Returns the next request to send, if any.
     mutating func nextRequest(at now: MonotonicTime) -> EtcdWatchRequest? {
         guard hasStream else { return nil }
         if let number = toCancel.popFirst() { return .with { $0.cancelRequest = .with { $0.watchID = number } } }

@@ -50,7 +50,6 @@ struct HTTPSender: Sendable {
         proxy = try fields.flatMap { try ReceiverProxy($0) }
     }
 
-    /// Returns nil unless the text is an HTTP or HTTPS URL.
     static func components(of url: String) -> URLComponents? {
         guard let parts = URLComponents(string: url), ["http", "https"].contains(parts.scheme?.lowercased()),
             parts.host?.isEmpty == false

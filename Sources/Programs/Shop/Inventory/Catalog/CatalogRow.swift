@@ -12,7 +12,6 @@ struct CatalogRow: Sendable {
     /// See `StockPool.oversold`.
     var oversold: Int64 = 0
 
-    /// The product as it will be after the pending change.
     var projected: CatalogProduct {
         var projected = product
         if let pending { projected.available = max(0, pending.applied(to: product.available)) }

@@ -6,7 +6,6 @@ extension PartitionCatalog {
         Set(movingSlots().flatMap { [origin[$0], goal[$0]] }).union(cancellation?.participants ?? []).sorted()
     }
 
-    /// Returns the partitions that take slots from a source, ascending.
     func targets(of source: Int) -> [Int] { Set(movingSlots(from: source).map { goal[$0] }).sorted() }
 
     /// Returns the slots that the current resharding moves from or to a partition.

@@ -28,7 +28,6 @@ enum ChangeCapture {
             "\(identityQuery(isOnServer: component.stored.isOnServer)) AND name = \(signature(of: component))")
     }
 
-    /// Returns the sequence number of the last entry.
     static func end(_ connection: any SQLConnection) throws -> Int {
         try connection.queryValue("SELECT COALESCE(MAX(sequence), 0) FROM apus_partition_changes") ?? 0
     }

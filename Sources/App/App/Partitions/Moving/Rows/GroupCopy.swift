@@ -18,7 +18,6 @@ struct GroupCopy: Sendable {
     /// The two sides have the same tables and columns, in the same order.
     let source: StoredGroup
     private(set) var target: StoredGroup
-    /// The locator of each table.
     let locators: [RowLocator]
 
     /// - Parameter component: must have passed `checkSchema`.

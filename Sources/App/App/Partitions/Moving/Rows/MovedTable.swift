@@ -89,7 +89,6 @@ struct MovedTable: Sendable {
         return SQLQuery(joining: terms, with: " AND ")
     }
 
-    /// Returns a statement for each row.
     func insertions(of rows: [[SQLValue]], ending tail: SQLQuery = "") -> [SQLQuery] {
         let head: SQLQuery = "\(insertionHead) VALUES ("
         return rows.map { "\(head)\(list: $0)) \(tail)" }
