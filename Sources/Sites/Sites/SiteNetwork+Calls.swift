@@ -34,7 +34,8 @@ extension SiteNetwork {
             let lastHash: Locked<Int?> = Locked(nil)
             return CRDTPeer(site) { [self] method, cursor in
                 let page: [UInt8] = try await call(method, cursor, at: site)
-                // Keep the sites awake only if the page differs. A peer without changes sends the same page each time.
+                // Background replication pauses when no activity is recorded. A peer with no new changes returns the
+                // same page as last time, so only a different page counts as activity.
                 let hash: Int = page.withUnsafeBytes { bytes in
                     var hasher: Hasher = Hasher()
                     hasher.combine(bytes: bytes)

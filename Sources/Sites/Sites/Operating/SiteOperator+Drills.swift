@@ -109,7 +109,7 @@ extension SiteSurvey {
             .map { "\($0.name) sees \(site) as \($0.condition.rawValue)" }
     }
 
-    /// Describes each store that `site` and another live site have not fully synchronized since `time` ago.
+    /// Returns a message for each store whose replication to or from `site` is behind by `time` or more.
     fileprivate func lagging(around site: String, by time: Duration) -> [String] {
         let names = alive.map(\.name)
         return alive.flatMap { name, status in

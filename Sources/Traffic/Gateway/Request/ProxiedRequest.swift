@@ -139,8 +139,9 @@ final class Request {
         if let editFault { return reject(editFault) }
         switch verdict {
         case .reply(let response):
-            // If `nextFilter` is 0, the request's own filters have not run yet, so a 401 comes from `otherGuards`. Send
-            // 403 instead, because credentials for the request's own route would not help.
+            // A request that could also match another route must first pass that route's access check, while
+            // `nextFilter` is still 0. If that check responds with 401, send 403 instead. A 401 would ask the client to
+            // log in for its own route, which would not get it past the other route's check.
             respond(response.status == 401 && nextFilter == 0 ? .forbiddenReading : response)
         case .later: downstream.dueChanged(due)
         case .pass:

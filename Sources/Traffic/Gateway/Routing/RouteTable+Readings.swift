@@ -29,8 +29,9 @@ extension RouteTable {
         func strictly(_ view: RequestView, needsRoute: Bool = true) {
             if case .rule(let other) = rules.match(view) { note(other) } else if needsRoute { isUnrouted = true }
         }
-        // Checks a variant of the path, such as one without the final slash. Only rules that precede the matched rule
-        // count. Otherwise a protected catch-all would match the variant `/docs` and block a public `/docs/`.
+        // If another spelling of the path (say, `/docs` for `/docs/`) matches a protected route, the request must pass
+        // that route's access rules too. Routes of lower priority than the matched one are ignored, so that a protected
+        // catch-all route does not block a public `/docs/`.
         func leniently(_ view: RequestView) {
             if case .rule(let other)? = guardedRules?.match(view), other < index { note(other) }
             guard guardedRules != nil, view.path.contains(where: { ASCII.lowercase($0) != $0 }) else { return }

@@ -79,8 +79,8 @@ extension SagaRecord {
             // program version does not define.
             steps[index].isUncertain = steps[index].phase != .pending || plans[steps[index].name] != nil
             steps[index].end(.failed, at: now)
-            // In a stuck or skipped saga, keep the step's error. If that error says that the saga was stopped after
-            // repeated crashes, `readCrashes` resets the crash count.
+            // Record the cancellation as the step's error. If the saga was not executing (`mayBeInFlight` is false),
+            // keep an existing error instead: `readCrashes` needs it to recognize a saga that was stopped for crashing.
             if mayBeInFlight || steps[index].error == nil { steps[index].error = Self.cancellation }
         }
         phase = .compensating

@@ -20,9 +20,10 @@ struct TwoPhaseLog: Sendable {
     /// The maximum number of rows that are read, and of branches that are recovered, in one pass.
     static let batch = 1_000
 
-    // No decision may commit after its run was evicted, and serializable isolation alone does not ensure that. So the
-    // foreign key and the unique column `run` act as a lock. On PostgreSQL, inserting a decision locks its owner's row
-    // FOR KEY SHARE until the commit. An eviction changes a unique column of that row, so it waits for the lock.
+    // Each coordinator (`owner`) has a row in `apus_two_phase_runs`, and is evicted by changing that row's `run`. An
+    // evicted coordinator must not store any more commit decisions. Serializable isolation does not ensure that, so the
+    // schema forces a lock on PostgreSQL. Because of the foreign key, inserting a decision locks the coordinator's row
+    // FOR KEY SHARE. Because `run` is UNIQUE, an eviction has to wait for that lock.
     static let migrations = [
         SQLMigration("1 log", group: "apus.two-phase") { connection in
             let statements: [SQLQuery] = [
