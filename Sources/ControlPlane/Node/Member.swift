@@ -17,7 +17,6 @@ public struct Member: Hashable, Sendable, CustomStringConvertible {
 
 /// The members' addresses and the removed members' IDs. It is stored in membership log entries and in snapshots.
 struct MemberTable: Hashable, Sendable {
-    /// The number of most recently removed members to remember.
     static let maximumRemoved = 10_000
 
     private(set) var members: [NodeID: String] = [:]

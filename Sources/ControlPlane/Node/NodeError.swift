@@ -78,7 +78,6 @@ extension NodeError: CustomStringConvertible {
 extension NodeError {
     static var cancelled: NodeError { NodeError(.cancelled, "the caller's task was cancelled") }
 
-    /// The error to throw to `async` callers: `CancellationError` after a cancellation, and otherwise `self`.
     var thrown: any Error { code == .cancelled ? CancellationError() : self }
 
     init(_ rejection: RaftError, leader: Member?) {

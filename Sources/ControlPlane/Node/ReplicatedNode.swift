@@ -84,7 +84,6 @@ public final class ReplicatedNode<Machine: StateMachine>: Service {
         }
     }
 
-    /// Waits until the node fails or a shutdown begins.
     private func serve() async throws {
         let ended = ended
         let failure: NodeError? = await cancelWhenGracefulShutdown { try? await ended.value }

@@ -99,8 +99,9 @@ public struct Raft: Sendable {
         handedIndex = appliedIndex
         if applied < log.compactedIndex { pendingRestore = state.snapshot }
         incoming = state.partialSnapshot.map(IncomingSnapshot.init)
-        // The leader's read lease relies on followers not voting for `electionTicks` after a heartbeat. This node may
-        // have received one just before it restarted, so it waits that long too, unless it is the only voter.
+        // With a read lease, the leader serves reads locally. It relies on followers not voting for `electionTicks`
+        // after a heartbeat. This node may have received a heartbeat just before it restarted, so `ticksSinceLeader`
+        // starts at 0, as if one had just arrived. A sole voter has no other leader, and need not wait.
         let isAlone =
             log.configuration.voters == [id] && !log.configuration.isJoint && log.configurationIndex <= commitIndex
         ticksSinceLeader = term > .zero && !isAlone ? 0 : self.options.electionTicks

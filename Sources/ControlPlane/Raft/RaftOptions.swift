@@ -9,10 +9,12 @@ public struct RaftOptions: Hashable, Sendable {
     /// Makes a leader step down after `electionTicks` without hearing from a majority, and makes followers with a live
     /// leader ignore vote requests. Lease reads need it.
     public var checkQuorum = true
-    /// The safety margin of the leader's read lease, in ticks; at least 1. A lease lasts `electionTicks` minus this
-    /// margin, from the start of a heartbeat round that a majority confirmed. The first tick of the margin covers
-    /// rounding to ticks, and each further tick tolerates a relative clock drift of about `1 / electionTicks`. With a
-    /// margin of `electionTicks` or more there is no lease, and lease reads fall back to quorum reads.
+    /// The safety margin of the leader's read lease, in ticks; at least 1.
+    ///
+    /// Once a majority confirms a heartbeat, no other leader can be elected within `electionTicks` of its sending. For
+    /// that long, minus this margin, the leader may serve reads on its own. The first tick of margin covers rounding.
+    /// Each further tick tolerates a relative clock drift of about `1 / electionTicks`. A margin of `electionTicks` or
+    /// more disables the lease, so lease reads become quorum reads.
     public var leaseMarginTicks = 3
     /// The maximum bytes of entries in one append. A larger entry is sent alone.
     public var maximumMessageBytes = 1 << 20
@@ -28,9 +30,9 @@ public struct RaftOptions: Hashable, Sendable {
     public var maximumLogBytes = 512 << 20
     /// The number of entries kept before a snapshot's index, so that slow followers can catch up from the log.
     public var trailingEntries = 5_000
-    /// The bytes of applied entries to keep in memory for slow followers. The log is trimmed when it exceeds twice this
-    /// size. A leader does not trim entries that a member lacks. A new leader may have trimmed such entries while it
-    /// was a follower, and then sends a snapshot instead.
+    /// The bytes of applied entries to keep in memory for slow followers. Older entries are dropped from memory once
+    /// the log exceeds twice this size. Only a leader also keeps the entries that a member still lacks. So a newly
+    /// elected leader may have dropped entries that a member needs, and then sends it a snapshot.
     public var trailingBytes = 4 << 20
     /// The maximum number of linearizable reads that wait for confirmation.
     public var maximumPendingReads = 65_536

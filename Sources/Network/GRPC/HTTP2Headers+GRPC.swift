@@ -2,7 +2,6 @@ import ApusPrimitives
 import ApusText
 import SwiftProtobuf
 
-/// Converts a status and metadata to and from header fields.
 extension HTTP2Headers {
     mutating func append(_ metadata: GRPCMetadata) {
         for entry in metadata.entries {

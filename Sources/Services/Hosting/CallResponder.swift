@@ -79,8 +79,9 @@ final class CallResponder: MethodMiddleware {
                 "detail": "\(problem.detail ?? "")",
             ])
         ended(in: span, status: problem.status, problem.detail, since: start)
-        // Rethrow a `GRPCError` unchanged, to keep its details, unless it is a downstream call's error that is marked
-        // "not processed". That mark would tell our caller that a retry is safe, although this handler did run.
+        // Return a `GRPCError` unchanged, to keep its details. The exception is an error from a downstream call that
+        // is marked as "not started" (`isBeforeWork`). Our caller would take that mark to mean that a retry is safe,
+        // but this handler did run. So return `problem` instead.
         return error is GRPCError && !problem.isBeforeWork ? error : problem
     }
 
@@ -125,9 +126,10 @@ final class CallResponder: MethodMiddleware {
         let timeout = ownTimeout ?? settings.requestTimeout
         let left = Deadline.current?.remaining(at: start)
         let isHurried = left.map { $0 < min(ServiceResponder.minFairTimeout, timeout) } ?? false
-        // `policy.run` enforces the caller's deadline, so the host's `timeout` is needed only if it ends first. A very
-        // short deadline (`isHurried`) also takes the `run(_:until:isHurried:)` path. That method turns a missed
-        // deadline into a `Problem`, so that `policy` does not count the miss as overload.
+        // `policy.run` already enforces the caller's deadline. A second deadline is needed in two cases:
+        // - The caller has no deadline, or the host's `timeout` ends before it.
+        // - The caller's deadline is very short (`isHurried`). Missing it is no sign of overload, so the `run` below
+        //   turns the miss into a `Problem`, which `policy` does not count as overload.
         let needsDeadline = isHurried || left.map { $0 > timeout } ?? true
         return try await policy.run { _ in
             metrics.inFlight.increment()

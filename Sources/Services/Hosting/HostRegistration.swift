@@ -19,8 +19,9 @@ struct HostRegistration: Service {
     func run() async throws {
         let partition: PartitionAnnouncement? = host.settings.partition
         defer { partition?.set(.stopped, of: host.name) }
-        // A shared registry keeps renewing its lease after this host stops, so the host's entry would never expire. A
-        // host that serves a partition therefore removes its entry on exit, even if this task is cancelled.
+        // A registry entry expires with the registry's lease. But a `sharedRegistry` outlives this host and keeps
+        // renewing that lease. Clients would then go on calling this host for the `partition` (shard) that it served.
+        // So remove the entry on exit, even if this task is cancelled.
         let entry = ServiceInstance(service: host.name, id: host.id, host: "", port: 0)
         defer {
             if partition != nil, host.settings.sharedRegistry != nil { Task { try? await registry.deregister(entry) } }
@@ -45,9 +46,9 @@ struct HostRegistration: Service {
         if partition == nil {
             try await registry.deregister(instance)
         } else {
-            // Mark the entry as draining and let it expire with its lease, instead of deleting it. If entries vanish
-            // together without draining first, clients assume a registry outage and keep using them (see
-            // `SelfPreservation`). They would then keep calling this host after its partition has moved elsewhere.
+            // Another host will take over this host's partition, so clients must stop calling this one. Deleting the
+            // entry does not ensure that: when many entries vanish together, clients assume an outage and keep using
+            // them (see `SelfPreservation`). So mark the entry as draining, and let it expire with its lease.
             var draining: ServiceInstance = labelled(instance)
             draining.isDraining = true
             try await registry.register(draining)

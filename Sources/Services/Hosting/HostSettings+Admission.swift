@@ -4,9 +4,10 @@ public import ApusResilience
 extension HostSettings {
     /// The initial configuration of `ServiceHost.policy`, which decides whether a request is served or rejected.
     ///
-    /// Latency lowers the concurrency limit only once it has doubled, since a service mixes fast and slow requests. The
-    /// limit never falls below `minConcurrentRequests`. If `maxWaitingRequests` is set, the policy has only the rate
-    /// limit, and the host's request queues limit the concurrency instead.
+    /// The policy lowers its concurrency limit when the latency rises, but never below `minConcurrentRequests`. A mix
+    /// of fast and slow requests makes the latency vary even without overload, so it must double before that happens.
+    ///
+    /// If `maxWaitingRequests` is set, the host's queues limit the concurrency, and the policy only limits the rate.
     public var admission: ResiliencePolicy.Configuration {
         let settings = clamped
         guard settings.maxWaitingRequests == 0 else { return ResiliencePolicy.Configuration(rateLimit: rateLimit) }
@@ -31,8 +32,10 @@ extension HostSettings {
         return settings
     }
 
-    /// The default of `maxConcurrentRequests` in an `App`. At this limit or above, in-process calls skip the admission
-    /// queue, because they are part of requests that were already admitted. With a lower limit, they queue too.
+    /// The default of `maxConcurrentRequests` in an `App`.
+    ///
+    /// An in-process call is part of a request that was already admitted, so it normally skips the admission queue.
+    /// It has to queue only if `maxConcurrentRequests` is set below this value.
     package static let applicationConcurrency: Int = 1_024
     static let waitingRequests: ClosedRange<Int> = 0...1_000_000
     static let connections = 1...1_000_000

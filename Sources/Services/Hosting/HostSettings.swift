@@ -23,22 +23,23 @@ public struct HostSettings: Sendable {
     /// Whether calls on `rpcPort` begin on the event loop of their connection. That saves two hops between threads, but
     /// a handler that computes for long holds up other connections.
     public var callsOnEventLoop = false
-    /// Whether an HTTP/1 request that arrives complete begins on the event loop of its connection. That saves the hops
-    /// between threads, but a handler that blocks or computes for long before it first suspends stalls other
-    /// connections. Once a handler has suspended, later requests on its connection begin on the global thread pool.
+    /// Whether the handler of an HTTP/1 request starts on the connection's event loop, which saves thread hops. This
+    /// applies only to requests that arrive complete. Until the handler first suspends, it stalls the loop's other
+    /// connections. Once a handler has suspended, later requests on its connection start on the global thread pool.
     ///
-    /// A handler started this way does not inherit the task-local values of `ServiceHost.run`. Hummingbird's
-    /// `consumeWithInboundCloseHandler` and `consumeWithCancellationOnInboundClose` immediately tell it that the
-    /// connection has closed, even if it is open. Requests that accept `text/event-stream` therefore ignore this
-    /// setting. A response body with a known length of at most 64 KiB is collected before it is sent.
+    /// For a handler that starts this way:
+    /// - The task-local values of `ServiceHost.run` are not inherited.
+    /// - A response body with a known length of at most 64 KiB is collected before it is sent.
+    /// - Hummingbird's `consumeWithInboundCloseHandler` and `consumeWithCancellationOnInboundClose` falsely report a
+    ///   disconnect. Event streams must detect real ones, so requests that accept `text/event-stream` are exempt.
     public var requestsOnEventLoop = false
     /// The host name or address that is registered for callers to connect to; nil to use `host`.
     public var advertisedHost: String?
     /// The data centre or rack of this instance, which is stored in the service registry.
     public var zone: String?
     /// The partition of a partitioned service that this host serves. It is published in the host's registry entry.
-    /// Setting it caps `deregistrationDelay` at 50 ms, because no other process can take over the partition until this
-    /// host has stopped.
+    /// No other process can take over the partition until this host has stopped. To keep that handover short, setting
+    /// this caps `deregistrationDelay` at 50 ms.
     public var partition: PartitionAnnouncement?
     /// Extra domain names allowed in the `Host` header of a plaintext loopback request. Unknown names get 403, which
     /// prevents DNS rebinding. `*` stands for any text, as in `*.shop.example`. See docs/guides/network/security.md.
@@ -65,11 +66,11 @@ public struct HostSettings: Sendable {
     /// The lowest value to which the host lowers its concurrency limit, from 1 to `maxConcurrentRequests`. Set the two
     /// to the same value for a fixed limit.
     public var minConcurrentRequests = 64
-    /// How many requests may wait for the concurrency limit, 0 to 1,000,000. Each waits as long as its deadline allows.
+    /// How many requests may queue when the concurrency limit is reached, 0 to 1,000,000. With 0, none are queued.
     ///
-    /// With 0, no request waits. Otherwise there is a separate limit and queue for reads, for writes, for uploads and
-    /// for each method of `rpcPort`. Each queue serves its clients round-robin, and its limit grows while requests take
-    /// less than 250 ms.
+    /// Any other value also splits the limit: reads, writes, uploads and each method of `rpcPort` get their own limit
+    /// and queue. A limit grows while its requests take less than 250 ms. Each queue serves its clients round-robin,
+    /// and a request waits as long as its deadline allows.
     public var maxWaitingRequests: Int = 0
     /// The rate limit, above which requests get 429 with Retry-After; nil for no limit.
     public var rateLimit: RateLimiter.Configuration?
@@ -91,7 +92,8 @@ public struct HostSettings: Sendable {
     public var leaseTTLSeconds: Int64 = 10
     /// The log level that `ServiceHost.runService` sets for the process.
     public var logLevel = Logger.Level.info
-    /// Whether the service's requests are long polls. If so, a trace span is not recorded just because it was slow.
+    /// Whether the service's requests are long polls, which are slow by design. Normally a slow request has its trace
+    /// span recorded. If this is set, only sampled or failed requests do.
     public var hasLongPolls = false
 
     /// The namespace of the service's settings in the config center.
@@ -109,8 +111,8 @@ public struct HostSettings: Sendable {
     /// The response to `GET /openapi.json`; nil to generate it from the host's RPC services.
     package var openAPIDocument: [UInt8]?
 
-    /// A service registry that all hosts of a process share; whoever sets it must run it. Other machines may read its
-    /// entries, so a host that registers a loopback address also records the network in which that address is valid.
+    /// A service registry that all hosts of a process share; whoever sets it must run it. If this host registers a
+    /// loopback address there, it tags the entry with its network, so that other machines know they cannot reach it.
     package var sharedRegistry: ServiceRegistry?
 
     /// Returns the CORS headers for an origin. An empty result denies the origin, and nil lets the middleware decide.
@@ -118,12 +120,12 @@ public struct HostSettings: Sendable {
     /// Replaces the explanation in the 403 for a request from another origin.
     package var foreignOriginDetail: String?
 
-    /// Per-route body limits and timeouts, keyed by `RequestRules.key`. They require `requestsOnEventLoop` to be off.
+    /// The body size limits and timeouts of individual routes. Build each key, such as `GET /users/*`, with
+    /// `RequestRules.key`. Do not combine this setting with `requestsOnEventLoop`.
     package var routeLimits: [String: (maxBodyBytes: Int?, timeout: Duration?)] = [:]
     /// Whether HTTP/1 requests for RPC methods bypass Hummingbird's request loop, which makes connections much cheaper.
     /// Middleware must then not use `consumeWithInboundCloseHandler`, which would report a disconnect immediately.
     package var servesMethodsDirectly: Bool = false
-    /// Whether dates in the JSON of responses have milliseconds.
     package var hasMillisecondDates: Bool = false
     /// The number of proxies in front of the host that append to `X-Forwarded-For`.
     package var trustedProxies: Int = 0

@@ -1,7 +1,8 @@
 package import Hummingbird
 
-/// The first middleware of every router. It wraps each error in a `Thrown`, so that Hummingbird does not turn the error
-/// into a response. It also percent-decodes path parameters, which saves the cost of a second middleware.
+/// The first middleware of every router. Hummingbird would turn some errors into responses itself, but they must become
+/// `Problem` responses. So this middleware hides each error from Hummingbird by wrapping it in a `Thrown`. It also
+/// percent-decodes path parameters, which saves the cost of a second middleware.
 package struct ProblemMiddleware: RouterMiddleware {
     package typealias Context = ServiceContext
 

@@ -11,7 +11,6 @@ extension ServiceHost {
         }
     }
 
-    /// Wraps `service` so that its message consumers report their failures to this host's `consumerFailures`.
     func watched(_ service: any Service) -> any Service { WatchedService(service: service, failures: consumerFailures) }
 }
 

@@ -34,12 +34,14 @@ extension ServiceHost {
         let mesh = settings.mesh
         server.mutualTLS = mesh?.tls
         if settings.callsOnEventLoop { server.handlers = .eventLoop }
-        // Give the handshake the long idle timeout, because Go's net/rpc clients are silent until their first call.
+        // The handshake includes waiting for the client's first bytes. Go's net/rpc clients send nothing until their
+        // first call, so a short handshake timeout would disconnect them.
         server.handshakeTimeout = settings.idleTimeout
 
         var limits = NetRPCSettings()
         limits.maxMessageBytes = settings.maxBodyBytes
-        // Calls above `maxCalls` wait, but calls above the host's concurrency limit fail. So keep `maxCalls` lower.
+        // A connection that reaches `maxCalls` makes further calls wait, whereas the host rejects calls above its
+        // concurrency limit. Keep `maxCalls` below that limit, so that one client's burst waits instead of failing.
         limits.maxCalls = max(1, settings.minConcurrentRequests * 3 / 4)
         limits.stalledOutputTimeout = settings.readTimeout
         limits.handlersOnEventLoop = settings.callsOnEventLoop

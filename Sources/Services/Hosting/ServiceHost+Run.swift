@@ -74,8 +74,9 @@ extension ServiceHost {
         all.append(registration)
         do {
             let group: ServiceGroup = ServiceGroup(configuration: .init(services: all.named, logger: logger))
-            // Clear any inherited `PartitionRoute`, which would send every call made by a handler to one partition. If
-            // there is none, do not bind nil, because each task-local binding adds a cost to every new task.
+            // The task-local `PartitionRoute.current` directs a task's calls to one partition. If the task that runs
+            // the host has set it, every handler would inherit it. So reset it to nil. Skip that if it is nil already,
+            // because each `withValue` makes it more expensive to create a task.
             if PartitionRoute.current == nil {
                 try await group.run()
             } else {
@@ -90,7 +91,6 @@ extension ServiceHost {
 
     var origin: SharedOrigin { SharedOrigin(service: name, instance: id) }
 
-    /// Fails all tasks that are still waiting for the host to become ready.
     private func failReadiness(_ error: any Error) {
         address.fail(error)
         rpcAddress.fail(error)
@@ -138,7 +138,8 @@ extension ServiceHost {
         let channel = ServiceChannel(
             responder: responder, tls: tls, directBodies: directBodies, directRoutes: directRoutes,
             connections: connections, logger: logger)
-        // A gateway in this process can connect without a socket, but only with `requestsOnEventLoop` and no TLS.
+        // A gateway in this process can connect in memory instead of through a socket. This requires plaintext (no TLS
+        // or mesh) and the setting `requestsOnEventLoop`, under which there are `directBodies` but no `directRoutes`.
         let inProcess =
             directBodies != nil && directRoutes == nil && tls == nil && settings.mesh == nil
             ? InProcessListener(channel, all: connections, logger: logger) : nil

@@ -165,7 +165,8 @@ public struct ServiceHost: Service {
     }
 }
 
-/// Provides a host's metrics registry. It looks again at each use, as the process may set up its registry later.
+/// Provides a host's metrics registry. The result is not cached, because the process-wide registry may be set up after
+/// the host is created.
 struct MetricsSource: Sendable {
     let given: PrometheusRegistry?
     private let fallback = PrometheusRegistry()

@@ -64,7 +64,6 @@ public struct ServiceJSON: RequestDecoder, ResponseEncoder {
         }
     }
 
-    /// The names of UTF-8 and of its subset ASCII.
     private static let charsets: Set<String> = ["utf-8", "utf8", "us-ascii", "ascii"]
 }
 

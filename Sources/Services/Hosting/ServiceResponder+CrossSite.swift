@@ -4,8 +4,8 @@ import Hummingbird
 import NIOCore
 
 extension HostSettings {
-    /// The name of the local development gateway in the `Via` header. That gateway validates `Host`, so the service
-    /// need not. The service must still validate `Origin`.
+    /// The name that the local development gateway puts in the `Via` header. A service skips its `Host` check for
+    /// requests with this name, because the gateway has already made that check. The service still checks `Origin`.
     package static let developmentGateway: String = "apus-dev"
 }
 

@@ -61,7 +61,6 @@ final class ServiceResponder: Sendable {
         self.metrics = metrics
     }
 
-    /// Records the start time of a request, and reads its deadline, trace and priority from the headers.
     func arrival(of head: HTTPRequest, isDirect: Bool) -> RequestArrival {
         var arrival = RequestArrival(
             head.headerFields, at: time.now(), timeout: settings.requestTimeout, isDirect: isDirect)

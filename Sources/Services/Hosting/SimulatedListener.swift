@@ -17,7 +17,6 @@ package struct SimulatedHost: Sendable {
 package protocol SimulatedListener: AnyObject, Sendable {
     /// Starts serving `host` on a new simulated port of the current process, and returns the port number.
     func open(_ host: SimulatedHost) -> Int
-    /// Refuses further connections to a port.
     func close(port: Int)
 }
 
@@ -37,7 +36,6 @@ extension ServiceHost {
     }
 }
 
-/// Serves a host in a simulation, until graceful shutdown.
 struct SimulatedPort: Service {
     let host: ServiceHost
     let listener: any SimulatedListener

@@ -101,7 +101,6 @@ struct TargetSpelling: Sendable {
     }
 }
 
-/// Percent-decodes the path parameters for handlers.
 enum ParameterDecoding {
     /// Returns the decoded parameters, or nil if nothing is escaped.
     static func decoded(_ parameters: Parameters) -> Parameters? {
@@ -112,7 +111,8 @@ enum ParameterDecoding {
             })
     }
 
-    /// Percent-decodes `value`. If it spans several segments, `separator` is "/", and `%2F` then stays escaped.
+    /// Percent-decodes `value`. For a parameter that spans several path segments, pass "/" as `separator`. An escaped
+    /// slash (`%2F`) then stays escaped, so that it cannot be mistaken for a separator.
     private static func decoded(_ value: Substring, separator: String?) -> Substring {
         guard let separator else { return (String(value).removingPercentEncoding ?? String(value))[...] }
         return value.components(separatedBy: separator).map {

@@ -93,7 +93,6 @@ struct ClientEndpoints {
         return Lease(target: service.targets[lease.position], endpoint: lease)
     }
 
-    /// Returns whether an available instance has not been tried yet.
     mutating func hasOther(
         than tried: [EndpointTable.ID], in instances: [ServiceInstance], of partition: Int?, at now: MonotonicTime
     ) -> Bool {

@@ -1,7 +1,6 @@
 import ApusResilience
 import Logging
 
-/// The resilience policies of a `ServiceClient`, one for each service that it calls.
 struct ClientPolicies {
     /// The maximum number of per-service policies, which bounds memory. All further services share the `others` policy.
     static let maxServices = 1_024

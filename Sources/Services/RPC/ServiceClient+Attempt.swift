@@ -85,7 +85,8 @@ extension ServiceClient {
 
     @inline(never)
     private func finish(_ call: ClientCall, on lease: ClientEndpoints.Lease, after error: any Error) throws -> Attempt {
-        // RPC protocols throw an error response as a `Problem`. Convert it to an HTTP response, to classify both alike.
+        // In a call over an RPC protocol (`wire`), the instance's error response arrives as a thrown `Problem`. Convert
+        // it to a response, so that the retry and failure rules for HTTP responses apply to it too.
         if let wire = call.wire, let problem = error as? Problem {
             return finish(call, on: lease, with: .response(ServiceResponse(problem, from: lease.instance.id, by: wire)))
         }
@@ -96,7 +97,8 @@ extension ServiceClient {
             throw Problem.badGateway("The response from \(service) exceeds \(settings.maxResponseBytes) bytes.")
         }
         let now = time.now()
-        // Check the clock as well, because the HTTP client's own timeout may fire before the deadline cancels the task.
+        // A missed deadline normally cancels the task. But the HTTP client's own timeout may fire first, while the task
+        // is not yet cancelled. `isLate` detects the missed deadline in that case too.
         let isLate = Deadline.current?.hasPassed(at: now) == true
         if Task.isCancelled || isLate {
             finish(lease, isLate && now - start >= settings.blameAfter ? .failure : .ignored)
@@ -205,8 +207,9 @@ extension ServiceClient {
 
 extension ServiceResponse {
     fileprivate init(_ problem: Problem, from instance: String, by wire: RPCWire) {
-        // `isInconclusive` keeps an error from counting against the instance. It is set for net/rpc, whose errors have
-        // no real status, and for a 501, which only means that an older server lacks the method.
+        // A 5xx status normally counts as a failure of the instance. `isInconclusive` prevents that in two cases:
+        // - net/rpc sends an error only as text, so its status does not come from the instance.
+        // - A 501 only means that an older server lacks the method.
         self.init(
             status: problem.status,
             headers: [("content-type", Problem.contentType)] + problem.headers.map { ($0.key, $0.value) },

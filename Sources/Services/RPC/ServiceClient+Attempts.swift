@@ -28,7 +28,6 @@ extension ServiceClient {
         }
     }
 
-    /// Returns the reply, or records the failure in the call and throws it.
     @inline(never)
     private func reply(of attempt: Attempt, to call: ClientCall) throws -> ClientCall.Reply {
         switch attempt {
@@ -81,9 +80,10 @@ extension ServiceClient {
         return failure?.problem.retryAfter.map { .retryAfter($0) } ?? .retry
     }
 
-    /// Classifies a failed attempt for the service-wide circuit breaker. The attempt is ignored if it was rejected
-    /// before the handler ran (`isBeforeWork`), if its response was too long, or if a retry goes to another instance.
-    /// Every per-attempt timeout (`isTimeout`) counts as a failure. Other failures count at most once per call.
+    /// Decides whether a failed attempt counts against the circuit breaker of the whole service.
+    ///
+    /// Every attempt that times out counts. Other failures count at most once per call. They are ignored if the handler
+    /// never ran (`isBeforeWork`), if the response was too long, or if the call will be retried on another instance.
     private func outcome(of error: any Error, of call: ClientCall, _ callee: Callee) -> CircuitBreaker.Outcome {
         guard let failure = error as? Attempt.Failure else { return Self.isTimeout(error) ? .failure : .ignored }
         if failure.problem.isBeforeWork { return .ignored }

@@ -18,11 +18,12 @@ struct PartitionCallCounters: Sendable {
 }
 
 extension ServiceClient {
-    /// Whether the client or any known service is partitioned, so that calls must go through `choosePartition`.
     var mayCallPartitions: Bool { settings.partition != nil || directory.hasPartitions }
 
-    /// Returns the value of `failedServiceHeader` for a failure that an instance relays from another partition. If the
-    /// header named `service` itself, callers would count the failure against the healthy relaying instance.
+    /// Returns the name to blame in the `apus-failed-service` header when a call to another partition has failed.
+    ///
+    /// An instance may forward a call to another partition of its own service. If that fails, the instance itself is
+    /// still healthy. Callers would count the failure against it unless the header has a name other than `service`.
     package static func otherPartition(of service: String) -> String { "\(service)-partition" }
 
     /// Sets `call.partition` and returns the `Callee` for that partition. Waits while no instance serves the partition.
@@ -89,7 +90,8 @@ extension ServiceClient {
     }
 
     /// Returns whether an instance serves the call's partition.
-    /// - Throws: `Problem` 503 if that is the client's own partition and it is stopping. A wait would delay shutdown.
+    /// - Throws: `Problem` 503 if the call is for the client's own partition and that partition is stopping. Returning
+    ///   false would make the caller wait for an instance, which would delay the shutdown.
     private func hasOwner(_ call: ClientCall) throws -> Bool {
         guard instances(for: call).isEmpty else { return true }
         if let own = settings.partition, own.number == call.partition, case .stopped = own.host(of: call.service) {

@@ -80,7 +80,6 @@ extension ServiceClient {
         }
     }
 
-    /// Makes a gRPC, net/rpc or frames call, and decodes its output.
     @inline(__always)
     private func output<Output: Decodable>(of call: ClientCall, _ exchange: ClientCall.Exchange) async throws -> Output
     {

@@ -38,8 +38,8 @@ extension ServiceClient {
         var last: Problem?
         while let lease = try pick(for: call) {
             var outcome = EndpointTable.Outcome.ignored
-            // Record a neutral outcome before the stream starts. This call may be the probe of a half-open circuit
-            // breaker. Without an outcome, it would hold its probe slot until the stream ends or `openFor` has passed.
+            // A half-open circuit breaker admits only a few trial calls, and waits for their outcomes. This stream may
+            // be one of them, and may run for days. Record `.ignored` now, so that another call can take its slot.
             endpoints.withLock { $0.record(lease, .ignored, at: time.now()) }
             defer { finish(lease, outcome) }
             do {

@@ -30,7 +30,6 @@ public final class ServiceClient: Sendable {
     let connections: WireConnections
     let partitionCalls: PartitionCallCounters?
     let meshClients = MeshHTTPClients()
-    /// Set once `directory` has loaded the service registry, so that later calls can skip `waitForDirectory`.
     let isDirectoryRead: Atomic<Bool> = Atomic(false)
 
     /// - Parameter http: the HTTP client, which should not follow redirects. Calls over mutual TLS do not use it. If it

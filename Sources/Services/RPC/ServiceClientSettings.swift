@@ -33,9 +33,11 @@ public struct ServiceClientSettings: Sendable {
     /// How long an attempt must have run before a missed deadline counts as a failure of the instance. This keeps
     /// callers with very short deadlines from opening the circuit breaker of a healthy instance.
     public var blameAfter = Duration.milliseconds(500)
-    /// The partition that this client belongs to, if any. A call to a partitioned service goes to this partition unless
-    /// `PartitionRoute.current` selects one. If neither is set, the call goes to partition 1. Calls to this partition
-    /// go only to instances with the same `epoch`, that is, to the same owner of the partition.
+    /// The partition that this client belongs to, if any.
+    ///
+    /// By default, calls to a partitioned service go to this partition, or to partition 1 if this is nil.
+    /// `PartitionRoute.current` overrides that default. A partition gets a higher `epoch` each time its owner changes.
+    /// Calls to the client's own partition go only to instances of the client's epoch, never to another owner.
     public var partition: PartitionAnnouncement?
     /// The mutual TLS settings for calls to instances in the mesh.
     package var mutualTLS: MutualTLS?

@@ -67,8 +67,8 @@ public struct ServiceRequest: Sendable {
             }
     }
 
-    /// `path`, with every character that a URL cannot contain percent-encoded. Given even one such character, the HTTP
-    /// client would encode the whole path itself, and so double-encode the existing escapes.
+    /// The `path`, with the characters that a URL cannot contain percent-encoded. If the HTTP client found such a
+    /// character, it would encode the whole path itself. That would turn an existing escape such as `%20` into `%2520`.
     package var target: String {
         var target = ""
         var rest = path.utf8[...]
@@ -96,7 +96,6 @@ public struct ServiceRequest: Sendable {
         }
     }
 
-    /// Appends `byte` to `text`, percent-encoded unless `asItIs` is true or it is a letter, a digit or one of `-._~`.
     private static func append(_ byte: UInt8, to text: inout String, asItIs: Bool) {
         switch byte {
         case _ where asItIs, 0x30...0x39, 0x41...0x5A, 0x61...0x7A, 0x2D, 0x2E, 0x5F, 0x7E:

@@ -7,11 +7,12 @@ public struct ServiceResponse: Sendable {
     public let body: [UInt8]
     /// The ID of the instance that responded.
     public let instance: String
-    /// Whether breakers ignore the error status: a 501 only means a missing method, and net/rpc has no real statuses.
+    /// Whether a 5xx `status` says nothing about the instance's health, and so must not count as its failure.
     var isInconclusive = false
 
-    /// The header that marks a 503 as safe to retry, because the instance has not started the request. The mark is kept
-    /// out of the `Problem` body, so that a service that relays the problem to its own caller does not relay the mark.
+    /// The header that marks a 503 as safe to retry, because the instance has not started the request.
+    /// The mark is not in the `Problem` body, because the calling service may pass that body on to its own caller.
+    /// That service has started its own request, so its 503 must not look safe to retry.
     public static let unprocessedHeader = Problem.unprocessedHeader
 
     /// The header that names the downstream service that caused a 5xx. If A calls B, and B fails because C did, B's
@@ -38,7 +39,6 @@ public struct ServiceResponse: Sendable {
         }
     }
 
-    /// Decodes the body, or throws the problem that `service` responded with.
     func value<Value: Decodable>(from service: String) throws -> Value {
         guard var problem else { return try decode() }
         if problem.status >= 500 { problem.headers[Self.failedServiceHeader] = problem.failedService ?? service }

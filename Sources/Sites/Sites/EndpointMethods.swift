@@ -6,7 +6,6 @@ enum EndpointMethods {
     struct Nothing: Codable {}
 
     struct Probe: Codable {
-        /// The site of the caller.
         var from: String?
         /// Whether the calling process changed data recently. Nil if it runs version 0.1.0, which does not report this.
         var hasChange: Bool?

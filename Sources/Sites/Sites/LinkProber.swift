@@ -25,7 +25,8 @@ struct LinkProber: Sendable {
         await withDiscardingTaskGroup { group in
             var wasUsable = false
             while !Task.isCancelled {
-                // During a simulated outage (`.fail` drill), probe only this site's endpoints, to learn when it ends.
+                // In a `.fail` drill, the local site simulates an outage, so it must not probe other sites. It still
+                // probes its own endpoints, because their responses report when the drill has ended.
                 if network.drill == .fail, link.endpoint.site != network.local {
                     await closeAll()
                 } else {
@@ -38,7 +39,6 @@ struct LinkProber: Sendable {
         }
     }
 
-    /// Advances the schedule, and returns the connections to probe now.
     private func due() async -> [(Int, LinkConnection)] {
         let latency = network.state.withLock { $0.health.latency(of: link.endpoint) }
         var due: [(Int, LinkConnection)] = []

@@ -107,13 +107,13 @@ public final class SiteEndpoint: Service {
         }
     }
 
-    /// The site's latest health report, plus the replication progress of `settings` and `registry`. The report's age is
-    /// added to each replication lag in it, because those lags were measured when the report was made.
+    /// The site's latest health report, plus the replication progress of `settings` and `registry`.
     var currentReport: SiteReport {
         let (last, knowsDrill) = state.withLock { ($0.report, $0.knowsDrill) }
         var report = last?.value ?? SiteReport(isReady: false)
         let age = last.map { network.time.now() - $0.asked } ?? .zero
         report.isReady = report.isReady && knowsDrill && age < Self.reportTimeout
+        // Each peer's replication lag (`$0.age`) was measured when the report was made. Add the time since then.
         for copy in report.copies.indices {
             report.copies[copy].peers = report.copies[copy].peers.map {
                 .init(name: $0.name, age: $0.age.map { $0 + age })
@@ -148,7 +148,8 @@ public final class SiteEndpoint: Service {
         return prefixes + (settings?.prefixes ?? [])
     }
 
-    /// Wakes the background loops of all sites when a key under `prefix` changes or the watch breaks.
+    /// Watches the keys under `prefix`. Background work such as replication pauses while all sites are idle. So a
+    /// change or a broken watch is recorded as activity, which resumes that work at every site.
     private func watch(_ prefix: Bytes) async {
         try? await PrefixFollower(store: store, prefix: prefix, time: network.time).run { [self] update in
             if case .changed(let events, _) = update, events.isEmpty { return }

@@ -7,8 +7,9 @@ import Foundation
 /// The secret that all sites share. Any holder is trusted as a site and as an operator.
 public struct SiteKey: Sendable, Equatable {
     private static let byteCount = 32
-    /// The bytes that begin every new key (`apus+tls` in Base64); the other 208 bits are random. They distinguish new
-    /// keys from those of the releases before TLS (see `predatesTLS`). Those releases also accept new keys.
+    /// The bytes that begin every new key (`apus+tls` in Base64). The other 208 bits are random.
+    /// Older releases connected sites without TLS, and made fully random keys. The prefix shows that a key is not from
+    /// such a release. A key with the prefix still works in those releases.
     private static let prefix: [UInt8] = [0x6A, 0x9B, 0xAC, 0xFA, 0xD9, 0x6C]
 
     let secret: SymmetricKey

@@ -8,7 +8,7 @@ extension SiteNetwork {
     static let metricsInterval: Duration = .seconds(1)
     private static let conditions: [SiteCondition] = [.up, .starting, .draining, .minority, .down, .unknown]
 
-    /// Records the `SiteView` as metrics at each interval, until cancelled. Probes and calls record no metrics.
+    /// Records the health of every site as metrics, once per `metricsInterval`, until the task is cancelled.
     func recordMetrics() async {
         repeat {
             let view: SiteView = view
@@ -30,7 +30,6 @@ extension SiteNetwork {
 }
 
 extension SiteEndpoint {
-    /// Records the current drill and the replication progress as metrics until the task is cancelled.
     func recordMetrics() async {
         let start: MonotonicTime = network.time.now()
         repeat {

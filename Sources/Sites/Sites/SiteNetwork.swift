@@ -18,8 +18,8 @@ public final class SiteNetwork: Service {
     struct State {
         var health: SiteHealth
         var drill: SiteDrill?
-        /// The send time of the probe whose response set `drill`. Responses to earlier probes do not change `drill`. If
-        /// a `SiteEndpoint` in this process sets `drill`, this is the distant future, so no probe overrides it.
+        /// The time at which the probe that reported `drill` was sent. Only a later probe may replace `drill`. If an
+        /// endpoint in this process sets `drill` directly, this time is the distant future, so no probe is later.
         var drillAsked = MonotonicTime(nanoseconds: .min)
         /// The error of each endpoint whose last probe failed.
         var failures: [DoorID: String] = [:]

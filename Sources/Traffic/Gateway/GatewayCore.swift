@@ -61,7 +61,6 @@ final class GatewayCore: Sendable {
         }
     }
 
-    /// Counts a connection for its source address. Returns false if the source already has `limit` connections.
     func admit(_ peer: Peer, limit: Int?) -> Bool {
         guard let limit else { return true }
         peer.isCounted = connectionsBySource.withLock { [address = peer.address] counts in

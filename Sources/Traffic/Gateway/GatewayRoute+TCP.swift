@@ -49,7 +49,8 @@ extension GatewayPolicy.Route {
 }
 
 extension GatewayPolicy {
-    /// Strips the HTTP-only options from the TCP routes, and builds the `serverNames` tables that select those routes.
+    /// Prepares the TCP routes in `routes` by removing their HTTP-only options. For each listener, it also builds the
+    /// table that chooses a TCP route by the connection's TLS server name.
     ///
     /// - Parameter given: the `GatewayRoute`s that `routes` was built from, in the same order.
     mutating func addTCPRoutes(of given: [GatewayRoute]) {

@@ -17,10 +17,10 @@ struct ActiveSagas: Sendable {
     private var claiming = 0
     /// New sagas that this coordinator claimed in the commit that created them, and that are not running yet.
     private var ready: [ClaimedSaga] = []
-    /// Incremented when `SagaCoordinator.session()` starts and when it ends, so it is odd while the coordinator runs.
-    /// If it changes during a new saga's commit, that saga loses its slot and is later claimed from the database.
+    /// A counter that goes up each time the coordinator starts or stops running. It is odd while the coordinator runs.
     private var session = 0
-    /// The number of slots that `SagaCoordinator.withCapacity` calls reserve. They delay other such calls, not sagas.
+    /// The number of slots promised to callers of `SagaCoordinator.withCapacity`, which waits for a free slot.
+    /// Only further `withCapacity` calls treat these slots as taken. Any saga may still start in one.
     private var reservations = 0
     private var waiters = Deque<Waiter<Void>>()
 
@@ -55,8 +55,11 @@ struct ActiveSagas: Sendable {
         return session
     }
 
-    /// Adds a saga that `admit` accepted to `ready`, after its commit. Frees the saga's slot instead if the commit did
-    /// not create it, or if the coordinator's session has changed since `admit` returned `session`.
+    /// Finishes the start of a new saga. `admit` gives the saga a slot, then the caller tries to store it in the
+    /// database, and then it calls this method. Normally the saga is added to `ready`, to be run.
+    ///
+    /// The slot is freed instead if the saga was not created, or if the coordinator has stopped since `admit` returned
+    /// `session`. In the second case the saga is not lost: it is claimed from the database later.
     ///
     /// - Returns: whether the caller has to wake the coordinator's main loop.
     mutating func hand(over saga: ClaimedSaga, isCreated: Bool, of session: Int) -> Bool {

@@ -1,8 +1,9 @@
-/// Narrows the range of due times that `SagaStore.claim` searches during a backlog, when claims are frequent.
+/// Chooses the range of due times in which to search for sagas to run during a backlog, when searches are frequent.
 ///
-/// While another PostgreSQL session holds a snapshot, the index keeps a dead entry for each saga that ends. A search of
-/// all due times has to scan those entries, so only one claim per second does that full search. The full search finds
-/// the sagas that the narrow searches miss: those whose row was committed with a due time before the narrow range.
+/// Each saga that ends leaves a dead entry in the index of due times. PostgreSQL cannot remove these entries while
+/// another session holds a snapshot, and they slow down a search of all times. So most searches start shortly before
+/// the oldest due time that the last search found. That misses a saga that is committed later with an even older due
+/// time. To find such sagas, one search per second covers all times.
 struct DueWindow: Sendable {
     static let all: ClosedRange<Int64> = Int64.min...(SagaStore.never - 1)
     /// The interval between searches of all due times, and also the margin added to each end of a narrowed range.

@@ -54,8 +54,9 @@ public struct SagaCheckpoints: Hashable, Sendable {
     /// Saves the progress before each attempt of a step begins.
     public static let everyStep = SagaCheckpoints(name: "everyStep")
 
-    /// Lets one save cover several steps. The save marks the coming steps as "may have run". The marks stop before the
-    /// first step that cannot be undone: a TCC confirm, or a step without a compensation.
+    /// Lets one save cover several steps. A crash then leaves no record of which of them ran, so the save marks them
+    /// all in advance as "may have run". It marks the coming steps up to, but not including, the first one that cannot
+    /// be undone: a TCC confirm, or a step without a compensation.
     ///
     /// The saga saves again before a step that cannot be undone, after a failure or a wait, after a step that calls
     /// `SagaContext.atCommit`, at its end, and when it is slow (`SagaCoordinator.Settings.maxUnsavedTime`). After a

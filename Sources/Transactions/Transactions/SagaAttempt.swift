@@ -38,8 +38,8 @@ final class SagaAttempt: Sendable {
             fencingToken: saga.fencingToken)
         context.writes = SagaWrite.Collector(list: execution.writes, ticket: work.ticket)
         if role == .timer || role == .signal {
-            // Read the time before `receiveSignal` looks for the signal. In the other order, a signal could arrive just
-            // after the lookup and before the timeout, and the step would still time out.
+            // A signal step times out if it finds no signal and `now` is past its timeout. So read `now` here, before
+            // the signal is looked up. A time read after the lookup could expire a step whose signal came just in time.
             context.waiting = .init(since: step.startedAt ?? 0, now: coordinator.clock.now())
             context.waiting.lead = coordinator.clock.lead
         }
@@ -60,11 +60,10 @@ final class SagaAttempt: Sendable {
         self.context = context
     }
 
-    /// Whether the saga has stayed in this process's memory since its creation. If so, no other program version can
-    /// have added fields to its state.
+    /// Whether this process created the saga and has kept it in memory since. If not, another version of the program
+    /// may have added fields to the state, and a step must preserve those unknown fields.
     var hasOwnState: Bool { saga.begun != nil }
 
-    /// Returns the state that the attempt starts from.
     func state<State: Decodable>() throws(SagaState.Unreadable) -> State {
         if let fixedState, let state = fixedState as? State { return state }
         do {

@@ -13,7 +13,8 @@ public struct SagaContext: Sendable, Hashable {
     struct Waiting: Sendable, Hashable {
         var since: Int64 = 0
         var now: Int64 = 0
-        /// The milliseconds by which `now` is ahead of the wall clock, after the wall clock was set back.
+        /// The milliseconds by which `now` is ahead of the wall clock. When the wall clock is set back, `now` does not
+        /// follow it, which creates this gap.
         var lead: Int64 = 0
         /// The JSON payload, if the signal was sent.
         var signal: [UInt8]?

@@ -8,9 +8,9 @@ extension SagaCoordinator {
     ///         try await coordinator.start(saga, id: id, state: state)
     ///     }
     ///
-    /// A saga that queues costs two more transactions and is read back from the database. Under overload, waiting here
-    /// therefore leaves more database time for running sagas. The caller must limit how many tasks wait, for example
-    /// with a bulkhead.
+    /// A coordinator runs at most `Settings.maxConcurrent` sagas, and further sagas queue in the database. That costs
+    /// two more transactions and a read for each saga. Waiting here avoids that load on the database. The caller must
+    /// limit how many tasks wait, for example with a bulkhead.
     ///
     /// - Parameter maxWait: after this time `body` runs anyway, and its saga queues. Zero or less does not wait.
     /// - Throws: what `body` throws, or `CancellationError` if the task is cancelled while it waits.
@@ -39,7 +39,6 @@ extension SagaCoordinator {
     @usableFromInline
     func releaseCapacity() { changeCapacity { $0.releaseReservation() } }
 
-    /// Applies `change` to `active`, and then resumes the `withCapacity` callers for which a slot has become free.
     func changeCapacity<Value>(_ change: (inout ActiveSagas) -> Value) -> Value {
         let (value, granted) = active.withLock { (change(&$0), $0.grantReservations()) }
         for waiter in granted { waiter.answer(.success(())) }

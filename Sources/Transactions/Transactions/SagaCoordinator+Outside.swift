@@ -25,9 +25,10 @@ extension SagaCoordinator {
         return isNew
     }
 
-    /// Calls `observer` when this coordinator finds a compensation, cancel or confirm overdue
-    /// (`Settings.overdueAfter`). The observer is called at most once per step, after the step is saved as overdue, and
-    /// must not block.
+    /// Calls `observer` when this coordinator marks a step as overdue. A step is overdue if its compensation, cancel or
+    /// confirm is still unfinished after `Settings.overdueAfter`.
+    ///
+    /// The observer is called at most once per step, after the mark is saved. It must not block.
     public func onOverdue(_ observer: @escaping @Sendable (SagaStatus, SagaStepStatus) -> Void) {
         observers.withLock { $0.append(Observer(overdue: observer)) }
     }
@@ -65,7 +66,8 @@ extension SagaCoordinator {
         try await intervene(.resolved, step: step, of: id, by: person, reason: reason, body)
     }
 
-    /// Runs `writes` in the transaction that resolves a step through this coordinator, by `resolve` or in the console.
+    /// Registers `writes` to run whenever an operator resolves a step through this coordinator, with `resolve` or in
+    /// the console. It runs in the same transaction as the resolution.
     ///
     /// Use it to make the changes to the coordinator's database that the step itself would have made. If `writes`
     /// throws, the step is not resolved.
@@ -97,7 +99,6 @@ extension SagaCoordinator {
         for observer in observers.withLock({ $0 }) { try observer.resolved?(step, id, connection) }
     }
 
-    /// Counts and logs an operator's action on the saga `id` after its commit, and wakes the coordinator.
     func intervened(_ intervention: RunIntervention, in id: String, of name: String) {
         let kind: RunAction.Kind = intervention.action.kind
         let step: String = intervention.action.step ?? ""

@@ -17,8 +17,8 @@ extension SagaCoordinator {
         monitor.markStarted()
         defer { metrics.stopped() }
         await withGracefulShutdownHandler {
-            // If `run` is called again after a graceful shutdown has begun, it runs one more `session()`, so that the
-            // remaining sagas still get a chance to finish.
+            // A coordinator is paused by cancelling `run`, and resumed by calling it again. If a shutdown began during
+            // the pause, run one last `session()`, so that the remaining sagas still get a chance to finish.
             var wasPaused: Bool = active.withLock { $0.isStopping && $0.hasRun }
             while exchange(&wasPaused, with: false) || !isStopping, !Task.isCancelled {
                 do {
@@ -45,9 +45,10 @@ extension SagaCoordinator {
 
     var isStopping: Bool { active.withLock { $0.isStopping } }
 
-    /// The time until which a graceful shutdown keeps claiming and running sagas; nil if no shutdown has begun. This
-    /// period is the first third of `shutdownTimeout`. By default it is long enough for a step's retries. It is also
-    /// too short for another coordinator's recent claims to expire, which would give this one more sagas to finish.
+    /// The time at which a graceful shutdown stops trying to finish sagas; nil if no shutdown has begun.
+    ///
+    /// By default, a third of `shutdownTimeout` is long enough for a step's retries. A much longer period
+    /// would let the claims of other coordinators expire, and this one would then take on their sagas too.
     private var finishingEnd: MonotonicTime? {
         active.withLock { $0.stoppingSince }.map { $0 + settings.shutdownTimeout / 3 }
     }
@@ -55,7 +56,8 @@ extension SagaCoordinator {
     /// Whether the shutdown has passed `finishingEnd`, so that each saga must stop as soon as its progress is saved.
     var mustLeave: Bool { finishingEnd.map { time.now() >= $0 } ?? false }
 
-    /// Takes back the claims that `owner` held earlier, then runs sagas until a shutdown or until the claims expire.
+    /// Runs sagas until a shutdown, or until this coordinator's claims on them expire. It first releases any claims
+    /// left over from an earlier session or process with the same `owner`, so that those sagas can run immediately.
     private func session() async throws {
         let taken = try await store.takeOver(names, at: clock.now())
         if taken.claims > 0 || taken.stuck > 0 {
@@ -131,8 +133,8 @@ extension SagaCoordinator {
         }
     }
 
-    /// Saves the sagas whose progress has been unsaved for `maxUnsavedTime`. It is called once per poll interval, so no
-    /// step needs its own timer. Even if overload makes every saga slow, each gets at most one extra save per interval.
+    /// Saves each saga whose progress has been unsaved for `maxUnsavedTime`, so that its stored status stays current.
+    /// It runs once per poll interval, which limits these extra saves even if overload makes every saga slow.
     private func saveSlowSagas(in group: inout ThrowingDiscardingTaskGroup<any Error>) {
         let limit = clock.now() - settings.maxUnsavedTime.milliseconds
         for progress in active.withLock({ Array($0.sagas.values) }) {
@@ -193,7 +195,8 @@ extension SagaCoordinator {
                     if store.database.sharedPoll == nil {
                         try await store.renew(ids, until: expiry)
                     } else if !ids.isEmpty {
-                        // This needs a timeout, because other components can exhaust the shared connection pool.
+                        // Other components share this connection pool and can exhaust it. Wait only until `valid`, when
+                        // the claims expire. A longer wait would keep the check below from noticing the expiry.
                         try await Deadline.within(valid - start, on: time) { try await store.renew(ids, until: expiry) }
                     }
                     valid = start + settings.claimTTL

@@ -10,7 +10,8 @@ extension SagaCoordinator {
         _ saga: Saga<State>, id: String, state: State, in connection: any SQLConnection
     ) throws {
         let row = try store.newRow(record(of: saga, id: id, state: state), isClaimed: false)
-        // Avoid `store.insert`: on PostgreSQL it reports a duplicate ID later, but the caller expects the error here.
+        // The caller expects a duplicate ID to throw here. So do not use `store.insert`: on PostgreSQL, its error would
+        // only be thrown by a later statement or by the commit.
         try connection.execute(store.insertion(of: row, due: row.createdAt))
         traces.remember(id, startedIn: SagaTraces.active)
     }
@@ -36,8 +37,10 @@ extension SagaCoordinator {
         }
     }
 
-    /// Runs `body` and creates a saga in one transaction. If the saga can run without queuing, the same commit also
-    /// claims it and records its first step as begun, which avoids two further commits.
+    /// Runs `body` and creates a saga in one transaction.
+    ///
+    /// A queued saga needs two more commits to start: one assigns it to a coordinator, and one marks its first step as
+    /// begun. If this coordinator can run the saga immediately, this transaction includes both of those writes.
     ///
     /// - Parameter body: the caller's own writes. If it returns a reason, they are committed but no saga is created.
     /// - Returns: what `body` returned.
@@ -55,8 +58,8 @@ extension SagaCoordinator {
         }
     }
 
-    /// Creates a saga with a commit that the caller makes. `commit` must either execute and commit the INSERT statement
-    /// that `insertion` builds and return nil, or return the reason why it did not create the saga.
+    /// Creates a saga, but leaves the database write to `commit`. Calling `insertion` gives it the INSERT statement.
+    /// `commit` returns nil once it has committed that statement. If it does not create the saga, it returns a reason.
     package func start<State, Reason>(
         _ saga: Saga<State>, id: String, state: State,
         committing commit: (_ insertion: @escaping @Sendable () -> SQLQuery) async throws -> Reason?
@@ -122,8 +125,8 @@ extension SagaCoordinator {
             state: try saga.encodeFixedState?(state) ?? SagaState.encode(state), createdAt: clock.wall())
     }
 
-    /// Starts the state machine of a new saga in memory, so that the saga can be inserted as already claimed. Returns
-    /// nil if the saga has to queue instead: no matching definition is registered, or the `SagaGate` rejects it.
+    /// Prepares a new saga in memory, so that this coordinator can run it without going through the queue. Returns nil
+    /// if the saga must be queued: its definition is not registered here, or `store.gate` does not let it run here.
     private func begin(_ record: SagaRecord, fixedState: (any Sendable)?, trace: TraceContext?) -> ClaimedSaga? {
         guard let definition = definitions.withLock({ $0[record.name] }) else { return nil }
         var machine = machine(for: record, of: definition)

@@ -24,23 +24,25 @@ public final class SagaCoordinator: Service {
         public var claimTTL: Duration = .seconds(10)
         /// How often to query the database for due sagas, in addition to the queries that `wake` triggers.
         public var pollInterval: Duration = .seconds(1)
-        /// The time limit of a graceful shutdown. In its first third, the coordinator tries to finish its sagas,
-        /// because the program's next version may not support them. Then it lets running steps finish, but begins no
-        /// new ones.
+        /// The time limit of a graceful shutdown. The program's next version may be unable to resume the current sagas,
+        /// so the coordinator spends the first third of this time trying to finish them. After that, it lets running
+        /// steps finish, but begins no new ones.
         public var shutdownTimeout: Duration = .seconds(10)
         /// How long ended sagas stay visible.
         public var retention: Duration = .seconds(7 * 86_400)
         /// The maximum number of ended sagas that one transaction deletes; at least 1.
         public var purgeBatch = 500
-        /// The retry budget of each step, shared by all sagas; nil is unlimited. Each compensation has its own budget.
-        /// Only successful attempts add to a budget. So while a service is down, its step is retried `floorPerSecond`
-        /// times a second, however many sagas wait. Once the service is up, each success allows `share` more retries.
+        /// Limits how often failed steps are retried; nil is unlimited. Each step and each compensation has one budget,
+        /// which is shared by all sagas of the same name.
+        ///
+        /// Each successful attempt earns `share` retries. While a service is down, nothing is earned. Its step is then
+        /// retried only `floorPerSecond` times a second in total, however many sagas wait.
         public var retryBudget: RetryBudget.Configuration? = RetryBudget.Configuration(share: 2, floorPerSecond: 10)
         /// How long after its first attempt an unfinished compensation, cancel or confirm becomes overdue. It is then
         /// reported, and listed for an operator. The retries continue.
         public var overdueAfter: Duration = .seconds(60)
-        /// How long progress may stay unsaved when `Saga.checkpoints` skips saves. The next poll then saves it, so that
-        /// the stored status of a slow saga shows the step that it is waiting for.
+        /// How long a saga's progress may stay unsaved before the next poll saves it. A saga can choose not to save
+        /// after every step (`Saga.checkpoints`). Without this limit, its stored status would lag while a step is slow.
         public var maxUnsavedTime: Duration = .milliseconds(500)
 
         public init() {}

@@ -64,8 +64,8 @@ final class SagaDefinition: Sendable {
             let hasCompensation: Bool = step.compensation != nil
             simulator.declare(part)
             return Operation(step, of: saga.name) { attempt in
-                // A step without a compensation cannot be undone, and any attempt may have taken effect. The simulator
-                // may therefore cancel the saga at such a step only before the first attempt.
+                // In a simulation, `simulator` may cancel the saga to test its rollback. A step without a compensation
+                // cannot be rolled back once it has been tried, so it is cancellable only before its first attempt.
                 let isCancellable: Bool = canCancel && (hasCompensation || attempt.work.attempt == 1)
                 let role: PartRole = isCancellable ? .cancellableStep(hasCompensation: hasCompensation) : .work
                 return try await simulator.run(part, as: role, for: attempt.context.sagaID) { try await coded(attempt) }
@@ -82,20 +82,22 @@ final class SagaDefinition: Sendable {
         checkState = { _ = try SagaState.decode($0) as State }
     }
 
-    /// Returns why this version of the program cannot continue the stored saga, or nil if it can. A state that cannot
-    /// be decoded is no obstacle if no step is left to run, or if it is invalid JSON, which no version could read.
+    /// Returns why this version of the program cannot continue the stored saga, or nil if it can.
     func obstacle(for record: SagaRecord) -> String? {
         if let mismatch = record.mismatch(with: plans) { return mismatch }
         do {
             try checkState(record.state)
             return nil
         } catch {
+            // This version cannot decode the state. Reporting that leaves the saga to another version. Doing so is
+            // pointless if the state is not even JSON, or if no remaining step needs the state.
             guard SagaState.isJSON(record.state), !record.neededSteps.isEmpty else { return nil }
             return SagaState.unreadableState(record.state, of: name, error: error)
         }
     }
 
-    /// Returns whether a rollback can still start at `step`, because the step can fail or an operator can cancel.
+    /// Returns whether a rollback can still start at `step`. It can if the step may give up, at a deadline or an
+    /// attempt limit. Otherwise an operator must cancel the saga, which is possible only before a point of no return.
     private static func canCompensate<State>(
         at step: SagaStep<State>, of saga: Saga<State>, plans: [String: SagaMachine.Plan]
     ) -> Bool {
@@ -117,8 +119,9 @@ final class SagaDefinition: Sendable {
     {
         { attempt in
             var state: State = try attempt.state()
-            // Comparing `before` with `changed` reveals what the step changed. The stored bytes cannot serve as
-            // `before`: they may list a `Set`'s elements in another order, which would look like a change.
+            // A parallel step or another program version may also write the state. Then only this step's changes are
+            // saved, and they are found by comparing `before` with `changed`. Encode `before` afresh, because the
+            // stored JSON may list a `Set` in another order, which would look like a change.
             let before = merges || !attempt.hasOwnState ? try SagaState.encode(state) : nil
             try await body(&state, attempt.context)
             let changed = try SagaState.encode(state)

@@ -6,8 +6,8 @@ import Logging
 
 /// Runs one claimed saga: performs the actions of its state machine, and feeds the results back to it.
 ///
-/// Only one task uses it at a time. The logic lives in synchronous functions that are not inlined, so that the frames
-/// of the asynchronous functions stay small: a task allocates extra memory for frames beyond its first kilobyte.
+/// Only one task uses it at a time. A Swift task allocates extra memory once the frames of its async functions exceed a
+/// kilobyte. To keep those frames small, the logic is in synchronous functions marked `@inline(never)`.
 final class SagaExecution {
     /// The result of a child task: an attempt has finished, or the timer for a parallel step's retry has fired.
     private enum Report: Sendable {
@@ -24,8 +24,8 @@ final class SagaExecution {
         case leave(hasEnded: Bool)
     }
 
-    /// A successful attempt whose `atCommit` writes go into the next save. If the writes fail, the state machine is
-    /// reset to `before`, and the attempt is handled again as a failure.
+    /// A successful attempt whose database `writes` are not yet committed. They are committed with the saga's next
+    /// save. If they fail, the state machine is reset to `before`, and the attempt counts as failed.
     private final class Writing {
         let attempt: SagaAttempt
         let writes: [SagaWrite]
@@ -178,7 +178,8 @@ final class SagaExecution {
         let now = checkTime()
         switch report {
         case .finished(let attempt, let outcome):
-            // The called service reports that this step keeps crashing it, so the saga is stopped as stuck.
+            // A service can reject a call because that call has crashed it repeatedly. `isParkingReason` recognizes
+            // this error, and the `parked` event marks the saga as stuck.
             if case .failed(let reason, _) = outcome, CrashLog.isParkingReason(reason) {
                 return try step(.parked(reason: reason), at: now, in: &group)
             }
@@ -194,7 +195,7 @@ final class SagaExecution {
         }
     }
 
-    /// Returns the current time. It also asks the state machine to stop if a shutdown has passed its `finishingEnd`.
+    /// Returns the current time. Also asks the state machine to stop if a shutdown leaves no more time to run sagas.
     private func checkTime() -> Int64 {
         let now = coordinator.clock.now()
         if coordinator.mustLeave { feed(.stopRequested, at: now) }
@@ -253,7 +254,8 @@ final class SagaExecution {
     private func makeSave(_ claim: SagaMachine.Claim) throws -> SagaStore.Save {
         saga.progress.beginSave()
         var record = machine.recordToSave
-        // The end time is not a due time, so it is stored as wall time, which is `lead` behind `coordinator.clock`.
+        // If the wall clock was set back, `coordinator.clock` runs ahead of it by `lead`. That keeps timers on
+        // schedule. `endedAt` is not a timer, so convert it back to wall-clock time.
         record.endedAt = record.endedAt.map { $0 - coordinator.clock.lead }
         return try SagaStore.Save(
             record, token: saga.fencingToken, claim: claim, writesState: record.state != storedState,
@@ -307,7 +309,8 @@ final class SagaExecution {
             coordinator.metrics.ended(record)
             let status = SagaStatus(record, fencingToken: saga.fencingToken)
             for observer in coordinator.observers.withLock({ $0 }) { observer.ended?(status) }
-            // A failed saga is logged at `notice`: lower levels may be hidden, and nothing else logs a `SagaAbort`.
+            // If a step aborts the saga, this is the only log line about it. So a failed saga is logged at `notice`,
+            // because lower levels may be hidden.
             let level: Logger.Level = record.phase == .succeeded ? .debug : .notice
             guard coordinator.logger.logLevel <= level else { return }
             logger.log(

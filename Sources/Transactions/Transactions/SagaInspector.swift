@@ -2,7 +2,7 @@ public import ApusSQL
 
 /// Reads and retries the sagas of a database without running them, for tools that do not have their definitions.
 ///
-/// An inspector reports each saga's stored phase. A `SagaCoordinator` instead reports stuck if it lacks the definition.
+/// An inspector does not report a saga as stuck just because its definition is missing, as `SagaCoordinator` does.
 public struct SagaInspector: Sendable {
     private let store: SagaStore
     private var known: Set<String>?
@@ -14,7 +14,8 @@ public struct SagaInspector: Sendable {
         store = SagaStore(database: database, owner: "", run: "", clock: clock)
     }
 
-    /// Creates an inspector that, like `coordinator`, reports a saga as stuck if `coordinator` lacks its definition.
+    /// Creates an inspector that reports the same statuses as `coordinator`. A saga whose name is not registered with
+    /// `coordinator` is eventually reported as stuck.
     package init(_ coordinator: SagaCoordinator) {
         store = coordinator.store
         known = Set(coordinator.names)

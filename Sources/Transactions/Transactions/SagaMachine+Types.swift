@@ -12,15 +12,15 @@ extension SagaMachine {
         /// The name of the step that confirms this one; nil unless this step is the try of a TCC branch.
         var confirmStep: String?
 
-        /// Returns whether this definition of a step can run the stored `step`. Their roles must match, except that a
-        /// step stored as an ordinary one may now be a TCC try or confirm. A try needs its confirm in `record`.
+        /// Returns whether this plan can run `step`, which an older version of the saga's code may have stored.
+        /// The roles must match, except that a step stored without a role may now be a `.try` or a `.confirm`.
+        /// If the plan has a `confirmStep`, `record` must contain that step too.
         func fits(_ step: SagaStepRecord, of record: SagaRecord) -> Bool {
             if let confirmStep, !record.steps.contains(where: { $0.name == confirmStep }) { return false }
             return step.role == role || step.role == nil && (role == .try || role == .confirm)
         }
     }
 
-    /// One attempt at a step or at its compensation.
     struct Work: Hashable, Sendable {
         let index: Int
         let isCompensation: Bool
@@ -47,7 +47,8 @@ extension SagaMachine {
         /// The coordinator has claimed the saga. `postponed` holds the steps that are due for a retry but have no retry
         /// budget left. It maps the index of each such step to the minimum time that the step must wait.
         case claimed(postponed: [Int: Duration] = [:])
-        /// The saga keeps crashing a process, so mark it as stuck. This event replaces `claimed` or `finished`.
+        /// Mark the saga as stuck, because it keeps crashing a process. If that is known when the saga is claimed, this
+        /// event is sent instead of `claimed`. If a step's error reports it, the event is sent instead of `finished`.
         case parked(reason: String)
         /// The time that an `Action.wake` asked for has come.
         case woke(postponed: [Int: Duration] = [:])

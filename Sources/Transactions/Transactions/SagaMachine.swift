@@ -3,14 +3,16 @@ import ApusResilience
 
 /// The state machine of a saga: a value that turns events into actions.
 ///
-/// Whatever the order of events, it guarantees that a step is saved as begun, or as "may have run", before it runs.
+/// A step must be on record before it runs, so that it can be compensated after a crash. The machine either saves the
+/// step as begun, or saves it in advance as "may have run". This holds for any order of events.
+///
 /// Only one group of parallel steps runs its actions at a time, and no compensation runs while an action does. A late,
 /// duplicate or outdated event changes nothing.
 struct SagaMachine: Sendable {
     private enum Stage: Hashable, Sendable {
         /// The initial stage. The event `claimed` leads to `saving`, or to `left` if the saga has ended or is stuck.
         case idle
-        /// A save is in progress. The event `saved` starts the `next` actions, and leads to `working` or `left`.
+        /// The record is being saved. The actions in `next` wait until that save has finished.
         case saving(revision: Int, next: [Action])
         /// Attempts are running. The events `woke` and `finished` lead to `saving`, unless the save is skipped.
         case working
@@ -18,7 +20,8 @@ struct SagaMachine: Sendable {
     }
 
     private(set) var record: SagaRecord
-    /// The steps before this index may begin without a save, because the last save marked them as "may have run".
+    /// The number of leading steps that can begin without another save. To avoid a save before each step, one save can
+    /// store several pending steps as "may have run". After a crash, they are all treated as if they had begun.
     private(set) var markedSteps = 0
     private(set) var hasUnsavedProgress = false
     private let skipping: Skipping
@@ -41,8 +44,8 @@ struct SagaMachine: Sendable {
         self.plans = plans
     }
 
-    /// The record to store: a copy of `record` whose pending steps before index `markedSteps` are marked as "may have
-    /// run". `record` itself has no marks, so this execution never compensates a step that it knows has not begun.
+    /// The record to store. In this copy, pending steps among the first `markedSteps` are marked as "may have run".
+    /// The marks are only for recovery after a crash. `record` has none, because this process knows which steps began.
     var recordToSave: SagaRecord { record.marking(first: markedSteps) }
 
     /// - Parameter now: milliseconds since 1970.
@@ -100,14 +103,15 @@ struct SagaMachine: Sendable {
         }
         if let mismatch = record.mismatch(with: plans) { return markStuck(mismatch) }
         for index in record.steps.indices where record.steps[index].phase == .running {
-            // The attempt was interrupted, and may have taken effect.
+            // A running step with no `retryAt` was interrupted in mid-attempt. That attempt may have taken effect.
             if record.steps[index].retryAt == nil { record.steps[index].isUncertain = true }
         }
         return nil
     }
 
-    /// Begins the attempts that are due. `postponed` maps each step that the retry budget has denied to a delay. Such a
-    /// step waits for its delay plus a random jitter, so that sagas do not retry together. It uses up no attempt.
+    /// Begins the attempts that are due, except for the steps in `postponed`, for which the retry budget had no room.
+    /// Each of those is rescheduled after its given delay, without using up an attempt. Random jitter is added to the
+    /// delay, so that sagas do not all retry together.
     private mutating func retry(
         unless postponed: [Int: Duration], at now: Int64, using random: inout some RandomNumberGenerator
     ) -> [Action] {
@@ -141,8 +145,8 @@ struct SagaMachine: Sendable {
         return damage.map { markStuck($0) } ?? advance(maySkip: maySkip, at: now)
     }
 
-    /// Decides which steps run next, and saves the record before they begin. `maySkip` allows omitting that save if all
-    /// of those steps are already saved as "may have run".
+    /// Decides which steps run next, and saves the record before they begin.
+    /// - Parameter maySkip: whether to skip that save if an earlier save already covers all of those steps.
     private mutating func advance(retrying: [Int] = [], maySkip: Bool = false, at now: Int64) -> [Action] {
         for index in record.steps.indices where record.steps[index].role == .try && !isRunning(index) {
             if record.phase == .running, isTooLate(now, for: index) {
@@ -232,8 +236,8 @@ struct SagaMachine: Sendable {
         case .aborted(let reason, _) where record.steps[index].mustEnd:
             backOff(work, because: reason, decision: .retry, at: now, using: &random)
         case .aborted(let reason, let isFinal):
-            // If the rejection is not final, a delayed duplicate of the call could still succeed. Setting `isUncertain`
-            // makes the saga compensate this step too.
+            // After a rejection that is not final, a delayed duplicate of the call could still succeed. `isUncertain`
+            // then makes the saga compensate this step too. By default, a rejection is final unless the step is a try.
             if !(isFinal ?? (record.steps[index].role != .try)) { record.steps[index].isUncertain = true }
             fail(index, because: reason, at: now)
         case .failed(let message, let decision):
@@ -327,12 +331,13 @@ struct SagaMachine: Sendable {
         return save(.released(due: .max), then: [.leave(.ended)])
     }
 
-    /// Marks the saga as stuck because it keeps crashing a process. Its interrupted steps get a `retryAt`. Without one,
-    /// they would look interrupted by yet another crash when an operator resumes the saga.
+    /// Marks the saga as stuck because it keeps crashing a process.
     private mutating func park(_ reason: String, at now: Int64) -> [Action] {
         for index in record.steps.indices where record.steps[index].isUnderWay {
             if record.steps[index].phase == .running { record.steps[index].isUncertain = true }
             record.steps[index].error = reason
+            // An unfinished step with no `retryAt` is taken as a sign that the process crashed. Set it, so that this
+            // crash is not seen again when an operator resumes the saga.
             record.steps[index].retryAt = now
         }
         return markStuck(reason)

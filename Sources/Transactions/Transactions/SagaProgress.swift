@@ -2,7 +2,8 @@ import ApusPrimitives
 
 /// The progress of a saga that this coordinator is running, shared with status queries and the periodic save.
 struct SagaProgress: Sendable {
-    /// A snapshot of progress whose save was skipped, ready to be written by the coordinator's periodic save.
+    /// Progress that exists only in memory, because a saga does not save after every step. If it stays unsaved for too
+    /// long, the coordinator writes this snapshot, so that the stored status stays current.
     struct Unsaved: Sendable {
         let record: SagaRecord
         let fencingToken: Int64
@@ -44,7 +45,7 @@ struct SagaProgress: Sendable {
         }
     }
 
-    /// Returns the progress if it has an unsaved change from `time` or earlier. The same progress is returned once.
+    /// Returns the progress if it has been unsaved since `time` or earlier. Later calls return nil until it changes.
     func takeUnsaved(since time: Int64) -> Unsaved? {
         state.withLock { [shared = state] state in
             guard let since = state.unsavedSince, since <= time, let record = state.record else { return nil }

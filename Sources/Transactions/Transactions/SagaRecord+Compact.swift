@@ -6,7 +6,6 @@ import ApusSQL
 /// Times are relative to the base time, and a nil time is an empty field. The format cannot hold errors, retries or
 /// operator actions. If any step has those, all steps are stored as JSON instead, which is recognized by a leading `[`.
 extension [SagaStepRecord] {
-    /// Decodes the steps from the compact text or from JSON.
     init(stored text: String) throws {
         guard text.utf8.first != UInt8(ascii: "[") else {
             self = try SagaState.decode([UInt8](text.utf8))

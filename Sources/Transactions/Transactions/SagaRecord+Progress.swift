@@ -6,8 +6,8 @@ extension SagaRecord {
             return stage(of: first).filter { steps[$0].phase != .succeeded }
         }
         guard phase == .compensating, let last = steps.lastIndex(where: \.needsCompensation) else { return [] }
-        // Groups of parallel steps are undone in reverse order, because a step may depend on earlier ones. No step can
-        // depend on a TCC branch's try, so all tries are cancelled immediately, whichever group they are in.
+        // A step may depend on earlier ones, so undo only the last stage (group of parallel steps) for now. The `.try`
+        // of a try-confirm-cancel step need not wait for its stage. It only reserves, so no step depends on it.
         let stage = stage(of: last)
         return steps.indices.filter { steps[$0].needsCompensation && (stage.contains($0) || steps[$0].role == .try) }
     }
@@ -93,10 +93,11 @@ extension SagaStepRecord {
     /// Whether the step is being compensated, cancelled or confirmed, and so is retried until it succeeds.
     var mustEnd: Bool { phase == .compensating || phase == .running && role == .confirm }
 
-    /// Whether the step was saved in advance as "may have run", so that it can begin without a save of its own.
+    /// Whether the step is marked as "may have run". After a crash, recovery must know which steps may have begun.
+    /// To avoid a save before each step, a saga can store this mark on several steps in advance.
     ///
-    /// The mark is stored as a failed step with `isUncertain` set and no attempts. Older releases that do not know the
-    /// mark handle such a step correctly too: they run it in order, and compensate it if the saga fails.
+    /// A marked step is stored as `.failed` with no attempts. Older releases do not know the mark, but still do the
+    /// right thing with a failed step: they run it in order, and compensate it if the saga fails.
     var isMarked: Bool { phase == .failed && attempts == 0 && startedAt == nil }
 
     /// Whether the step has checked for its signal and found none.

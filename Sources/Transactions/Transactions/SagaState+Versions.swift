@@ -1,10 +1,11 @@
 import ApusJSON
 import ApusSQL
 
-/// Preserves the JSON fields of a saga's state that only another version of the program knows.
+/// Several program versions can share a saga, so its stored JSON may have fields that this version does not know.
+/// These functions keep such fields when the state is saved again.
 extension SagaState {
-    /// Returns the JSON `after`, plus the fields of `stored` that `State` lacks. An unchanged number is copied from
-    /// `stored`, so it keeps any digits that decoding would round off.
+    /// Returns the JSON to save: `after`, plus the fields of `stored` that were lost by decoding it as `State`.
+    /// Decoding can also round a number, so unchanged numbers are copied from `stored` too.
     ///
     /// - Parameters:
     ///   - before: `stored`, decoded as `State` and encoded again.
@@ -14,9 +15,9 @@ extension SagaState {
     {
         if stored == before { return after }
         let merged: [UInt8] = applying(after, from: before, to: stored)
-        // A kept field can undo the change. For example, the decoder may still read the old name of a renamed property.
-        // So `merged` is used only if it decodes to the same value as `after`. The comparison sorts the JSON bytes,
-        // because equal `Set`s can be encoded in different orders.
+        // An old field in `merged` can override the change, say if the decoder still reads a property's former name.
+        // So check that `merged` decodes to the same value as `after`. Equal `Set`s can be encoded in different orders,
+        // so `value` sorts the bytes.
         func value(of json: [UInt8]) -> [UInt8]? { try? encode(decode(json) as State).sorted() }
         return merged == after || value(of: merged) == value(of: after) ? merged : after
     }
@@ -46,9 +47,9 @@ extension SagaCoordinator {
             let completed: String = SagaStore.text(SagaState.applying(json, from: known, to: record.state))
             if isOriginal(completed.replacing("\\/", with: "/")) { return true }
         }
-        // The comparison below ignores fields that `state` has and the stored state lacks, because another version may
-        // not have them. That is safe only if different step names prove that another version started the saga. Within
-        // one version, a missing field means that the value was nil, which is a real difference.
+        // `state` may have fields that the stored state lacks. If the same program version started the saga, those
+        // fields were nil then, so the states really differ. Another version may not have had the fields at all.
+        // So ignore the extra fields only if the step names differ, which proves that it was another version.
         guard record.steps.map(\.name) != saga.records.map(\.name) else { return false }
         let stored = JSONFragment(accepted: record.state[...])
         return isOriginal(JSONFragment(accepted: json[...]).restricted(toMembersOf: stored).source)
@@ -76,11 +77,11 @@ extension JSONFragment {
         return .object(sorted.map { (name: $0.key, value: $0.value) })
     }
 
-    /// Applies the change from `before` to `after` to this stored array. An element that did not change is copied from
-    /// this array, so it keeps the fields that `before` lacks. A changed element is copied from `after`.
+    /// Returns `after`, with each unchanged element replaced by its original from this stored array. `before` is this
+    /// array after decoding and encoding again. That drops unknown fields, so only the originals still have them.
     private func changedArray(from before: JSONFragment, to after: JSONFragment) -> JSONFragment {
         var originals: [ArraySlice<UInt8>: ArraySlice<JSONFragment>] = [:]
-        // `before` may list the elements of a `Set` in another order, so skip each pair that does not match.
+        // Pair the elements by position. Encoding can reorder a `Set`, so check that both are really the same element.
         for (stored, known) in zip(elements, before.elements) where stored.includes(known) {
             originals[known.bytes, default: []].append(stored)
         }

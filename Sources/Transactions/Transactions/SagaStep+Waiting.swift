@@ -49,7 +49,7 @@ extension SagaStep {
                 return try receive(&state, payload)
             }
             let end = timeout.map { waiting.since + $0.milliseconds } ?? .max
-            // No payload has arrived. If an earlier attempt saw the timeout expire, `waiting.signal` is empty, not nil.
+            // Keep waiting only if `waiting.signal` is nil. An empty value means that an earlier attempt timed out.
             if waiting.signal == nil, waiting.now < end { throw pause("waiting for the signal", until: end, waiting) }
             guard let onTimeout else { throw SagaAbort("the signal did not come in time") }
             try onTimeout(&state)
@@ -64,8 +64,9 @@ extension SagaStep {
     {
         waiting(name, as: .timer) { state, waiting in
             let end = end(state, waiting)
-            // The wall clock was set back by `waiting.lead`. If it is set forward again, a timer for a date is due that
-            // much sooner. So wake `lead` before `end`, and from then on check every `recheckMilliseconds`.
+            // Usually `waiting.lead` is 0, and the saga sleeps until `end`. After the wall clock is set back, `lead` is
+            // the size of that jump. The clock may jump forward again, which makes a timer for a date due `lead`
+            // earlier. So wake up at `end - lead`, and check every `recheckMilliseconds` from then on.
             let next = min(end, max(end - waiting.lead, waiting.now + recheckMilliseconds))
             if waiting.now < end { throw pause("waiting for the timer", until: next, waiting) }
         }

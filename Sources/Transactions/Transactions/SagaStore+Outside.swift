@@ -19,11 +19,11 @@ extension SagaStore {
             """)
     }
 
-    /// Stores a signal. If the saga is waiting for the signal and is unclaimed, it becomes due now. A claimed saga
-    /// finds the signal when its claim is released.
+    /// Stores a signal, and makes the saga due now if it is waiting for that signal. If a process has currently claimed
+    /// the saga, that process makes it due when it releases the claim.
     ///
-    /// - Returns: false if this signal was already stored. But if the saga is stuck because the stored payload cannot
-    ///   be decoded, that payload is replaced and the result is true.
+    /// - Returns: false for a duplicate, which is ignored. The exception is a saga that is stuck because it cannot
+    ///   decode the first payload. Then the new payload replaces the first, and the result is true.
     func insert(signal name: String, _ payload: [UInt8], for id: String, at now: Int64) async throws -> Bool {
         try await database.transaction { try Self.insert(signal: name, payload, for: id, at: now, in: $0) }
     }

@@ -8,7 +8,6 @@ extension SagaStore {
         let state: String
         let steps: String
         let createdAt: Int64
-        /// Whether the row is inserted as already claimed by this coordinator.
         let isClaimed: Bool
 
         fileprivate init(_ record: SagaRecord, steps: String, isClaimed: Bool) {
@@ -90,8 +89,8 @@ extension SagaStore {
     func write(_ save: Save, isRepeated: Bool = false) async throws -> Bool {
         let call = Save.Call(save: save, isRepeated: isRepeated)
         do {
-            // Every save first joins the `saves` batch, so that it cannot overtake older saves. This includes a save
-            // that turns out to need its own transaction.
+            // `saves` writes in batches, one batch at a time. Always try it first, even though this save may need its
+            // own transaction. A save that bypassed `saves` could overtake an older save that is still waiting there.
             do {
                 return try await saves(call, timer: save.timer).get()
             } catch let error as SQLError where error.code == .needsOwnTransaction {
@@ -103,7 +102,8 @@ extension SagaStore {
         }
     }
 
-    /// Writes progress whose save was skipped earlier. Does nothing if the saga has begun a newer save since then.
+    /// Writes progress that exists only in memory, because the saga skipped the save after a step. Does nothing if the
+    /// saga has begun a newer save since then.
     func save(_ unsaved: SagaProgress.Unsaved) async throws {
         _ = try await write(
             Save(
@@ -112,8 +112,8 @@ extension SagaStore {
                 in: self))
     }
 
-    /// Writes one batch of saves, and returns false for each save whose claim was lost. Batches run one at a time, so a
-    /// save that passes its `isOutdated` check cannot overwrite a newer save.
+    /// Writes one batch of saves, and returns false for each save whose claim was lost. Batches run one at a time, so
+    /// no later batch can store newer progress between a save's `isOutdated` check and its UPDATE.
     static func write(_ calls: [Save.Call], in connection: any SQLConnection) throws -> [Result<Bool, any Error>] {
         let fallible: [Bool] = calls.map { $0.save.timer != nil }
         let shared = connection as? any SQLSavepoints
@@ -126,9 +126,9 @@ extension SagaStore {
             try write(Array(calls.indices))
             return results
         }
-        // The `fallible` saves run application code, which may throw. If the batch fails, each of them is repeated in
-        // its own savepoint. If the error were thrown instead, `SQLBatch` would halve the batch until it found the
-        // failing save, which could take more commits than there are sagas.
+        // The `fallible` saves run application code, which may throw. First try all saves together. If that fails,
+        // retry each fallible save in its own savepoint, so that an error affects only that save. Rethrowing would be
+        // slower: the caller, `SQLBatch`, finds a failing save by halving the batch, which takes many commits.
         if try savepoints.inSavepoint({ try write(Array(calls.indices)) }) == nil { return results }
         try write(calls.indices.filter { !fallible[$0] })
         for index in calls.indices where fallible[index] {
@@ -161,8 +161,9 @@ extension SagaStore {
         return stored == save.steps
     }
 
-    /// Returns the UPDATE for a save. To avoid index writes, it sets only the columns that can have changed, and leaves
-    /// extending the claim to `renew`. The two common cases are literals, so their SQL is not assembled each time.
+    /// Returns the UPDATE for a save. To avoid index writes, it sets only the columns that can have changed. In
+    /// particular, it does not extend the claim; `renew` does that. The last two cases are the common ones. Each is a
+    /// single literal, so its SQL is not assembled for every save.
     private func update(
         _ record: SagaRecord, token: Int64, claim: SagaMachine.Claim, shape: Shape, state: String?, steps: String
     ) -> SQLQuery {
@@ -194,8 +195,10 @@ extension SagaStore {
         }
     }
 
-    /// Returns the SQL expression for the due time of a saga whose claim is being released. This is normally `due`. A
-    /// signal does not make a claimed saga due, so if an awaited signal has arrived, the result is a time in the past.
+    /// Returns the SQL expression for when a saga should next run after its claim is released. This is normally `due`.
+    /// However, an awaited signal may have arrived while the saga was claimed, and such a signal does not wake the
+    /// saga. In that case the expression yields `created_at_ms`, a time in the past, so that the saga is due
+    /// immediately.
     private static func due(_ due: Int64, of record: SagaRecord) -> SQLQuery {
         let awaited = record.steps.filter(\.awaitsSignal).map(\.name)
         guard record.phase == .running, !awaited.isEmpty else { return "\(due)" }

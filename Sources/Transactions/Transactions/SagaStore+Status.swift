@@ -32,7 +32,8 @@ extension SagaStore {
         try await database.query("SELECT COUNT(*) FROM apus_sagas WHERE overdue_at_ms IS NOT NULL")[0].decode(at: 0)
     }
 
-    /// Counts the stuck sagas. That includes long overdue sagas whose name is not in `known` or that have a `SkipMark`.
+    /// Counts the sagas in the `stuck` phase, plus those that have long been due but cannot be run. A saga cannot be
+    /// run if its name is not registered (`known`), or if a process has marked it as incompatible (`SkipMark`).
     func countStuck(known: [String], at now: Int64) async throws -> Int {
         try await database.read { connection in
             try connection.queryValue(

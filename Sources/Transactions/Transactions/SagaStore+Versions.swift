@@ -16,8 +16,8 @@ extension SagaStore {
         """
     }
 
-    /// Returns why no process can run the saga in `row`, or nil if one can. The result is also nil until the saga has
-    /// been due for `stuckAfterMilliseconds`.
+    /// Returns the reason to show the saga in `row` as stuck, or nil if there is none. The saga must have been due for
+    /// `stuckAfterMilliseconds`. It must also have been skipped by a process that cannot run it, or not be `known`.
     ///
     /// - Parameter known: the registered sagas; nil accepts every name.
     static func obstacle(of row: SQLRow, known: Set<String>?, at now: Int64) throws -> String? {
@@ -45,11 +45,12 @@ extension SagaStore {
         return nil
     }
 
-    /// Releases a saga that this process cannot run, and stores a `SkipMark`. Another process may then run it. Only the
-    /// first skip sets the due time to `now`, so the saga is shown as stuck `stuckAfterMilliseconds` after that skip.
+    /// Releases a saga that this process cannot run, so that another process can try. A `SkipMark` in the row records
+    /// the `reason`, and keeps this process from fetching the saga again.
     func skip(_ row: SQLRow, because reason: String, at now: Int64, in connection: any SQLConnection) throws {
         let earlier = SkipMark(try row.decode("run", as: String?.self))
         let stored: Int64 = try row.decode("due_at_ms")
+        // A skipped saga is shown as stuck once it has been due for a while. Only the first skip starts that wait.
         let due: Int64 = earlier == nil && stored != Self.never ? now : stored
         let mark: String = SkipMark.text(adding: run, to: earlier, reason: reason)
         try connection.execute(
@@ -81,7 +82,6 @@ extension SagaRecord {
         return nil
     }
 
-    /// Returns a stuck saga to its previous phase. Does nothing if the saga is not stuck, or that phase is unknown.
     mutating func resumeIfStuck() {
         guard phase == .stuck, let stuckPhase else { return }
         phase = stuckPhase
@@ -90,8 +90,8 @@ extension SagaRecord {
         restoreRollbackCause()
     }
 
-    /// Sets a missing `error` of a compensating saga to the failure that started the rollback. That failure is
-    /// overwritten when a saga becomes stuck, so it is looked up in the steps' failed attempts.
+    /// Restores the `error` of a compensating saga, which normally names the failure that started the rollback. That
+    /// text is lost if the saga becomes stuck and is resumed. The steps still record the failure, so copy it from them.
     mutating func restoreRollbackCause() {
         guard phase == .compensating, error == nil else { return }
         for step in steps {

@@ -108,7 +108,8 @@ final class SagaStore: Sendable {
         saves = database.batched { try SagaStore.write($0, in: $1) }
     }
 
-    /// Returns the steps in the most compact format that all programs on this database can read.
+    /// Encodes `steps` for storage. Older releases may share this database, and they can read only JSON. So the compact
+    /// format is used only after the application has opted in by applying `compactMigration`.
     func text(of steps: [SagaStepRecord]) throws -> String {
         try (isCompact.withLock { $0 } ? steps.compactText() : nil) ?? steps.json()
     }
@@ -168,8 +169,8 @@ final class SagaStore: Sendable {
                 ORDER BY due_at_ms LIMIT 1
                 """)
             try clock.synchronize(in: connection, isNeeded: next != nil)
-            // During a backlog, `times` ends soon after `now`. A saga may be due later than that, so tell the caller to
-            // search again when `times` ends.
+            // During a backlog, the query above looks only a short time ahead, to the end of `times`. If it found
+            // nothing, a saga may still be due later. So tell the caller to search again at the end of `times`.
             guard let next else { return (claimed, times == DueWindow.all ? nil : times.upperBound) }
             guard gate?.isMoving == true else { return (claimed, next) }
             return (claimed, max(next, now + Self.movingIntervalMilliseconds))
@@ -191,7 +192,8 @@ final class SagaStore: Sendable {
             guard let row = found.first, var record = try decoded(row, in: connection) else { continue }
             let wasStuck: Bool = record.phase == .stuck
             record.resumeIfStuck()
-            // `takeOver` resumes stuck sagas with an SQL update, which leaves their `error` empty.
+            // The saga may already have been resumed at startup, by an SQL update that cleared its `error`. If the saga
+            // is compensating, `error` should say why, so fill it in again.
             record.restoreRollbackCause()
             if let definition = definitions[record.name],
                 let obstacle = try Self.obstacle(for: record, of: definition, in: connection)
@@ -225,8 +227,10 @@ final class SagaStore: Sendable {
         }
     }
 
-    /// Extends the claims on `ids`, the sagas that are executing. Other claims of this coordinator must expire, because
-    /// nothing executes their sagas. Such a claim arises if a claim commits but the database's response is lost.
+    /// Extends the claims on `ids`, the sagas that are executing.
+    ///
+    /// If the database's response to a claim is lost, this coordinator holds a saga that it never starts. Renewing only
+    /// `ids` lets such a claim expire, so that the saga can be claimed again.
     func renew(_ ids: [String], until expiry: Int64) async throws {
         try await database.transaction { [self] connection in
             try connection.execute(each: ids) {
@@ -271,7 +275,8 @@ final class SagaStore: Sendable {
             return (claims, try connection.execute("UPDATE apus_sagas SET \(retry) WHERE \(isStuck)"))
         }
         if let taken { return taken }
-        // A database with a `SagaGate` has only one coordinator, so no other owner is running. Release all claims.
+        // `gate` is set, so this database belongs to one partition and has no other coordinator. Claims of other owners
+        // are therefore stale, and are released too.
         return try await (releaseAdmitted(where: "owner IS NOT NULL", at: now), updateAdmitted(retry, where: isStuck))
     }
 

@@ -4,7 +4,8 @@ import ApusPrimitives
 /// Remembers in memory the tracing span in which each saga was started. If that span is unknown, because it was evicted
 /// or another process started the saga, the saga gets a new trace, which can be found by the saga's ID.
 struct SagaTraces: Sendable {
-    /// The maximum size of `known.young`. When it is full, its entries replace those of `known.old`, which are dropped.
+    /// The number of spans per generation. New spans go into the `young` generation. When that is full, it becomes
+    /// the `old` generation, and the previous `old` is dropped.
     private static let capacity = 16_384
 
     private let known = Locked((young: [String: TraceContext](), old: [String: TraceContext]()))
@@ -28,7 +29,6 @@ struct SagaTraces: Sendable {
         known.withLock { ($0.young[id], $0.old[id]) = (nil, nil) }
     }
 
-    /// Returns a span for one execution of the saga: a child of the span that started it, or else a new root span.
     func span(of id: String) -> TraceContext {
         if let start = known.withLock({ $0.young[id] ?? $0.old[id] }) { return start.child() }
         return .root()

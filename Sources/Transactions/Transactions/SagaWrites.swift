@@ -2,8 +2,10 @@ import ApusObservability
 import ApusPrimitives
 public import ApusSQL
 
-/// A database write of a step that runs as one batch for all the sagas that share a commit. Create one instance, and
-/// pass it to `SagaContext.atCommit` from every saga.
+/// A database write that many sagas perform as one batch.
+///
+/// A coordinator saves the progress of several sagas in one commit. Create one instance, and pass it to
+/// `SagaContext.atCommit` from every saga. It then receives the inputs of all sagas in a commit together.
 public struct SagaWrites<Input: Sendable>: Sendable {
     let body: SagaWrite.Body
 
@@ -13,9 +15,9 @@ public struct SagaWrites<Input: Sendable>: Sendable {
         self.init(timer: nil, body)
     }
 
-    /// - Parameter timer: measures `body`, so that slow writes get smaller batches. Pass one if `body` runs application
-    ///   code for each input, which may be slow, fail often, or set session state. With a timer, a failed batch is
-    ///   repeated with a savepoint for each input.
+    /// - Parameter timer: pass one if `body` runs application code for each input. Such code may be slow, so the timer
+    ///   measures it and batches shrink accordingly. It may also fail often or set session state. So with a timer, a
+    ///   failed batch is repeated with a savepoint for each input.
     package init(timer: SQLBodyTimer?, _ body: @escaping @Sendable ([Input], any SQLConnection) throws -> Void) {
         self.body = SagaWrite.Body(timer: timer) { erased, connection in
             var inputs: [Input] = []
@@ -94,7 +96,7 @@ struct SagaWrite: Sendable {
 
     let body: Body
     let input: any Sendable
-    /// The `SagaMachine.Work.ticket` of the attempt that called `atCommit`.
+    /// Identifies the attempt that called `atCommit`, among all attempts of the same saga.
     let ticket: Int
     private let crashScope: CrashScope? = CrashScope.current
 

@@ -1,12 +1,13 @@
 import ApusPrimitives
 import ApusSQL
 
-/// Waits for work in a table of sagas or workflows. The queries use `MIN`, which makes PostgreSQL use the index.
+/// Waits for work in a table of sagas or workflows. The queries only test whether a matching row exists. They are
+/// written with `MIN`, because that makes PostgreSQL use an index.
 extension SharedPolling {
     /// Calls `wake` after each poll that finds a due saga or workflow run in `table`, until the task is cancelled.
     ///
-    /// It searches only the due times of the last 10 s. A full search can be slow, because ended runs stay in the index
-    /// while PostgreSQL keeps an old snapshot. `waitForMaintenance` finds the runs that were due earlier.
+    /// While an old transaction is open, PostgreSQL cannot remove ended runs from the index, so a full search can be
+    /// slow. This poll therefore searches only the last 10 s. A separate poll, `waitForMaintenance`, finds older runs.
     func whenDue(in table: String, by clock: SteadyClock, _ wake: () -> Void) async {
         while !Task.isCancelled {
             await wait { hasDue(in: "\($0).\(table)", "BETWEEN \(clock.now() - 10_000) AND \(clock.now())") }
@@ -14,8 +15,8 @@ extension SharedPolling {
         }
     }
 
-    /// Waits until `table` has a saga or workflow run that has a due time, is stuck, or is old enough to be purged. The
-    /// caller then tries to claim runs, which also resumes stuck ones and stores the time of `clock`.
+    /// Waits until `table` has a run that needs periodic maintenance. That is a run with a due time (past or future),
+    /// a stuck run, or a run that ended more than `retention` ago and can be purged.
     func waitForMaintenance(of table: String, retention: Duration, by clock: SteadyClock) async {
         await wait { schema in
             let name: String = "\(schema).\(table)"

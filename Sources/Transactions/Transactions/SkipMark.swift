@@ -1,17 +1,19 @@
 import ApusSQL
 
-/// Lists the processes whose code cannot continue a saga or workflow run, leaving the run to another program version.
+/// A list of the processes that have skipped a saga or workflow run, because their program version cannot continue it.
 ///
-/// It is stored as `skipped PROCESS,PROCESS REASON` in a column that is otherwise null for an unclaimed run: `run` for
-/// a saga, and `awaits` for a workflow. Earlier releases ignore it. A listed process excludes the run from its queries
-/// for due work. Otherwise the run would be fetched every time, and crowd out runs that the process can execute.
+/// Processes poll the database for due runs. Each one leaves out the runs whose mark lists it. Otherwise it would fetch
+/// the same skipped runs at every poll, and they would crowd out the runs that it can execute.
+///
+/// The mark is stored as `skipped PROCESS,PROCESS REASON` in the `run` column of a saga, or the `awaits` column of a
+/// workflow. Those columns are otherwise null for an unclaimed run. Earlier releases ignore the mark.
 package struct SkipMark: Sendable {
-    /// The maximum number of listed processes. Beyond it the oldest is unlisted, so that process may try the run again.
+    /// The maximum length of `processes`. Adding more drops the oldest process, which may then try the run again.
     static let maxProcesses: Int = 64
     private static let prefix: String = "skipped "
 
     let processes: [String]
-    /// The reason why the last listed process cannot continue the run.
+    /// The reason that was given by the most recent process to skip the run.
     package let reason: String
 
     package init?(_ text: String?) {

@@ -7,8 +7,8 @@ import ApusSQL
 /// The latest reading is stored in the database, so the clock also continues after a restart. All processes that share
 /// the database follow the clock that is furthest ahead.
 final class SteadyClock: Sendable {
-    /// This clock follows a backward step of the wall clock up to this size, which counts as normal skew. The value is
-    /// also the interval at which `synchronize` stores the time.
+    /// The largest backward jump of the wall clock that counts as normal skew. This clock jumps back with it.
+    /// It is also the interval at which `synchronize` stores the time.
     private static let toleranceMilliseconds: Int64 = 1_000
 
     let wall: @Sendable () -> Int64
@@ -34,7 +34,8 @@ final class SteadyClock: Sendable {
     func now() -> Int64 {
         state.withLock { state in
             let wall = wall()
-            // If the wall clock has caught up with this clock after being set back, the offset `lead` is not needed.
+            // After the wall clock is set back, this clock adds `lead` to it, so that time does not go backwards.
+            // Once the wall clock has reached this clock's `last` reading, stop adding it.
             if wall >= state.last, state.lead > Self.toleranceMilliseconds { state.lead = 0 }
             if wall + state.lead < state.last - Self.toleranceMilliseconds { state.lead = state.last - wall }
             state.last = wall + state.lead

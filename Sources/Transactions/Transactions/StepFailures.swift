@@ -8,7 +8,7 @@ import ApusResilience
 struct StepFailures: Hashable, Sendable, Codable {
     /// For a step without a deadline, how long calls that cannot be sent are retried before they count as failures.
     private static let maxFreeOutage: Duration = .seconds(60)
-    /// The lowest outage backoff, so that a policy without backoff does not busy-loop. Jitter can halve it.
+    /// The minimum backoff, before jitter, while calls cannot be sent. Without it, a policy with no backoff would spin.
     private static let minOutageInterval: Duration = .milliseconds(500)
 
     /// The number of failures that count against `RetryPolicy.maxAttempts`.

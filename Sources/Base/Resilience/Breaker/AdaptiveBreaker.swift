@@ -1,6 +1,6 @@
 public import ApusPrimitives
 
-/// A breaker that rejects the share of calls that an overloaded service would reject, instead of all calls or none.
+/// A breaker that rejects only a fraction of calls. The more calls the service fails, the larger that fraction is.
 ///
 /// This is the client-side throttling of Google's "Site Reliability Engineering" (2016), chapter 21, "Handling
 /// Overload". A call is rejected with the probability `max(0, (requests − k × accepts) / (requests + 1))` over a

@@ -30,16 +30,16 @@ struct OutcomeWindow: Sendable {
         byTime?.removeAll()
     }
 
-    /// Returns a window of the given kind and size, with the recorded outcomes that fit in it. `byCalls` stores no
-    /// times, so its calls are treated as having ended at `now`. `byTime` stores no order, so the failures in each of
-    /// its buckets are spread evenly over that bucket's calls.
+    /// Returns a window of the given kind and size, with the recorded outcomes that fit in it.
     func converted(to window: CircuitBreaker.Window, at now: MonotonicTime) -> OutcomeWindow {
         var other = OutcomeWindow(window)
         switch window {
         case .calls(let capacity):
             if let byCalls { other.byCalls = byCalls.resized(to: capacity) }
+            // `byTime` has only counts per bucket, so `lastCalls` spreads a bucket's failures evenly over its calls.
             if let byTime { other.byCalls = Self.lastCalls(capacity, of: byTime, at: now) }
         case .time(let length, let buckets):
+            // `byCalls` stores no times, so treat all its calls as having ended at `now`.
             if let byCalls { other.byTime?.add(byCalls.counts, at: now) }
             if let byTime { other.byTime = byTime.resized(to: length, buckets: buckets, at: now) }
         }

@@ -51,7 +51,8 @@ struct Probes: Sendable {
     mutating func start(at now: MonotonicTime) -> UInt64? {
         if isFull {
             guard timeUntilSlot(at: now) == .zero else { return nil }
-            // If the limit was lowered, there may be no running probe to replace.
+            // Replace the oldest running probe. There may be none: after `limit` is lowered, the probes that have
+            // already ended can fill it on their own.
             if !started.isEmpty { overdue.append(started.removeFirst().id) }
             if overdue.count > Self.maxOverdue { overdue.removeFirst() }
         }

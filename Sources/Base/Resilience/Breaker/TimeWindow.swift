@@ -1,7 +1,7 @@
 import ApusPrimitives
 
-/// A sliding sum over time, kept in a ring of buckets. The oldest bucket is dropped when a new one begins, so the sum
-/// covers up to one bucket less than the window's length.
+/// A sliding sum over time, kept in a ring of buckets. When a new bucket begins, the whole oldest bucket is dropped. So
+/// a count can leave the sum early, by up to the length of one bucket.
 struct TimeWindow<Count: AdditiveArithmetic & Sendable>: Sendable {
     /// The length of a bucket in nanoseconds; buckets begin at its multiples.
     let step: Int64
@@ -71,7 +71,8 @@ struct TimeWindow<Count: AdditiveArithmetic & Sendable>: Sendable {
         }
     }
 
-    /// Returns a copy with another length. Each count is dated to the end of its old bucket, so none expires early.
+    /// Returns a copy with another length. The exact times of the counts in a bucket are unknown. They are copied as if
+    /// they were added at the bucket's last moment, so that none expires early.
     func resized(to length: Duration, buckets count: Int, at now: MonotonicTime) -> TimeWindow {
         var other = TimeWindow(length, buckets: count)
         for (last, count) in contents(at: now) { other.add(count, at: last) }

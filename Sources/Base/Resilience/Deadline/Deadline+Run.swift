@@ -71,8 +71,8 @@ extension Deadline {
         return value
     }
 
-    /// Returns the earlier of this deadline and `Deadline.current`. `isEnforced` is true if the result is
-    /// `Deadline.current`, and the current task is already set up to be cancelled when that deadline passes.
+    /// Returns the earlier of this deadline and the enclosing one, `Deadline.current`. If the enclosing one wins, it
+    /// may already be set up to cancel this task. Then `isEnforced` is true, and the caller needs no timer of its own.
     ///
     /// - Throws: the deadline's error if it has passed.
     @usableFromInline

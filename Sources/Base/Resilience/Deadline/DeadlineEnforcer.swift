@@ -21,11 +21,11 @@ final class DeadlineEnforcer: Sendable {
         wasCancelled = Task.isCancelled
     }
 
-    /// Records the current task as the one that the deadline cancels. Call this first in that task. If the task that
-    /// created this object was already cancelled at that time, the current task is cancelled too.
+    /// Records the current task as the one that the deadline cancels. Call this first in that task.
     @usableFromInline
     func begin() {
         withUnsafeCurrentTask { task in
+            // A new task does not inherit cancellation. So if the caller of `init` was cancelled, pass that on.
             if wasCancelled { task?.cancel() }
             self.task.store(Self.address(task), ordering: .relaxed)
         }

@@ -9,10 +9,10 @@ public import ApusPrimitives
 @usableFromInline
 package final class DeadlineTask: Sendable {
     private struct State {
-        /// The task that `run(_:)` started. It runs before it can be stored, so this is nil until it suspends or ends.
+        /// The task that runs the closures. It starts on the caller's thread, so this is nil until it suspends or ends.
         var task: Task<Void, any Error>?
-        /// The number of closures that have ended. A deadline's alarm does nothing if this number has changed since the
-        /// alarm was set, so that a late alarm cannot cancel the next closure.
+        /// The number of closures that have ended. A closure's deadline alarm can fire just after the closure ends.
+        /// The alarm then sees that this number has changed, and does nothing. Otherwise it would cancel the next one.
         var endedBodies = 0
         var hasExpired = false
         var isCallerCancelled = Task.isCancelled

@@ -39,7 +39,6 @@ public struct Fallback: Hashable, Sendable {
         !(error is CancellationError)
     }
 
-    /// Returns the error for a fallback that failed too, with the call's error as its `cause`.
     func error(_ second: any Error, after first: any Error) -> ResilienceError {
         ResilienceError(
             code: .fallbackFailed, message: "the call failed, and so did its fallback: \(ErrorText.describe(second))",

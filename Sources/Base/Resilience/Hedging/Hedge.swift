@@ -62,9 +62,9 @@ public struct Hedge: Sendable {
 
     /// Records how long the first call took to succeed, or how long it ran until an extra call overtook it.
     ///
-    /// The true latency of an overtaken call is unknown, so its running time is recorded instead. The running time and
-    /// the true latency are both above the hedging delay, so either gives the same quantile, which sets that delay.
-    /// Leaving these slow calls out would make the quantile too low.
+    /// An overtaken call never reports its true latency. Leaving such slow calls out would make the hedging delay too
+    /// short, so their running time is recorded instead. That is accurate enough, because the delay is a quantile: it
+    /// depends on how many calls are slower than the delay, not on how much slower they are.
     public mutating func recordFirstCall(_ latency: Duration, wasOvertaken: Bool = false) {
         if wasOvertaken { wins += 1 }
         latencies.record(latency)

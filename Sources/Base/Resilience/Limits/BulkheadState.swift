@@ -1,6 +1,5 @@
 import ApusPrimitives
 
-/// The permits and the wait queue of a `Bulkhead`.
 struct BulkheadState<Waiter: Sendable>: Sendable {
     enum Entrance: Hashable, Sendable {
         /// The call has a permit until `release`.
@@ -46,8 +45,8 @@ struct BulkheadState<Waiter: Sendable>: Sendable {
         waiters[number] = nil
     }
 
-    /// Marks all free permits as taken in `running`, and returns their number. The caller must add them to the
-    /// lock-free `PermitPool`. While a call waits, this does nothing and returns 0.
+    /// Hands over all free permits and returns their number, or 0 if a call is waiting. The caller must put them in the
+    /// `PermitPool`, where calls can take them without a lock. From then on, `running` counts them as taken.
     mutating func lend() -> Int {
         guard waiters.isEmpty, running < configuration.maxConcurrent else { return 0 }
         defer { running = configuration.maxConcurrent }
@@ -62,15 +61,15 @@ struct BulkheadState<Waiter: Sendable>: Sendable {
     /// The number of taken permits above `maxConcurrent`, which is positive only after that limit was lowered.
     var excess: Int { max(running - configuration.maxConcurrent, 0) }
 
-    /// Releases a permit, and returns the waiter that gets it. `now` is evaluated only if all permits were taken.
+    /// Releases a permit, and returns the waiter that gets it. It reads the clock (`now`) only if the bulkhead is full.
     mutating func release(at now: @autoclosure () -> MonotonicTime) -> Waiter? {
         assert(running > 0, "a bulkhead released more permits than were acquired")
         measure(now())
         return passOn()
     }
 
-    /// Frees a permit and returns the waiter that gets it. Unlike `release`, it does not update `releaseInterval`, so
-    /// it suits a permit whose waiter timed out or was cancelled before using it.
+    /// Frees a permit and returns the waiter that gets it. Call it directly if a waiter gave up just as it got the
+    /// permit. No call has finished in that case, so `release` would distort the measured time between releases.
     mutating func passOn() -> Waiter? {
         running = max(running - 1, 0)
         return admitNext()

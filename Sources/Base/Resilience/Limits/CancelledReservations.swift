@@ -1,7 +1,8 @@
 import ApusPrimitives
 
-/// The reservations of rate-limit permits that were cancelled before they were due. A call that would otherwise wait
-/// longer takes over such a reservation, so that its permits are not wasted and the total rate stays the same.
+/// The rate-limit permits that cancelled calls have left unused. A call that must wait reserves permits for a future
+/// time. If it is cancelled, another call may take those permits when that shortens its own wait. This wastes no
+/// permits, and the total rate stays the same.
 struct CancelledReservations: Sendable {
     private struct Reservation: Sendable {
         let due: MonotonicTime

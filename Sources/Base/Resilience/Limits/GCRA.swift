@@ -1,11 +1,13 @@
 import ApusPrimitives
 
-/// The generic cell rate algorithm (ITU-T I.371, Annex A, "virtual scheduling"). It stores the time at which the next
-/// call would arrive at an even rate, and lets a call come up to one burst earlier.
+/// A rate limiter that admits the same calls as a token bucket, but stores only one timestamp. This is the generic
+/// cell rate algorithm (ITU-T I.371, Annex A, "virtual scheduling").
 ///
-/// It admits the same calls as a token bucket, and its whole state is that one time.
+/// If calls were evenly spaced at the allowed rate, the next one would be due at `arrival`. Each admitted call moves
+/// `arrival` later. A call may come early, but only by as much as the burst allows.
 struct GCRA: Sendable {
-    /// When the next call would arrive at an even rate, in nanoseconds times `LimitRate.permits` to avoid fractions.
+    /// The time at which the next call is due. Permits are `period / permits` nanoseconds apart, which may be a
+    /// fraction. To keep the arithmetic exact, this time is stored in nanoseconds multiplied by `permits`.
     private var arrival: Int128
 
     init() {
@@ -39,7 +41,7 @@ struct GCRA: Sendable {
         arrival <= rate.units(in: now.nanoseconds)
     }
 
-    /// Returns the tokens that an equivalent token bucket would hold at `now`, multiplied by `LimitRate.period`.
+    /// Returns how full the equivalent token bucket is at `now`. Divide by `rate.period` to get the number of permits.
     private func level(_ rate: LimitRate, at now: MonotonicTime) -> Int128 {
         let present = rate.units(in: now.nanoseconds)
         return rate.capacity - (max(arrival, present) - present)

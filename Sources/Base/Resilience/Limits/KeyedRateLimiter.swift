@@ -2,11 +2,13 @@ public import ApusPrimitives
 
 /// A rate limit for each key (a user, an address, a tenant), in bounded memory.
 ///
-/// A key whose limiter has all its permits available can be evicted to make room. When `maxKeys` keys are in use, all
-/// further keys share one limiter until there is room, so inventing more keys gains a client only that shared limit. A
-/// key that moves to its own limiter starts with full permits, even if it has just used up the shared ones. At that
-/// moment it can get up to twice its limit. Like `RateLimiter`, this type is a value that reads no clock. With many
-/// keys, prefer `.gcra` to `.slidingWindow`, which keeps a log of calls for each key.
+/// Up to `maxKeys` keys get their own limiter. To make room for a new key, an idle key (one with all its permits
+/// available) is evicted. If none is found, new keys share one limiter, so a client cannot get unlimited permits by
+/// making up keys. A key that later gets its own limiter starts with full permits, even if it has just used up the
+/// shared ones. It can thus briefly get twice its limit.
+///
+/// Like `RateLimiter`, this type is a value that reads no clock. With many keys, prefer `.gcra` to `.slidingWindow`,
+/// which keeps a log of calls for each key.
 public struct KeyedRateLimiter<Key: Hashable & Sendable>: Sendable {
     public private(set) var configuration: KeyedRateLimit
 
@@ -28,7 +30,7 @@ public struct KeyedRateLimiter<Key: Hashable & Sendable>: Sendable {
     /// The number of keys that have their own limiter; at most `maxKeys`.
     public var keyCount: Int { keys.count }
 
-    /// The number of calls whose key got no limiter of its own, because `maxKeys` was reached, and used a shared one.
+    /// The number of calls that used the shared limiter because `maxKeys` was reached.
     public var sharedCalls: UInt64 { table.sharedCalls }
 
     /// Takes `permits` from the key's limit, as `RateLimiter.acquire` does.

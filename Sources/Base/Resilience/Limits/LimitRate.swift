@@ -9,7 +9,7 @@ struct LimitRate: Sendable {
     let period: Int64
     let maxWait: Int64
     let capacity: Int128
-    /// The most that waiting calls can reserve in advance: the permits that accrue in `maxWait`, scaled by `period`.
+    /// The most units that waiting calls can reserve in advance. This many units accrue in `maxWait`.
     private let longestDebt: Int128
 
     init(_ configuration: RateLimiter.Configuration) {
@@ -35,8 +35,8 @@ struct LimitRate: Sendable {
         return Int64(clamping: rest > 0 ? whole + 1 : whole)
     }
 
-    /// Rescales a token bucket's level when the rate changes, because levels are stored as tokens times `period`. The
-    /// result is clamped to `-longestDebt...capacity`.
+    /// Converts a token bucket's `level` from the `old` rate to this one. A level is in units, and one permit is
+    /// `period` units, so a new period changes the scale. The result is clamped to `-longestDebt...capacity`.
     func level(_ level: Int128, under old: LimitRate) -> Int128 {
         let (whole, rest) = level.quotientAndRemainder(dividingBy: Int128(old.period))
         let converted = whole * Int128(period) + rest * Int128(period) / Int128(old.period)

@@ -11,7 +11,6 @@ struct LimiterState: Sendable {
     private var algorithm: Algorithm
     private var cancelled = CancelledReservations()
 
-    /// Creates a state with all permits available.
     init(_ choice: RateLimiter.Algorithm, _ rate: LimitRate) {
         algorithm =
             switch choice {
@@ -32,9 +31,10 @@ struct LimiterState: Sendable {
         return wait <= limit ? take(count, rate, at: now, limit: limit) : wait
     }
 
-    /// Offers the permits of a cancelled wait to later calls. `due` is when that wait would have ended. No reservation
-    /// of this limiter ends later than a new request for one permit would, so a `due` after that is ignored.
+    /// Offers the permits of a cancelled wait to later calls. `due` is when that wait would have ended.
     mutating func giveBack(_ count: Int, _ rate: LimitRate, due: MonotonicTime, at now: MonotonicTime) {
+        // A new request would wait behind all existing reservations. Compute that wait (`limit: -1` takes no permit).
+        // If `due` is even later, it cannot belong to one of those reservations, so ignore it.
         guard now + .nanoseconds(take(1, rate, at: now, limit: -1)) >= due else { return }
         cancelled.add(count, due: due, at: now)
     }

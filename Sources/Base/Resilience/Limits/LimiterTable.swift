@@ -69,7 +69,6 @@ struct LimiterTable: Sendable {
         slot.map { slots[$0].state.available(rate, at: now) } ?? rate.burst
     }
 
-    /// Adds a slot with all permits available.
     @usableFromInline
     mutating func append() -> Int {
         slots.append(Slot(state: LimiterState(limit.algorithm, rate), older: -1, newer: -1))

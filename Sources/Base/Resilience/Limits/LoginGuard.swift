@@ -3,8 +3,9 @@ import ApusPrimitives
 
 /// Runs password checks under a `LoginThrottle`.
 ///
-/// The throttle counts a check as a failure until it succeeds, so many concurrent logins can block an account even with
-/// the right password. A blocked attempt therefore waits for the account's running checks, and then tries again.
+/// The throttle blocks an account after too many failures, and it counts a check that is still running as a failure.
+/// Many concurrent logins can therefore block an account, even with the right password. To avoid rejecting them, the
+/// guard makes a blocked attempt wait for the account's running checks and then try again.
 public final class LoginGuard: Sendable {
     /// The account has had too many wrong passwords.
     public struct BlockedError: Error {

@@ -39,7 +39,6 @@ public struct LoginThrottle: Sendable {
 
     package var accountCount: Int { records.count }
 
-    /// Returns how long the account remains blocked, or nil if it is not blocked.
     package func backoff(of account: String, at now: MonotonicTime) -> Duration? {
         records[account].flatMap { now < $0.blockedUntil ? $0.blockedUntil - now : nil }
     }
@@ -73,7 +72,7 @@ public struct LoginThrottle: Sendable {
             records[account] = nil
             return
         }
-        // Lift the block that this attempt may have caused: the account was not blocked when the attempt began.
+        // `begin` counted this attempt as a failure in advance, which may have blocked the account. Undo that too.
         record.blockedUntil = .zero
         records[account] = record
     }

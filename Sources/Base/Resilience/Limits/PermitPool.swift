@@ -2,8 +2,8 @@ import Synchronization
 
 /// A lock-free pool of a bulkhead's free permits.
 ///
-/// Calls wait only while the pool is empty, and `giveBack` never adds to an empty pool. A permit that a waiting call
-/// needs is therefore always released under the bulkhead's lock, where it is handed to that call.
+/// While the pool is empty, calls may be waiting for a permit in the bulkhead's queue. A permit that went into the pool
+/// would not wake them. So `giveBack` fails on an empty pool, and the bulkhead hands the permit over under its lock.
 struct PermitPool: ~Copyable, Sendable {
     private let free: Atomic<Int>
     /// The total number of permits, free or taken.
@@ -25,8 +25,10 @@ struct PermitPool: ~Copyable, Sendable {
         return false
     }
 
-    /// Puts a permit back without locking. Returns false if the pool is empty (a call may be waiting) or seems full
-    /// (`free` and `all` are not read atomically). The caller must then release the permit under the bulkhead's lock.
+    /// Tries to put a permit back without locking. If it returns false, release the permit under the bulkhead's lock.
+    ///
+    /// It fails if the pool is empty, because a waiting call may need the permit. It also fails if the pool looks full.
+    /// That can be a false alarm, because `all` can change after `free` is read.
     func giveBack() -> Bool {
         var seen = free.load(ordering: .acquiring)
         while seen > 0, seen < all.load(ordering: .relaxed) {
@@ -38,7 +40,7 @@ struct PermitPool: ~Copyable, Sendable {
         return false
     }
 
-    /// Returns whether the bulkhead had spare permits since the last `takeLull`. A successful `giveBack` records that.
+    /// Returns and clears `hadLull`. `giveBack` sets that flag when it finds that other permits are already free.
     func takeLull() -> Bool {
         hadLull.load(ordering: .relaxed) && hadLull.exchange(false, ordering: .relaxed)
     }

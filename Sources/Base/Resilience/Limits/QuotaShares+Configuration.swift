@@ -12,8 +12,8 @@ extension QuotaShares {
         /// The fraction of the limit that is divided evenly among the instances regardless of demand, so that an idle
         /// instance can admit calls as soon as they arrive: 0 to 1.
         public let evenShare: Double
-        /// While the shared store is down, the limit is split evenly among the known number of instances, or among
-        /// this many if that is more. The range is 1 to 100,000.
+        /// The minimum number of instances to assume while the shared store is down: 1 to 100,000. During such an
+        /// outage, the limit is divided evenly by the last known number of instances, but by at least this number.
         public let expectedInstances: Int
 
         public init(

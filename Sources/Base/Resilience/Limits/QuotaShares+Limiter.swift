@@ -29,13 +29,14 @@ extension QuotaShares {
         limiter?.giveBack(permits, due: due, at: now)
     }
 
-    /// Returns this instance's demand, in thousandths of a permit per period, as a moving average in which the newest
-    /// sample has half the weight. Each call takes a sample, so call this once before each exchange with the store.
+    /// Returns the rate at which this instance is asked for permits, in thousandths of a permit per period.
+    ///
+    /// Each call measures the rate since the previous call, and averages it with the previous result. So call this
+    /// only once each time that the shares are recomputed.
     public mutating func measureDemand(at now: MonotonicTime) -> Int {
         demand.measure(per: configuration.per, at: now)
     }
 
-    /// Updates the local limiter to match the current share.
     mutating func apply(at now: MonotonicTime) {
         nextChange = nextChange(after: now)
         guard let limit = limit(share: share(at: now)) else {
@@ -52,12 +53,12 @@ extension QuotaShares {
         }
     }
 
-    /// Returns the local limit for a share, or nil for a share of zero.
     private func limit(share: Int) -> RateLimiter.Configuration? {
         guard share > 0 else { return nil }
         let burst = Int128(configuration.burst ?? configuration.permits) * Int128(share) / Int128(total)
-        // A share is in thousandths of a permit, so the limiter gets `share` permits in 1,000 periods. A large `share`
-        // could exceed the limiter's maximum `permits`, so it is rounded down to whole permits in one period instead.
+        // `share` counts thousandths of a permit (`unit` is 1,000), but a limiter needs whole permits. So stretch the
+        // period: 0.5 permits per second becomes 500 permits per 1,000 seconds. For a large share, that could exceed
+        // the limiter's maximum `permits`. In that case, keep the period and round down to whole permits.
         let isLarge = share >= Self.unit * Self.unit
         return RateLimiter.Configuration(
             permits: isLarge ? share / Self.unit : share,

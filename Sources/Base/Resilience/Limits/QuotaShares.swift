@@ -2,13 +2,13 @@ public import ApusPrimitives
 
 /// One instance's share of a rate limit that applies to all instances of a service together.
 ///
-/// A shared store records the share that each instance is granted. A share is raised only in a transaction that finds
-/// enough unassigned quota, so the shares never add up to more than the limit. This pure value makes one instance's
-/// decisions. It applies a lower share before writing it, and a higher one only after the store confirms the write.
-/// While the store is unavailable, it falls back to an even share. Shares and demands are in thousandths of a permit
-/// per period, so that the limit can be below the number of instances. `SharedQuota` in Coordination does the I/O.
+/// A shared store records each instance's share. A share is raised only in a transaction that finds enough unassigned
+/// quota, so the shares never add up to more than the limit. An instance starts to use a lower share before it writes
+/// that share to the store. It uses a higher share only after the store has confirmed the write. While the store is
+/// unavailable, the instances split the limit evenly.
 ///
-/// Calls are admitted by a local limiter that follows the share.
+/// This type decides on the share, and admits calls with a local limiter. `SharedQuota` in Coordination does the I/O.
+/// Shares and demands are in thousandths of a permit per period, so that even one permit can be split among instances.
 public struct QuotaShares: Sendable {
     /// One instance's entry in the shared store: its granted part of the rate limit, and how much it asks for.
     public struct Member: Hashable, Sendable {
@@ -43,9 +43,9 @@ public struct QuotaShares: Sendable {
         case starting
         /// The store has reserved the share for this instance. → `cautious` when the grant expires.
         case granted
-        /// The grant has expired and may have been reassigned. The share is the lesser of the grant and an even split.
-        /// → `granted` on renewal. → `alone` after one more `lifetime`, by which time the grants of all other
-        /// disconnected instances have expired too.
+        /// The grant has expired, so the store may have given it to another instance. This instance uses its old grant
+        /// or an even split of the limit, whichever is less. → `granted` on renewal. → `alone` after another
+        /// `lifetime`. That wait lets the grants of all other disconnected instances expire too.
         case cautious
         /// The store is unavailable, and the instances split the limit evenly. → `granted` when the store is back.
         case alone
@@ -135,8 +135,8 @@ public struct QuotaShares: Sendable {
         }
         let raised = min(target, stored + max(total - taken, 0))
         if raised > stored, !isClose || stored == 0 { return .raise(to: raised) }
-        // If an earlier write had an unknown outcome, it may still take effect. Writing the stored share again changes
-        // the revision that the earlier write was conditional on, so that it can no longer succeed.
+        // The share needs no change. But if `unknown` is set, an earlier write got no response and may still arrive.
+        // Writing the same share again gives it a new revision, which makes the store reject that earlier write.
         return unknown == nil ? nil : .raise(to: stored)
     }
 
@@ -169,7 +169,8 @@ public struct QuotaShares: Sendable {
         apply(at: now)
     }
 
-    /// Records that the store is unavailable. An instance that has never reached it starts to use an even share.
+    /// Records that the store is unavailable. An instance that has never had a grant becomes `alone` immediately, which
+    /// means that it uses an even split of the limit.
     public mutating func away(at now: MonotonicTime) {
         if expires == nil { expires = now - lifetime }
         apply(at: now)
@@ -200,7 +201,6 @@ public struct QuotaShares: Sendable {
         }
     }
 
-    /// Returns when `standing(at:)` next changes, or nil if no change is scheduled.
     func nextChange(after now: MonotonicTime) -> MonotonicTime? {
         switch standing(at: now) {
         case .stopped, .starting, .alone: nil

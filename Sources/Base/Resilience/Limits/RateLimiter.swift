@@ -45,7 +45,8 @@ public struct RateLimiter: Sendable {
 
     /// Gives back permits that were reserved in advance and will not be used.
     ///
-    /// The next call that would have to wait beyond `due` gets these permits. They are lost if none comes by `due`.
+    /// The permits become usable at `due`. They go to the next call that would otherwise have to wait longer than that.
+    /// If no such call arrives by `due`, they are lost.
     ///
     /// - Parameter due: when the permits were to be used: the time passed to `acquire`, plus the wait that it returned.
     public mutating func giveBack(_ permits: Int = 1, due: MonotonicTime, at now: MonotonicTime) {

@@ -33,7 +33,6 @@ struct HostHealth: Sendable {
     private(set) var successes = 0
     private var nextProbe: UInt64 = 0
 
-    /// Whether the host is healthy and gets its full share of traffic.
     var isSettled: Bool {
         if case .healthy = phase { backSince == nil } else { false }
     }
@@ -104,7 +103,8 @@ struct HostHealth: Sendable {
         return now + time
     }
 
-    /// Keeps the host in service because too many hosts are already ejected. Its next failure may still eject it.
+    /// Handles a host that should be ejected but cannot be, because too many hosts already are. A healthy host stays
+    /// as it is. A host whose trial call failed returns to service, but one more failure can eject it again.
     mutating func spared(at now: MonotonicTime, _ settings: OutlierConfiguration) {
         guard case .returning = phase else { return }
         comeBack(at: now, settings)
@@ -135,8 +135,8 @@ struct HostHealth: Sendable {
         permit.period == period && probe != nil && permit.probe == probe?.id
     }
 
-    /// Returns true if no probe is running, or if `probe` has run for `maxEjection`, so that its permit is presumed to
-    /// have leaked. In both cases a new probe may start.
+    /// Returns whether a new probe may start. That is the case if no probe is running, or if `probe` has run for
+    /// `maxEjection`. The caller of such an old probe is presumed never to report its outcome.
     private func isLost(_ probe: Probe?, at now: MonotonicTime, _ settings: OutlierConfiguration) -> Bool {
         probe.map { now - $0.started >= settings.maxEjection } ?? true
     }

@@ -5,8 +5,8 @@ public struct OutlierConfiguration: Hashable, Sendable {
     /// How often success rates are compared: 100 ms to an hour. Each interval that a host stays healthy also shortens
     /// its next ejection by `baseEjection`.
     public let interval: Duration
-    /// The minimum number of hosts for comparing success rates: 3 to 1,000. With fewer than five hosts, no host can be
-    /// as far from the mean as the default `successRateFactor` of 1.9 standard deviations.
+    /// The minimum number of hosts for comparing success rates: 3 to 1,000. With the default `successRateFactor`, the
+    /// comparison needs five hosts to eject any. Among fewer, no host can be 1.9 standard deviations from the mean.
     public let successRateMinimumHosts: Int
     /// The number of calls that a host needs in an `interval` for its success rate to be compared: 1 to 1,000,000.
     public let successRateMinimumCalls: Int

@@ -44,7 +44,6 @@ struct PolicyCall: Sendable {
         begun = now
     }
 
-    /// Sets the call's deadline from the caller's (`outer`) and the policy's limit (`time`).
     mutating func begin(_ outer: Deadline?, within time: Duration?) {
         let own = time.map { started + $0 }
         if let outer, own.map({ outer.expires <= $0 }) ?? true {
@@ -67,8 +66,9 @@ struct PolicyCall: Sendable {
     mutating func begin(at now: MonotonicTime) -> Start {
         begun = now
         if isHedged {
-            // Use only the call's deadline: each concurrent call of a hedged attempt enforces `attemptTimeout` itself.
             attempts += 1
+            // A hedged attempt sends several concurrent requests, and each has its own `attemptTimeout`. So the attempt
+            // as a whole is limited only by the overall deadline, `expires`.
             cutOff = CutOff(moment: expires, isOurs: false)
         } else {
             cutOff = CutOff(after: attemptTimeout, within: expires, isEnforced: isEnforced, from: now)
@@ -115,7 +115,8 @@ struct PolicyCall: Sendable {
         var own: Deadline? { isOurs ? moment.map { Deadline(expires: $0) } : nil }
     }
 
-    /// Returns which time limit, if any, an attempt that ended at `now` exceeded, whether or not it was cancelled.
+    /// Returns whether an attempt that ended at `now` was in time, missed its own timeout, or missed the deadline of
+    /// the whole call. Only the time matters: an attempt can be late even if it returned a result.
     func lateness(_ cutOff: CutOff, at now: MonotonicTime) -> Lateness {
         // `cutOff` is never later than the call's deadline, so an attempt that ends before `cutOff` is in time.
         guard let moment = cutOff.moment, now >= moment else { return .inTime }
@@ -140,7 +141,8 @@ struct PolicyCall: Sendable {
     }
 }
 
-/// An immutable version of a policy's settings. It is a class so that each call keeps it with a single reference.
+/// A snapshot of a policy's settings. Each call holds on to the snapshot that it began with. This is a class so that a
+/// call stores one pointer instead of a copy of all the settings.
 final class PolicySettings: Sendable {
     let configuration: ResiliencePolicy.Configuration
     /// The bulkhead and the hedge are kept here, outside `PolicyState`, because they have their own locks.

@@ -30,7 +30,6 @@ struct PolicyNames: Sendable {
         fallback = "\(policy) fallback"
     }
 
-    /// Returns whether an error is this policy's own attempt timeout or deadline.
     func areOf(_ error: any Error) -> Bool {
         guard let policy = (error as? ResilienceError)?.policy else { return false }
         return policy == attemptTimeout || policy == deadline

@@ -30,9 +30,10 @@ struct PolicyState: Sendable {
         random = SeededRandom(seed: seed)
     }
 
-    /// Tries to admit a new call without waiting. `outer` is the caller's deadline. If `call.isAdmitted` is false
-    /// afterwards, the call must wait for a bulkhead permit. Before that, a call that got a rate-limit `reservation`
-    /// must wait until the reserved time, and then run `takeLimitPermit`.
+    /// Tries to admit a new call without waiting. `outer` is the caller's deadline.
+    ///
+    /// A call passes the rate limit, then load shedding (`takeLimitPermit`), then the bulkhead. If it has to wait for
+    /// one of them, `call.isAdmitted` stays false, and the caller performs the remaining steps.
     mutating func arrive(
         _ call: inout PolicyCall, _ outer: Deadline?, at now: MonotonicTime
     ) throws(PolicyRejection) {
@@ -154,7 +155,6 @@ struct PolicyState: Sendable {
         }
     }
 
-    /// Decides whether to retry after an attempt failed with `error`.
     mutating func next(
         _ call: inout PolicyCall, _ error: any Error, _ decision: RetryDecision, at now: MonotonicTime
     ) -> Next {
@@ -179,7 +179,6 @@ struct PolicyState: Sendable {
     }
 
     enum Next {
-        /// The call is retried after this backoff.
         case wait(Duration)
         /// The policy gave up on the call, which ends with this rejection.
         case reject(PolicyRejection)

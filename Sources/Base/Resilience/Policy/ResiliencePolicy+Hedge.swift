@@ -8,11 +8,13 @@ extension ResiliencePolicy {
         _ call: inout PolicyCall, _ safety: RetrySafety, _ outcome: @Sendable (any Error) -> CircuitBreaker.Outcome,
         _ body: @Sendable (Attempt) async throws -> Value
     ) async throws -> Value {
-        // `call` is never mutated here. It is `inout` only so that `run` need not keep a copy in its async frame.
+        // `call` is `inout` only to save memory. If it were passed by value, the calling function would have to keep
+        // a copy of it while suspended.
         let call = call
         do {
             guard let hedge = call.hedge, safety != .never else { return try await single(call, 1, outcome, body) }
-            // The policy's own timeouts (`names.areOf`) always count as failures, whatever `outcome` returns for them.
+            // `names.areOf` recognizes the errors of this policy's own attempt timeout and deadline. These always count
+            // as failures. For any other error, the caller's `outcome` closure decides.
             return try await hedge.run(
                 on: time, isFailure: { names.areOf($0) || outcome($0) != .success },
                 onExtraCall: { number in
@@ -62,7 +64,8 @@ extension ResiliencePolicy {
         throw error
     }
 
-    /// Runs `body`. If `cutOff.own` is set, `body` gets its own task, so that deadline cannot cancel the caller.
+    /// Runs `body`. If the policy has a deadline to enforce (`cutOff.own`), `body` runs in a separate task. The policy
+    /// can then cancel `body` at the deadline without cancelling the caller.
     private func perform<Value: Sendable>(
         _ attempt: Attempt, _ cutOff: PolicyCall.CutOff, _ body: @Sendable (Attempt) async throws -> Value
     ) async throws -> Value {

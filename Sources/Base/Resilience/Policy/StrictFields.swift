@@ -51,7 +51,6 @@ struct StrictFields<Key: CodingKey & CaseIterable> {
         return .milliseconds(try value(key, expected) { (found: Int64) in bounds.contains(found) })
     }
 
-    /// Decodes a whole number of milliseconds, or returns nil for the value `false`.
     func optionalMilliseconds(
         _ key: Key, in range: ClosedRange<Duration> = .zero...Self.longest,
         absent standard: @autoclosure () -> Duration?
@@ -97,7 +96,6 @@ struct StrictFields<Key: CodingKey & CaseIterable> {
         return try container.decode(Value.self, forKey: key)
     }
 
-    /// Returns the error "<key>: <value> is not <expected>".
     func error(_ key: Key, _ expected: String) -> DecodingError {
         Self.error("\(found(key)) is not \(expected)", at: container.codingPath + [key])
     }
@@ -111,7 +109,6 @@ struct StrictFields<Key: CodingKey & CaseIterable> {
         return value
     }
 
-    /// Describes the member's value for an error message, truncated if it is long.
     private func found(_ key: Key) -> String {
         if let value = try? container.decode(Bool.self, forKey: key) { return "\(value)" }
         if let value = try? container.decode(Int64.self, forKey: key) { return "\(value)" }
@@ -139,17 +136,14 @@ private struct AnyName: CodingKey {
 }
 
 extension KeyedEncodingContainer {
-    /// Encodes a duration as whole milliseconds, rounded up, for `StrictFields.milliseconds`.
     mutating func encode(milliseconds duration: Duration, forKey key: Key) throws {
         try encode(duration.millisecondsRoundedUp, forKey: key)
     }
 
-    /// Encodes a duration as whole milliseconds, or nil as `false`, for `StrictFields.optionalMilliseconds`.
     mutating func encode(optionalMilliseconds duration: Duration?, forKey key: Key) throws {
         if let duration { try encode(milliseconds: duration, forKey: key) } else { try encode(false, forKey: key) }
     }
 
-    /// Encodes an optional feature's settings, or nil as `false`, for `StrictFields.part`.
     mutating func encode(part: (some Encodable)?, forKey key: Key) throws {
         if let part { try encode(part, forKey: key) } else { try encode(false, forKey: key) }
     }

@@ -11,12 +11,12 @@ extension ConcurrencyLimit {
     /// The weight of the newest median latency in the moving average that updates `baseline` under light load.
     private static let freshness = 0.3
 
-    /// Evaluates the latencies collected in `window` and starts a new window. During a `probe`, which lowers the limit
-    /// to measure the latency without queueing, the latencies go to that measurement. Otherwise they adjust the limit.
+    /// Adjusts the limit from the latencies collected in `window`, and starts a new window.
     mutating func close(at now: MonotonicTime) {
         let median = window.latencies.quantile(0.5)
         if let median { latency = median }
         if let probe {
+            // A probe has lowered the limit temporarily, to measure the latency without queueing (`baseline`).
             endProbe(probe, median, at: now)
         } else if isBusy, let median, window.dropShare == 0, median < targetLatency * 2, estimate * 2 > highest,
             median < targetLatency || (baseline ?? median) * configuration.tolerance < targetLatency
@@ -87,8 +87,8 @@ extension ConcurrencyLimit {
         // Requests may still be queueing in two cases. If the latency fell, halving the limit may have removed only
         // part of the queue. If the latency rose despite the lower limit, the queue was still growing.
         let mayQueue = median.seconds < last.seconds * Self.improvement || exceeds(median, last)
-        // If so, halve the limit again and remeasure. That is pointless if `median × tolerance < targetLatency`,
-        // because `maxLatency(over:)` then returns `targetLatency` for this baseline and for any lower one.
+        // If so, halve the limit again to find a lower `baseline`. Skip that if `median` is already far below
+        // `targetLatency`. Latencies up to that target are always accepted, so a lower `baseline` would change nothing.
         if mayQueue, probe.limit > configuration.minimumLimit, median * configuration.tolerance >= targetLatency {
             probes += 1
             let next = max(probe.limit / 2, configuration.minimumLimit)

@@ -50,11 +50,12 @@ public struct ConcurrencyLimit: Sendable {
         }
     }
 
-    /// A measurement of the latency without queueing. While it runs, its reduced `limit` replaces the normal limit.
+    /// A measurement of the latency without queueing. To drain the queue, a probe temporarily replaces the normal limit
+    /// with its own `limit`, which is half as high. It halves that again while requests still seem to be queueing.
     struct Probe: Sendable {
         let number: UInt64
         var limit: Int
-        /// The latency before the probe's first halving of the limit (`loaded`), and before its latest one (`last`).
+        /// `loaded` is the latency under the normal limit. `last` is the latency just before the latest halving.
         let loaded: Duration?
         let last: Duration?
     }
@@ -68,8 +69,8 @@ public struct ConcurrencyLimit: Sendable {
     public internal(set) var baseline: Duration?
     /// The median latency of the last measurement window; nil until a window has measured one.
     public internal(set) var latency: Duration?
-    /// The latency that is always acceptable: the limit is not lowered because of a latency below it. This suits a
-    /// callee that batches its work, where queued requests make the batches larger.
+    /// A latency below this value never lowers the limit, even if requests are queueing. Some queueing helps a service
+    /// that batches its work, because more requests can then share one batch, such as a database write.
     package var targetLatency: Duration = .zero
 
     var estimate: Double

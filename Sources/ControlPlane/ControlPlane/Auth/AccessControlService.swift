@@ -138,8 +138,8 @@ struct AccessControlService: Sendable {
         service.unary("RoleGrantPermission", by: member) {
             (request: EtcdAuthRoleGrantPermissionRequest, caller) async throws(EtcdError) in
             let permission = request.hasPerm ? AuthPermission(request.perm) : nil
-            // Reject a permission with an empty key or range before it enters the log. The state machine must keep
-            // accepting it, because earlier releases did, and all releases must apply a log entry in the same way.
+            // A permission with an empty key or range is invalid, but earlier releases accept it in the Raft log. All
+            // releases must apply a log entry in the same way. So reject it here, before it enters the log.
             if let permission, permission.key.isEmpty || permission.range.isEmpty {
                 try await member.read(linearizable: true) { machine throws(EtcdError) in
                     try machine.auth.checkRoot(caller)

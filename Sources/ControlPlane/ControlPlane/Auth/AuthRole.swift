@@ -16,7 +16,6 @@ struct AuthRole: Hashable, Sendable {
         for permission in permissions { grant(permission) }
     }
 
-    /// Adds a permission to the role, replacing any existing permission on exactly the same key range.
     mutating func grant(_ permission: AuthPermission) {
         if let index = permissions.firstIndex(where: { $0.isOn(permission.key, permission.rangeEnd) }) {
             permissions[index] = permission

@@ -27,7 +27,6 @@ extension AuthState {
         try check(caller, range: request.range)
     }
 
-    /// Checks the caller's permissions for a transaction's comparisons and for every operation in both branches.
     func check(_ caller: Caller?, txn request: TxnRequest, on store: KVStore) throws(EtcdError) {
         guard isEnabled else { return }
         for compare in request.compares { try check(caller, range: compare.range) }
@@ -65,7 +64,6 @@ extension AuthState {
         guard user.isRoot else { throw .permissionDenied }
     }
 
-    /// Checks that the caller may read the user `name`: root may read any user, and others only themselves.
     func check(_ caller: Caller?, readingUser name: String) throws(EtcdError) {
         do {
             try checkRoot(caller)
@@ -74,7 +72,6 @@ extension AuthState {
         }
     }
 
-    /// Checks that the caller may read the role `name`: root may read any role, and others only their own roles.
     func check(_ caller: Caller?, readingRole name: String) throws(EtcdError) {
         do {
             try checkRoot(caller)

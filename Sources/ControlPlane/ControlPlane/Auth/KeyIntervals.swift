@@ -49,7 +49,6 @@ struct KeyIntervals: Hashable, Sendable {
 }
 
 extension KeyRange {
-    /// The exclusive upper bound, or nil if the range is unbounded.
     var firstKeyAfter: Bytes? {
         switch end {
         case .single: Bytes(start.array + [0])

@@ -3,7 +3,6 @@ import CryptoExtras
 import Foundation
 import NIOSSL
 
-/// The algorithm and key that sign and verify tokens.
 struct TokenKey: Sendable {
     struct KeyError: Error, CustomStringConvertible {
         let description: String

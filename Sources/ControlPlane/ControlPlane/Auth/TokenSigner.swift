@@ -86,7 +86,6 @@ extension EtcdError {
 }
 
 extension Data {
-    /// The bytes in URL-safe base64 without padding (RFC 4648, section 5).
     fileprivate var base64URL: String { Base64.url.encode(Array(self)) }
 
     fileprivate init?(base64URL text: Substring) {

@@ -164,7 +164,6 @@ struct ClusterService: Sendable {
 }
 
 extension ClusterMembership.Member {
-    /// Creates the member that `request` adds. Returns nil if its peer URLs are invalid.
     init?(added request: EtcdMemberAddRequest, atUnixSeconds time: Int64) {
         guard let urls = Self.checked(request.peerUrls) else { return nil }
         self.init(

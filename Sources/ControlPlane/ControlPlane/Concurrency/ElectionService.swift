@@ -70,7 +70,6 @@ struct ElectionService: Sendable {
         }
     }
 
-    /// Proposes to delete a candidate's key if its create revision is still `created`. It does not await the result.
     private func withdraw(_ key: Bytes, _ created: Revision, _ caller: Caller?) {
         member.propose(.kv(.txn(Self.resignation(key, created)), caller)) { _ in }
     }
@@ -146,7 +145,6 @@ struct ElectionService: Sendable {
         }
     }
 
-    /// Streams the key's changes until it is deleted.
     private func follow(
         _ key: Bytes, from revision: Revision, _ replies: GRPCMessageWriter<EtcdLeaderResponse>
     ) async throws {

@@ -7,7 +7,6 @@ import ServiceLifecycle
 /// Publishes this member's name and client URLs to the cluster, and retries until that succeeds.
 struct Announcement: Service {
     let member: LocalMember
-    /// Signalled once the name and client URLs are published.
     let joined: Signal<Void>
 
     func run() async throws {

@@ -9,7 +9,6 @@ import ServiceLifecycle
 struct AutoCompactor: Service {
     let member: LocalMember
 
-    /// The interval between compactions in revision mode.
     private static let revisionInterval = Duration.seconds(300)
 
     func run() async throws {

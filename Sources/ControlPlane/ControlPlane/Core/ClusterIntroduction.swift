@@ -44,7 +44,6 @@ final class ClusterHost: Sendable {
         let recovered: LogIndex
     }
 
-    /// The interval for polling whether this member has replayed its log.
     private static let pollInterval = TimeAmount.milliseconds(50)
 
     private let plan: ClusterPlan

@@ -57,8 +57,8 @@ struct ClusterPlan: Hashable, Sendable {
             do {
                 plan = try await joining(settings, addresses, timeout, logger)
             } catch let error as ControlPlaneError {
-                // If old etcd data still await migration, report that instead of the join error. Such data matter only
-                // if the join fails, because a member that has joined gets its data from the cluster.
+                // A migration from etcd may have moved the old data aside without restoring it here. If so, report that
+                // instead of the join error. A successful join needs no such check, as the cluster supplies the data.
                 try folder.checkIsCarriedOver(for: settings)
                 throw error
             }
@@ -134,8 +134,8 @@ extension ClusterPlan {
                 "member \(id) was removed from its cluster: to join it again, use `member add` and "
                     + "--initial-cluster-state existing")
         }
-        // A member publishes its client URLs when it starts, so a member without any has never run. `hasStarted` cannot
-        // be used here: it only tests for a name, and initial members have a name even before they first start.
+        // Every member publishes its client URLs when it starts. If the cluster knows none, this member has never run.
+        // The member's name would not show that, because initial members have a name before they first start.
         guard !own.clientURLs.isEmpty else { return }
         throw ControlPlaneError(
             .cannotJoin,

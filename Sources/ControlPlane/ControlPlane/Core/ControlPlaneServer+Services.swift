@@ -96,8 +96,8 @@ private struct Listening: Service {
         if (try? await cancelWhenGracefulShutdown({ try await joined.value })) != nil {
             for server in servers { server.releaseConnections() }
         } else if !Task.isCancelled {
-            // The server is shutting down before it has joined. Fail the JSON gateway requests that wait for `joined`,
-            // because they would delay the shutdown.
+            // The server is shutting down before it has joined the cluster. Requests to its JSON API may still be
+            // waiting for `joined`. Fail the signal, so that those requests end and do not delay the shutdown.
             joined.fail(NodeError(.stopped, "the server has stopped"))
         }
         try await gracefulShutdown()

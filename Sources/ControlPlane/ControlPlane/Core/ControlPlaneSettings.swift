@@ -59,9 +59,11 @@ public struct ControlPlaneSettings: Sendable {
 
     /// The origins whose web pages may call the HTTP endpoints; "*" allows all. Other cross-site requests get 403.
     public var corsOrigins: [String] = []
-    /// The Host headers allowed in HTTP requests without TLS; "*" allows all. An empty list still prevents DNS
-    /// rebinding: a request to a loopback address gets 403 if its Host is a public domain name, such as `example.com`,
-    /// that is in neither `advertiseClientURLs` nor `APUS_ALLOWED_HOSTS`.
+    /// The Host headers allowed in HTTP requests without TLS; "*" allows all.
+    ///
+    /// If the list is empty, only requests to a loopback address are checked, to prevent DNS rebinding. They get 403 if
+    /// their Host is a public domain name, such as `example.com`. Names in `advertiseClientURLs` or
+    /// `APUS_ALLOWED_HOSTS` are exempt.
     public var allowedHosts: [String] = []
 
     /// The time between the Raft leader's heartbeats. It must be at least 1 ms, and the same on all members.
@@ -138,7 +140,6 @@ extension ControlPlaneSettings {
 
     var electionTicks: Int { max(2, Int((electionTimeout / heartbeatInterval).rounded(.down))) }
 
-    /// Validates the settings, and throws `.badSettings` for the first invalid one.
     func check() throws(ControlPlaneError) {
         guard !name.isEmpty else { throw .badSettings("the member's name is empty") }
         guard !dataFolder.isEmpty else { throw .badSettings("the data directory is not set") }

@@ -21,8 +21,8 @@ package struct DataFolder {
         self.path = path.count > 1 && path.hasSuffix("/") ? String(path.dropLast()) : path
     }
 
-    /// Returns the manifest that lists the files this directory must have. If a missing file cannot be restored, the
-    /// error offers the operator `wayOut`: continuing without that file, or starting with a new directory.
+    /// Returns the directory's manifest, the list of files that it must have. Checking the manifest throws if a file is
+    /// missing. `wayOut` selects what that error suggests to an operator who cannot restore the file.
     package func installation(wayOut: Installation.WayOut = .newDirectory) -> Installation {
         let advice =
             wayOut == .withoutPart

@@ -3,7 +3,6 @@ import ApusGRPC
 import ApusKV
 
 extension GRPCAnswer {
-    /// Runs `body`. If `body` throws, fails the gRPC call with the corresponding status.
     func attempt(_ body: () throws -> Void) {
         do {
             try body()

@@ -34,8 +34,9 @@ final class LeaderMonitor: Service {
             while (try? await Task.sleep(for: self.interval)) != nil {
                 let hasLeader: Bool = self.hasLeader
                 self.intervalsWithoutLeader.withLock { $0 = hasLeader ? 0 : $0 + 1 }
-                // Send `lost` again on each iteration while `isLeaderLost`, so that newly opened streams end too.
                 guard self.isLeaderLost else { continue }
+                // Each stream that requires a leader ends when the signal `lost` fires. A signal fires only once, so
+                // replace it with a new one. The next iteration can then end the streams that were opened meanwhile.
                 let lost: Signal<Void> = self.lost.withLock { exchange(&$0, with: Signal()) }
                 lost.send()
             }

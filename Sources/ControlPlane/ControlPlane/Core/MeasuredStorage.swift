@@ -23,7 +23,6 @@ final class MeasuredStorage: NodeStorage {
     private let pending = Locked<[Pending]>([])
     private let isWritable = Locked(true)
 
-    /// Whether the disk has no room for more entries.
     var isFull: Bool { !isWritable.withLock { $0 } }
 
     init(_ base: any NodeStorage) {

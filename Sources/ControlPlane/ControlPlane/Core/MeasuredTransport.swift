@@ -61,8 +61,8 @@ final class MeasuredTransport: NodeTransport {
             for message in messages {
                 peers[message.to]?.sent.increment(by: message.size)
                 guard case .heartbeat(_, let round) = message.body else { continue }
-                // Keep timing an earlier unacknowledged heartbeat, as a restart would make a slow peer look fast. But
-                // start over if the round number has gone down, which can happen in a new term.
+                // One heartbeat per peer is timed until it is acknowledged. Do not replace it with a newer one, or a
+                // slow peer would look fast. The exception is a lower `round`, since a new term can reset the numbers.
                 if let waiting = peers[message.to]?.heartbeat, waiting.round <= round { continue }
                 peers[message.to]?.heartbeat = (round, .now())
             }
@@ -91,7 +91,6 @@ final class MeasuredTransport: NodeTransport {
 }
 
 extension Message {
-    /// The approximate size in bytes: the payload plus a fixed overhead.
     fileprivate var size: Int {
         let rest = 32
         return switch body {

@@ -17,9 +17,9 @@ struct MemberGate: GRPCServerMiddleware {
             throw EtcdError.notSupportedForLearner.status
         }
         guard !monitor.hasLeader, head.wantsLeader else { return }
-        // Reject a unary call immediately, but a stream only after three election timeouts without a leader. Clients
-        // often reconnect while leadership is being transferred, and etcd's client never retries a watch that fails
-        // with `noLeader`.
+        // There is no leader, so reject a unary call immediately. A stream needs more care: etcd's client never retries
+        // a watch that fails with `noLeader`, and clients often reconnect during a brief leadership transfer. So reject
+        // a stream only after three election timeouts without a leader (`isLeaderLost`).
         if monitor.isLeaderLost || methods.isStream(head.path) != true { throw EtcdError.noLeader.status }
     }
 }

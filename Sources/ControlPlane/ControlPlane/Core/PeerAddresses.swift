@@ -8,7 +8,6 @@ import NIOPosix
 /// Compares lists of peer URLs as etcd does (`urlsEqual` in `pkg/netutil`). It ignores order, case and differences in
 /// IPv6 notation, and treats a host name as equal to the IP addresses that it resolves to.
 struct PeerAddresses: Sendable {
-    /// A failure to resolve a host name, with the resolver's error message.
     struct Unknown: Error, CustomStringConvertible {
         let description: String
     }

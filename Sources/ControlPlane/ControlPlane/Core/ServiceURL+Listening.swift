@@ -3,8 +3,10 @@ import Foundation
 import NIOCore
 
 extension ServiceURL {
-    /// Returns the address to bind, following etcd. `localhost` always becomes 127.0.0.1. 0.0.0.0 becomes the
-    /// dual-stack `::` where available, unless a URL in `others` already binds an IPv6 address on the same port.
+    /// Returns the address to bind, following etcd. For `localhost`, that is always `127.0.0.1`.
+    ///
+    /// For `0.0.0.0`, it is `::` where the system supports that, so that both IPv4 and IPv6 clients can connect.
+    /// The host stays `0.0.0.0` if a URL in `others` already binds an IPv6 address on the same port.
     func listeningHost(beside others: [ServiceURL] = []) -> String {
         switch host.lowercased() {
         case "localhost": "127.0.0.1"

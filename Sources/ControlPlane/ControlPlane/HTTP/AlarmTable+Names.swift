@@ -1,5 +1,4 @@
 extension AlarmTable {
-    /// The names that etcd uses for the active alarms, such as "NOSPACE".
     var names: [String] { AlarmKind.allCases.filter(isRaised).map(\.name) }
 }
 

@@ -10,7 +10,6 @@ final class HTTPConnection: ChannelDuplexHandler {
     typealias OutboundOut = HTTPServerResponsePart
 
     private enum State {
-        /// Waiting for a request.
         case idle
         /// Reading the body. Moves to `responding` or `rejecting`.
         case receiving(HTTPRequestHead)

@@ -14,7 +14,6 @@ struct HTTPReplier: Sendable {
         headers.add(contentsOf: response.headers)
         headers.replaceOrAdd(name: "Content-Length", value: String(response.body.readableBytes))
         write(response.status, headers)
-        // A response to HEAD has the Content-Length but no body.
         if request.method != .HEAD, response.body.readableBytes > 0 {
             channel.write(HTTPServerResponsePart.body(.byteBuffer(response.body)), promise: nil)
         }

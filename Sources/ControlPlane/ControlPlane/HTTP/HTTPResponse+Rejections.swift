@@ -4,7 +4,7 @@ import NIOCore
 import NIOHTTP1
 
 extension HTTPResponse {
-    /// Creates the 400 response of Go's HTTP server for a malformed path or Host header. Returns nil if both are valid.
+    /// Creates the same 400 response as etcd for a malformed path or Host header. Returns nil if both are valid.
     init?(refusing head: HTTPRequestHead) {
         if head.uri.prefix(while: { $0 != "?" }).removingPercentEncoding == nil {
             self = .badRequest
@@ -15,7 +15,7 @@ extension HTTPResponse {
         }
     }
 
-    /// Creates the response of Go's HTTP server for `fault`. Returns nil if only a generic 400 applies to the fault.
+    /// Creates the same response as etcd (Go's HTTP server) for `fault`. Returns nil if a generic 400 is enough.
     init?(refusing fault: RequestFault) {
         switch fault {
         case .repeatedHost: self.init(badRequest: "too many Host headers")
@@ -36,7 +36,6 @@ extension HTTPResponse {
         )
     }
 
-    /// Whether the byte is valid in a Host header. An empty Host header is also valid (RFC 9112, 3.2).
     private static func isInHost(_ byte: UInt8) -> Bool {
         switch byte {
         case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"),

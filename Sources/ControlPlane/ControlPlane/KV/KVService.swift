@@ -152,7 +152,6 @@ final class KVService: Sendable {
 }
 
 extension RangeResponse {
-    /// The size of the keys and values, which dominate the response.
     fileprivate var bytes: Int { kvs.reduce(0) { $0 + $1.key.count + $1.value.count } }
 }
 

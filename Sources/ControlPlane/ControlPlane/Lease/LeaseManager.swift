@@ -9,9 +9,9 @@ import NIOCore
 /// Runs the lease timers while this member is the leader, and proposes a command to revoke each lease that expires.
 ///
 /// Every member stores the leases, but only the leader runs timers, so keep-alives are not replicated. A new leader
-/// does not know how much time has elapsed, and a lease must never expire early. Once it has applied all entries of
-/// earlier terms, it therefore restarts every lease with its full TTL. A former leader's late `expire` commands are
-/// ignored.
+/// therefore does not know how much time a lease has left. It first applies all entries of earlier terms. Then it
+/// restarts every lease with its full TTL, so that none expires early. For the same reason, an `expire` command is
+/// ignored if it enters the log after the term of the leader that proposed it.
 // Safe: everything happens on the node's event loop.
 final class LeaseManager: @unchecked Sendable {
     static let revokesPerSecond = 1_000
@@ -88,7 +88,8 @@ final class LeaseManager: @unchecked Sendable {
         guard isCounting else { throw .notLeader }
         let now = now()
         guard let lease = store.lease(id), !ending.contains(id) else { return 0 }
-        // A lease granted in the batch being applied has no timer yet, so it is not treated as expired.
+        // Timers start only after a whole batch of commands is applied. So `clock.ends` can be nil for a lease that was
+        // just granted. Such a lease is alive.
         if let ends = clock.ends(id), ends <= now { return 0 }
         clock.start(id, ttlSeconds: lease.grantedTTLSeconds, at: now)
         return lease.grantedTTLSeconds

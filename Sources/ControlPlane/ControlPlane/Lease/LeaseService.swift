@@ -176,7 +176,7 @@ struct LeaseService: Sendable {
             case .success(let response): bytes = response
             case .failure(let error):
                 let error = EtcdError(node: error)
-                // For lease requests, which bypass the log, etcd reports a missing leader instead of a timeout.
+                // If the request timed out while no leader is known, report `noLeader`, as etcd does for leases.
                 return then(.failure(error == .timeout && node.standing.leader == nil ? .noLeader : error))
             }
             switch try? LeaderReply(decoding: bytes) {

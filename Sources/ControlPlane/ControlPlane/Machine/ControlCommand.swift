@@ -2,7 +2,6 @@ import ApusKV
 import ApusPrimitives
 import ApusRaft
 
-/// A command in the replicated log.
 enum ControlCommand: Sendable {
     case kv(Command, Caller?)
     case auth(AuthCommand, Caller?)

@@ -10,7 +10,6 @@ struct ControlOutcome: Sendable {
 }
 
 extension Result<ControlOutcome, EtcdError> {
-    /// Returns the response and the revision. Throws if the proposal or the command failed.
     func applied() throws(EtcdError) -> (ControlResponse, Revision) {
         let outcome = try get()
         return (try outcome.result.get(), outcome.revision)

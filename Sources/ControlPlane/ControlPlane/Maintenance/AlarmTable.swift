@@ -15,7 +15,6 @@ struct AlarmTable: Hashable, Sendable {
 
     /// The active alarms, sorted and without duplicates.
     private(set) var alarms: [Alarm] = []
-    /// The most recently requested corruption check.
     private(set) var hashCheck: HashCheck?
 
     init() {}

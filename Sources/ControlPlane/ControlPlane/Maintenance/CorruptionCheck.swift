@@ -27,7 +27,6 @@ struct CorruptionCheck: Service {
         try? await gracefulShutdown()
     }
 
-    /// Starts a check by asking every member for the hash of its store at the current revision.
     private func start() async throws(EtcdError) {
         let revision = try await member.read(linearizable: true) { machine in machine.store.revision }
         _ = try await member.propose(.alarm(.compareHashes(at: revision)))
@@ -56,7 +55,6 @@ struct CorruptionCheck: Service {
                     HashCheck.Report(member: memberID, compacted: store.compactedRevision, hash: hash), at: revision)))
     }
 
-    /// Computes etcd's hash of a store at a revision, on a background thread.
     static func hash(of store: KVStore, at revision: Revision) async throws(EtcdError) -> UInt32 {
         do {
             return try await NIOThreadPool.singleton.runIfActive { try store.hash(at: revision) }

@@ -70,8 +70,9 @@ struct DatabaseDecoder {
             // Drop the tombstones that remain from before the compaction.
             history: history.filter { !$0.isDeletion || $0.kv.modRevision.rawValue >= compacted }, leases: leases,
             compacted: Revision(finished), minimumLeaseTTLSeconds: Self.minimumLeaseTTLSeconds)
-        // Finish a compaction that etcd had scheduled but not completed. etcd may already have removed the newest
-        // record, which leaves the store's revision too low, so advance it to the compaction's revision if necessary.
+        // etcd may have been in the middle of a compaction, so finish it. The store takes its revision from the newest
+        // record, but that compaction may already have removed it. The revision is then too low, and is advanced to
+        // `scheduled`.
         if scheduled > finished { try machine.store.compact(advancingTo: Revision(scheduled)) }
         machine.auth = auth
         machine.alarms = alarms

@@ -5,7 +5,6 @@ import ApusGRPC
 enum Downgrade {
     private static let allowedTarget = "3.4.0"
 
-    /// Returns the request's target version, or nil for `cancel`. Throws for a malformed version or an unknown action.
     static func target(_ request: EtcdDowngradeRequest) throws(EtcdError) -> String? {
         switch request.action {
         case .validate, .enable: try target(request.version)

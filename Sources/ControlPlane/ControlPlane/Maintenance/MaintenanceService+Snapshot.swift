@@ -46,7 +46,8 @@ extension MaintenanceService {
         let machine: ControlMachine = try await EtcdError.asStatus {
             try await member.read(linearizable: false) { machine in machine }
         }
-        // The applied index is read after `machine` was copied, so it may be newer than the copy but never older.
+        // The node keeps applying entries after `machine` was copied. The index in `status` can therefore be ahead of
+        // the copy, but never behind it.
         let status = try await member.node.status
         let database = MachineDatabase(
             machine: machine, index: status.appliedIndex.rawValue, term: status.raft.standing.term.rawValue)

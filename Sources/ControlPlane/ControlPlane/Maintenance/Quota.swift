@@ -7,7 +7,6 @@ enum Quota {
     private static let leaseBytes: Int64 = 64
     private static let keyBytes: Int64 = 256
 
-    /// Returns the estimated number of bytes that `command` adds to the store.
     static func cost(of command: Command) -> Int64 {
         switch command {
         case .put(let request): cost(of: request)

@@ -11,7 +11,6 @@ final class QuotaMonitor: Sendable {
         var isRaising = false
     }
 
-    /// Nil if there is no quota.
     let quotaBytes: Int64?
     private let state = Locked(State())
 

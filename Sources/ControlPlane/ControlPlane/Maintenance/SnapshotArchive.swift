@@ -89,7 +89,8 @@ public enum SnapshotArchive {
             throw error
         }
         await storage.close()
-        // Write the member file last, so that an interrupted restore does not start as an empty store.
+        // A server takes the member file to mean that the directory is ready for use. Write it last. Otherwise an
+        // interrupted restore could leave a directory that starts as an empty store.
         try MemberFile.write(plan, in: folder)
         try DataFolder(path: folder).recordParts()
         return bump > 0 ? machine.store.revision.rawValue : nil

@@ -6,7 +6,6 @@ import Logging
 /// Rejects writes that would exceed this member's quota, before they are proposed.
 struct WriteQuota: Sendable {
     let member: LocalMember
-    /// Nil if there is no quota.
     private let quotaBytes: Int64?
 
     init(member: LocalMember) {

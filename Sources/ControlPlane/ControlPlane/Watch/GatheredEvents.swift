@@ -11,8 +11,8 @@ struct GatheredEvents {
 
     var isEmpty: Bool { batch == nil }
 
-    /// The number of revisions that still fit in the response. `WatchHub` uses it as the limit on events to read. Every
-    /// revision has at least one event, so `room` events span at most `room` revisions.
+    /// The number of revisions that still fit in the response. Reading this many events is always safe, because each
+    /// event adds at most one revision.
     var room: Int { Self.maximumRevisions - revisions }
 
     func isFull(limitBytes: Int) -> Bool { room <= 0 || bytes >= limitBytes }

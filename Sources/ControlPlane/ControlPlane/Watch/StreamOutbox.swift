@@ -69,7 +69,7 @@ final class StreamOutbox<Element: Sendable>: Sendable {
         self.whenRoom = whenRoom
     }
 
-    /// Returns how many more bytes may be added before the queue reaches `share` or `limitBytes`, whichever is lower.
+    /// Returns how many more bytes may be added. Pass `share` to apply a lower limit than `limitBytes`.
     /// If the result is zero or negative, `whenRoom` is called once a `take` leaves the queue below `limitBytes`.
     func room(_ share: Int = .max) -> Int {
         state.withLock { state in
@@ -86,7 +86,8 @@ final class StreamOutbox<Element: Sendable>: Sendable {
         keep(elements, bytes: bytes)
     }
 
-    /// Queues elements as if they took up all of `limitBytes`, so that `room` reports none until they are sent.
+    /// Queues elements and counts the queue as full, whatever their size. `room` then reports none until they have been
+    /// sent. A watch stream uses this to find out when a large response has been sent.
     func fill(_ elements: [Element]) { keep(elements, bytes: limitBytes) }
 
     private func keep(_ elements: [Element], bytes: Int) {

@@ -28,7 +28,6 @@ extension WatchHub {
     }
 }
 
-/// A weak reference from an outbox to its stream.
 // Safe: `stream` is set before the reference is shared.
 private final class WatchStreamReference: @unchecked Sendable {
     weak var stream: WatchStream?

@@ -262,8 +262,8 @@ final class WatchHub: @unchecked Sendable {
                 let bytes = sendResponse(next, on: stream)
                 guard WatchResponseBytes.isLarge(bytes, share: shareBytes) else { continue }
                 responseBytes.hold(bytes, for: stream)
-                // The response now counts against the memory budget for large responses. Release its bytes now if the
-                // stream still has room. Otherwise `hasRoom(_:)` releases them once the client has read enough.
+                // `hold` charges the response to a memory budget until the stream's buffer has room again. If it has
+                // room already, undo the charge now. Otherwise `hasRoom(_:)` does so once the client has read enough.
                 if stream.hasNewRoom(shareBytes) { responseBytes.release(stream) }
             }
         }
@@ -285,7 +285,6 @@ final class WatchHub: @unchecked Sendable {
         return bytes
     }
 
-    /// Resumes a stream whose outbox has room again.
     func hasRoom(_ stream: WatchStream) {
         guard stream.isOpen else { return }
         if stream.heldBytes > 0 {

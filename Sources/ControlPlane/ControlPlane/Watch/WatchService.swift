@@ -20,7 +20,8 @@ struct WatchService: Sendable {
         _ requests: GRPCMessages<ByteBuffer>, _ replies: GRPCMessageWriter<ByteBuffer>, _ head: GRPCRequestHead
     ) async throws {
         let (stream, outbox) = hub.makeWireStream { responses in
-            // `offer` throws if the stream has ended. Return true then, so that the responses are dropped, not queued.
+            // Try to send the responses directly. Returning false queues them in `outbox` instead. `offer` throws if
+            // the stream has ended. Nobody would read the responses then, so return true to drop them.
             (try? replies.offer(contentsOf: responses)) ?? true
         }
         defer { hub.eventLoop.execute { hub.close(stream) } }
@@ -44,8 +45,8 @@ struct WatchService: Sendable {
     /// Passes a request to the `WatchHub` and waits until it is processed. The wait applies backpressure to the client.
     private func handle(_ request: EtcdWatchRequest, on stream: WatchStream, _ head: GRPCRequestHead) async throws {
         guard let request = request.requestUnion else { return }
-        // The caller's auth token may come from a login that this member has not applied yet, so wait for that login.
-        // Errors are ignored here, because `accessError` checks the caller again below.
+        // A client may have just logged in at another member, so this member may not know its auth token yet.
+        // `knownCaller` waits until it does. Errors can be ignored, because `accessError` checks the token again below.
         if case .createRequest = request { _ = try? await member.knownCaller(head) }
         try await member.read(linearizable: false) { machine throws(EtcdError) in
             switch request {

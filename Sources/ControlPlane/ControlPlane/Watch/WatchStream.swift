@@ -55,12 +55,13 @@ final class WatchStream: @unchecked Sendable {
     }
 
     let sink: Sink
-    /// The encoded responses that the next `deliver` moves to the outbox in one batch.
+    /// The encoded responses that the next `deliver` moves to `sink` in one batch.
     private var ready: [ByteBuffer] = []
     private var readyBytes = 0
-    /// A cached lower bound on the bytes that the outbox can still accept, which avoids locking it for every response.
+    /// The number of bytes that `sink` can certainly still accept. It is cached to avoid a lock for every response.
     private var knownRoom = 0
-    /// The size of this stream's unread large responses, which counts against the budget in `WatchResponseBytes`.
+    /// The bytes of large responses that this client has not read yet. All streams share one memory budget for such
+    /// responses, and this is the part to give back once the client has read them.
     var heldBytes = 0
     var watches: [Int64: Watch] = [:]
     var nextID: Int64 = 0

@@ -33,7 +33,6 @@ struct ProtoWriter {
         next += 1
     }
 
-    /// Appends bytes that are already encoded.
     mutating func raw(_ content: [UInt8]) {
         precondition(content.count <= end - next, "the message exceeds its precomputed size")
         content.withUnsafeBufferPointer { content in

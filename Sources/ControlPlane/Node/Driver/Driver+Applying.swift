@@ -79,8 +79,9 @@ extension Driver {
                 metrics.applied(waiter, at: applyingAt)
                 finish(waiter) { machine.apply(command, at: index, term: term, for: $0) }
             case .duplicate:
-                // Applying the first copy of the command would have completed the waiter. If the waiter is still here,
-                // that copy reached this node inside a snapshot, so the command's result is unknown.
+                // The command was sent twice, and its first copy has already taken effect. Normally that also completed
+                // the waiting caller. If the caller still waits, this node got the first copy as part of a snapshot,
+                // which does not contain the command's result.
                 if isOwn, let waiter = outstanding.remove(header.sequence) {
                     finish(waiter) { $0.fail(answerLost()) }
                 }

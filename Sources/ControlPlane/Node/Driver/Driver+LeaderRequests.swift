@@ -134,8 +134,10 @@ extension Driver {
         endRequests("the connection to the leader was lost before it responded") { $0.target == peer }
     }
 
-    /// Completes the requests sent to `peer`, which was removed from the cluster and can no longer respond. A request
-    /// succeeds if it only asked to remove members, and they are all removed now. Any other request fails.
+    /// Ends the requests that were sent to `peer`, which has been removed from the cluster and will not respond.
+    ///
+    /// A request may itself have asked to remove members, such as `peer`. If it asked for nothing else and those
+    /// members are now removed, it succeeds even without a response. All other requests fail.
     func targetWasRemoved(_ peer: NodeID) {
         for waiter in sentRequests.values.sorted(by: { $0.number < $1.number }) {
             guard waiter.target == peer, waiter.kind == .change, let changes = try? MemberChange.decode(waiter.request),

@@ -2,7 +2,6 @@ import ApusPrimitives
 import ApusRaft
 import Logging
 
-/// A caller that waits for a membership change to be committed and applied.
 struct ChangeWaiter {
     let index: LogIndex
     let term: Term
@@ -78,7 +77,8 @@ extension Driver {
         changes = []
     }
 
-    /// Learns member addresses from new log entries. A configuration takes effect when appended, not when committed.
+    /// Records the member addresses in newly appended configuration entries, and connects to those members. This cannot
+    /// wait for the commit, because Raft uses a configuration as soon as it is in the log.
     func learn(from entries: [Entry]) {
         for entry in entries {
             guard case .configuration(_, let context) = entry.payload else { continue }

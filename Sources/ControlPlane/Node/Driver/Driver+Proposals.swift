@@ -100,8 +100,8 @@ extension Driver {
         session = sessions.contains(id) ? .open(id) : .none
     }
 
-    /// Handles the eviction of this node's session from the deduplication table. Proposals of an unknown session are
-    /// skipped, so the outstanding ones are queued again, to be proposed in a new session.
+    /// Handles the eviction of this node's session from the table that deduplicates proposals. From then on, no node
+    /// applies a proposal with that session's ID. So the outstanding proposals are queued again for a new session.
     func sessionLost() {
         session = .none
         queue.putBack(outstanding.removeAll())
@@ -179,7 +179,7 @@ extension Driver {
         if isOutstanding || queue.remove(waiter) { finish(waiter) { $0.fail(.cancelled) } }
     }
 
-    /// Completes the proposal by calling `answer`. The next `inbox.take` then frees the proposal's slot in the inbox.
+    /// Completes the proposal by calling `answer`. Counting it as `finished` later makes room for another request.
     func finish(_ waiter: ProposalWaiter, _ answer: (ProposalWaiter) -> Void) {
         finished += 1
         finishedBytes += waiter.size

@@ -36,7 +36,6 @@ extension Driver {
         inBackground {
             var writer = try storage.beginSnapshot(metadata)
             do {
-                // The escaping closure below writes through `sink`, a box that holds `writer` until the output ends.
                 let sink = Sink(writer)
                 var size = 0
                 var output = SnapshotOutput { bytes in
@@ -133,12 +132,13 @@ extension Driver {
         apply()
     }
 
-    /// Fails this node's outstanding proposals that the snapshot already includes, since their results are unknown.
+    /// Fails this node's outstanding proposals that a restored snapshot already includes. A proposal gets its result
+    /// when this node applies its log entry. The snapshot replaces those entries, so the results are lost.
     private func failProposalsInSnapshot() {
         guard case .open(let id) = session else { return }
         guard sessions.contains(id) else {
-            // This node's session was evicted, so the snapshot no longer shows which proposals it includes. Proposing
-            // them again in a new session could apply them twice.
+            // A session records which of a node's proposals were applied, but ours was evicted from the snapshot.
+            // Any outstanding proposal may have been applied. Retrying could apply it twice, so fail them all.
             let error = NodeError(
                 .timeout, "this node fell too far behind to learn the command's outcome", mayHaveHappened: true)
             for waiter in outstanding.removeAll() { finish(waiter) { $0.fail(error) } }

@@ -58,14 +58,12 @@ final class Driver {
     // Applied state.
     var sessions = Sessions()
     var memberTable: MemberTable
-    /// The members of the last applied configuration.
     var appliedMembers: [NodeID]
     /// The tick at which this node learned of its removal, and the reason.
     var removal: (since: UInt64, reason: String)?
     var committed = CommittedEntries()
     var appliedIndex: LogIndex
     var isApplying = false
-    /// When the current batch of entries began to be applied.
     var applyingAt = NIODeadline.now()
 
     // Reads.
@@ -161,7 +159,6 @@ final class Driver {
         for task in batch.tasks { task.run(self) }
     }
 
-    /// Processes `Ready` values until `raft` has no more work.
     func settle() {
         while !isEnded {
             sendProposals()

@@ -129,7 +129,6 @@ final class DriverInbox: Sendable {
         }
     }
 
-    /// Rejects all further input, and returns what is still queued.
     func close(_ error: NodeError) -> Batch {
         state.withLock { state in
             if state.end == nil { state.end = error }

@@ -108,5 +108,4 @@ final class LogShared: Sendable {
     }
 }
 
-/// Called when a write is durable or has failed.
 typealias LogCompletion = @Sendable (Result<Void, RaftLogError>) -> Void

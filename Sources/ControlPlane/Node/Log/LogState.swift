@@ -28,7 +28,6 @@ struct LogState: Equatable {
     var lastTerm: Term { entries.last?.term ?? baseTerm }
     var position: LogPosition { LogPosition(hardState: hardState, lastIndex: lastIndex, lastTerm: lastTerm) }
 
-    /// The error for missing entries: the entry `next` does not directly follow the entry `lastIndex`.
     struct Gap: Error, CustomStringConvertible {
         let lastIndex: LogIndex
         let next: LogIndex
@@ -74,8 +73,8 @@ struct LogState: Equatable {
             baseTerm = term
             return false
         }
-        // If the log lacks the snapshot's last entry, the node crashed after installing a leader's snapshot but
-        // before discarding its old log, so discard the log now (Raft, figure 13, steps 6-7).
+        // A node first installs a leader's snapshot and then discards its old log (Raft, figure 13, steps 6-7). A crash
+        // in between can leave a log that lacks the snapshot's last entry. Discard such a log now.
         guard index <= lastIndex, entries[index - baseIndex - 1].term == term else {
             reset(index: index, term: term)
             return true

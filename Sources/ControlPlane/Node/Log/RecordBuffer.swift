@@ -10,7 +10,6 @@ struct RecordBuffer {
 
     var count: Int { writer.bytes.count }
 
-    /// Begins a record, and reserves space for its header.
     mutating func begin() {
         writer.clear(keepingUpTo: Self.maximumKeptBytes)
         payloadEnd = nil

@@ -27,8 +27,9 @@ enum SegmentRecord {
         let recordBytes = buffer.count
         buffer.withUnsafeMutableBytes { bytes in
             let content = UnsafeRawBufferPointer(rebasing: bytes[headerBytes...])
-            // The header is filled in below and is never all zero. Set a byte in it now, so that its sector is not
-            // included in `zeroSectors`.
+            // `zeroSectors` counts the record's all-zero disk sectors, so that recovery can detect a torn write. The
+            // header is still blank here, but will not be on disk. Set one of its bytes, so that its sector is not
+            // counted.
             bytes[0] = UInt8.max
             let zeroSectors = DiskSectors.zeros(in: UnsafeRawBufferPointer(bytes), at: offset)
             bytes.store(UInt32(recordBytes), at: 0)

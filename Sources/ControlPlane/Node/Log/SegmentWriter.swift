@@ -4,8 +4,9 @@ import ApusStorage
 
 /// Appends records to the log's segment files, starts new segments and drops old ones. Only the log's thread uses it.
 struct SegmentWriter {
-    /// A block of zeros, used to fill the file ahead of the write position. Records thus overwrite allocated blocks, so
-    /// a sync need not update file metadata. Also, any part of a record that a crash left unwritten reads as zero.
+    /// A block of zeros, used to fill the file ahead of the write position. A record then overwrites existing blocks,
+    /// so its sync need not update file metadata. The zeros also help recovery: if a crash interrupts a write, the
+    /// missing bytes read as zero, which identifies the record as incomplete.
     private static let zeros = [UInt8](repeating: 0, count: 1 << 20)
 
     private struct Old {
@@ -88,7 +89,6 @@ struct SegmentWriter {
         nextSequence += 1
     }
 
-    /// Extends the current segment's zeroed range towards the offset `wanted`, and returns the range's new end.
     private func writeZeros(upTo wanted: Int) throws(DiskError) -> Int {
         let end = min(wanted, current.bytes)
         try Self.writeZeros(to: current.file, from: current.zeroEnd, upTo: end)

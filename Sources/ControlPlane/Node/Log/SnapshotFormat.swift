@@ -70,7 +70,6 @@ struct SnapshotFileWriter {
     /// The number of bytes written between two syncs. Syncing along the way keeps the sync in `finish` short.
     private static let syncBytes = 1 << 20
 
-    /// The bytes of snapshot data accepted so far.
     var bytes: UInt64 { blocks * UInt64(SnapshotFormat.blockBytes) + UInt64(rest.count) }
 
     init(_ metadata: SnapshotMetadata, source: NodeID?, to file: DiskFile) throws(DiskError) {

@@ -155,7 +155,8 @@ final class SnapshotStore: Sendable {
         }
     }
 
-    /// Deletes the reserve file, so that the snapshot `name` can use its space. Returns false if there is no reserve.
+    /// Frees disk space for the snapshot `name` by deleting the reserve, a placeholder file that is kept for when the
+    /// disk is full. Returns false if there is no reserve.
     private func releaseReserve(to name: String) throws(DiskError) -> Bool {
         let had = state.withLock { state in
             guard state.hasReserve else { return false }

@@ -37,7 +37,8 @@ final class TypedMachine<Machine: StateMachine>: MachineHost {
     }
 
     func serve(_ readers: [ReadWaiter]) {
-        // `seen` shares the state's storage only until this returns, so the next command causes no copy-on-write.
+        // `seen` is a copy of `machine` that shares its storage. Keep the copy local: if it still existed when the next
+        // command changes `machine`, that change would trigger a copy-on-write.
         let seen = Result<Machine, NodeError>.success(machine)
         for reader in readers { unsafeDowncast(reader, to: MachineReader<Machine>.self).finish(seen) }
     }

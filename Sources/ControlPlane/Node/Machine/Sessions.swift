@@ -26,8 +26,8 @@ struct Sessions: Hashable, Sendable {
     }
 
     private(set) var table: [UInt64: Session] = [:]
-    /// The last log index at which any evicted session was used. `open` ignores a request made before its proposer had
-    /// applied this index. Such a request could be a delayed duplicate, which would reopen an evicted session.
+    /// The last log index at which any evicted session was used. A delayed duplicate of an `open` request must not
+    /// reopen an evicted session. Such a request was made before this index, so `open` ignores all requests that old.
     private(set) var forgottenThrough = LogIndex.zero
 
     /// Opens the session `id`. `applied` is the last index that the proposer had applied when it made the request.

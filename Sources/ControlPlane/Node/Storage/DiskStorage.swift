@@ -19,8 +19,9 @@ public final class DiskStorage: NodeStorage {
     init(log: DiskLog, recovered: PersistentState) {
         self.log = log
         var recovered = recovered
-        // A directory seeded by `found(_:members:)` has a snapshot of term 1, but no stored term. Raise the node's
-        // term to the snapshot's, because peers ignore a candidate whose last log term is later than its own term.
+        // A cluster created from existing data starts with a snapshot of term 1, while the node's own term is still 0.
+        // Peers ignore an election candidate whose log has a later term than the candidate itself. So raise the node's
+        // term to the snapshot's.
         if let snapshot = recovered.snapshot, snapshot.term > recovered.hardState.term {
             recovered.hardState = HardState(term: snapshot.term, commitIndex: recovered.hardState.commitIndex)
         }
@@ -57,7 +58,8 @@ public final class DiskStorage: NodeStorage {
                 }
             }
         } catch {
-            // Even a full write queue is fatal. `Raft` limits its writes in flight, so the queue should never fill up.
+            // The log rejected the write, for example because its queue is full. Report a fatal error instead of
+            // retrying: Raft limits its writes in flight, so the queue should never fill up.
             if error.code != .closed { events?(.failed(NodeError(error))) }
         }
     }

@@ -51,7 +51,6 @@ extension ByteReader {
         return tag
     }
 
-    /// Reads node IDs, which must be in ascending order.
     mutating func readNodes() throws(Failure) -> [NodeID] {
         var nodes: [NodeID] = []
         let count = try readCount()

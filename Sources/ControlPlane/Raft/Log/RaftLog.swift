@@ -58,8 +58,9 @@ struct RaftLog: Sendable {
         return slots[offset(of: index)].entry.term
     }
 
-    /// Finds the last entry at or before `index` whose term is at most `term`, by binary search, and returns its index.
-    /// If another node has an entry of `term` at `index`, its log cannot match this log beyond the returned index.
+    /// Returns the last index at which this log could match another node's log, which has an entry of `term` at
+    /// `index`. Terms never decrease along a log, so the other node has no greater term up to `index`. The result is
+    /// therefore the last entry at or before `index` whose term is at most `term`.
     func lastPossibleMatch(upTo index: LogIndex, notAfter term: Term) -> LogIndex {
         let index = min(index, lastIndex)
         guard index > compactedIndex else { return index }
@@ -130,11 +131,10 @@ struct RaftLog: Sendable {
                 configurations.append(PlacedConfiguration(index: entry.index, configuration: configuration))
             }
         }
-        // Cache the entries, because a follower next asks `slice` for the same range to write it to disk.
+        // A follower writes these entries to disk next. Cache the array, so that `slice` need not rebuild it for that.
         recent = entries
     }
 
-    /// Drops the entries from `index` on, and the configurations in them.
     mutating func truncate(from index: LogIndex) {
         guard index > compactedIndex, index <= lastIndex else { return }
         slots.removeLast(lastIndex - index + 1)

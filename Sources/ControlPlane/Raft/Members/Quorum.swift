@@ -1,5 +1,5 @@
-/// Computes Raft majorities. An empty set of voters counts as agreeing. Outside a joint configuration, `outgoingVoters`
-/// is empty, and so never blocks a decision.
+/// Computes Raft majorities. During a membership change, a decision needs a majority of both the new and the outgoing
+/// voters. At other times there are no outgoing voters, so an empty set of voters always counts as agreeing.
 enum Quorum {
     enum Verdict: Hashable {
         case won

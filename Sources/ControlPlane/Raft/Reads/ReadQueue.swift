@@ -29,7 +29,8 @@ struct ReadQueue: Sendable {
     private var rounds: Deque<Round> = []
     /// The number of the most recent round of heartbeats.
     private(set) var round: UInt64 = 0
-    /// The send tick of unconfirmed heartbeat rounds, for the read lease. Of one tick's rounds, only the first is kept.
+    /// The tick at which each unconfirmed heartbeat round was sent. When a majority acknowledges a round, its tick
+    /// becomes `confirmedTick`. Rounds that are sent in the same tick share one entry.
     private var starts: Deque<(round: UInt64, tick: UInt64)> = []
     /// The start of the read lease: the send tick of the latest heartbeat round that a majority has acknowledged.
     private(set) var confirmedTick: UInt64?
@@ -60,8 +61,10 @@ struct ReadQueue: Sendable {
         count += 1
     }
 
-    /// Starts a heartbeat round and returns its number. `index` is the commit index at which the waiting reads are
-    /// served once the round is confirmed. If it is nil, they wait for a later round.
+    /// Starts a heartbeat round, assigns the `waiting` reads to it, and returns the round's number.
+    ///
+    /// - Parameter index: the leader's commit index. Pass nil if the leader is new and its commit index may still lag.
+    ///   The reads then keep waiting for a later round.
     mutating func startRound(tick: UInt64, index: LogIndex?) -> UInt64 {
         round += 1
         if starts.last?.tick != tick { starts.append((round, tick)) }
@@ -95,7 +98,6 @@ struct ReadQueue: Sendable {
         count += 1
     }
 
-    /// Moves the unsent reads into one forwarded batch, and returns the batch's ID to send to the leader.
     mutating func sendUnsent(tick: UInt64) -> ReadID {
         let ticket = ReadID(nextTicket)
         nextTicket &+= 1

@@ -14,7 +14,8 @@ extension Raft {
     /// Starts an election without a pre-vote, because the leader is handing over to this node (dissertation, 3.10).
     mutating func campaignForTransfer() {
         guard role == .follower, isPromotable else { return }
-        // Treat the old leader as gone, so that this node may vote. That leader has already given up its read lease.
+        // A follower normally denies votes while its leader is alive, because the leader's lease reads rely on that.
+        // A leader that hands over has stopped serving lease reads, so it is safe to treat it as timed out.
         ticksSinceLeader = options.electionTicks
         startElection(isTransfer: true)
     }
@@ -131,7 +132,8 @@ extension Raft {
             if votedFor != candidate { isVoteUnwritten = true }
             votedFor = candidate
             electionElapsed = 0
-            // Treat the old leader as gone. This is safe, because that leader gave up its read lease for the transfer.
+            // In a transfer, the old leader asked for this election, and no longer relies on its followers to deny
+            // votes. So treat that leader as timed out.
             if isTransfer { ticksSinceLeader = options.electionTicks }
         }
         send(.vote(granted: granted), to: candidate)

@@ -14,12 +14,12 @@ extension Raft {
         from sender: NodeID, previousIndex: LogIndex, previousTerm: Term, entries: [Entry], leaderCommit: LogIndex
     ) {
         let last = previousIndex + entries.count
+        // Committed entries match on every node, so `previousTerm` needs no check below `commitIndex`.
         if previousIndex >= commitIndex {
             guard log.term(at: previousIndex) == previousTerm else {
                 return reject(previousIndex, previousTerm, to: sender)
             }
         }
-        // The `previousTerm` check is skipped below `commitIndex`, because committed entries match on every node.
         let conflict = firstUnknown(of: entries)
         if let conflict {
             guard hasRoom else { return }
@@ -43,9 +43,10 @@ extension Raft {
         return nil
     }
 
-    /// Whether this follower can accept more entries. If not, it ignores appends, and the leader retries them. A log
-    /// with no committed entries may exceed `maximumLogBytes`, because compaction could not free any space in it.
+    /// Whether this follower can accept more entries. If not, it ignores appends, and the leader retries them.
     private var hasRoom: Bool {
+        // A full log normally waits for compaction, which removes only committed entries. If all of those are already
+        // compacted, waiting would free nothing, so the log may exceed its limit.
         isWritable && (log.bytes < options.maximumLogBytes || commitIndex == log.compactedIndex)
     }
 

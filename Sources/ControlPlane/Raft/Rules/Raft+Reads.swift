@@ -35,7 +35,8 @@ extension Raft {
 
     var areReadsWaitingForRound: Bool { hasCommittedInTerm && !reads.waiting.isEmpty }
 
-    /// Completes each read whose heartbeat a majority acknowledged. Its read index is the commit index at send time.
+    /// Completes the reads of each heartbeat round that a majority has acknowledged. Their read index is the commit
+    /// index that the leader had when it sent that round.
     mutating func releaseConfirmedReads() {
         let own = reads.round
         let round = Quorum.agreed(peers) { $0.id == id ? own : $0.ackedRound }

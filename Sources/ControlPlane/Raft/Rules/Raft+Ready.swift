@@ -46,8 +46,7 @@ extension Raft {
     private mutating func takeRestore() -> SnapshotMetadata? {
         guard let restore = pendingRestore else { return nil }
         pendingRestore = nil
-        // The snapshot contains the entries through `restore.index`, so they are not handed out to be applied. If a
-        // newer snapshot is already being written to disk, a later `Ready` restores that one.
+        // Restoring the snapshot covers all entries through `restore.index`, so do not hand them out to be applied.
         handedIndex = max(handedIndex, restore.index)
         return restore
     }

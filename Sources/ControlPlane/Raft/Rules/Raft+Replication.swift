@@ -18,7 +18,8 @@ extension Raft {
 
     private mutating func forward(_ commands: [Bytes]) throws(RaftError) -> Proposed {
         guard let leader else { throw RaftError(.noLeader, "no known leader in term \(term)") }
-        // `send` holds messages in memory until the term is on disk. Nothing limits their size, so reject proposals.
+        // Until the current term and vote are on disk, `send` buffers messages in memory. That buffer has no byte
+        // limit, and proposals can be large, so reject them instead.
         guard isVoteDurable else { throw RaftError(.busy, "term \(term) is not on disk yet", leader: leader) }
         send(.proposal(commands), to: leader)
         return .forwarded(to: leader)
@@ -163,7 +164,6 @@ extension Raft {
         releaseConfirmedReads()
     }
 
-    /// Calls `resend` if the follower is not replicating, or has acknowledged no new entry since the last heartbeat.
     private mutating func resendIfStalled(_ position: Int) {
         let match = peers[position].matchIndex
         let isStuck = peers[position].matchAtHeartbeat == match
@@ -171,8 +171,10 @@ extension Raft {
         if isStuck || !peers[position].isReplicating { resend(position) }
     }
 
-    /// Recovers from a possibly lost append. In the `probe` state, this repeats the last append. In `replicate`, it
-    /// sends an empty append if entries are unacknowledged. The follower rejects that append if it lacks an entry.
+    /// Recovers from an append that may have been lost. A follower in the `probe` state is sent the probe again.
+    ///
+    /// A follower in `replicate` with unacknowledged entries is sent an empty append. If it has missed any of those
+    /// entries, it rejects that append, and the rejection makes the leader resend them.
     mutating func resend(_ position: Int) {
         switch peers[position].state {
         case .snapshot: break

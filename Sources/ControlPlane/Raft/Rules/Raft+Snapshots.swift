@@ -8,9 +8,10 @@ extension Raft {
         return SnapshotMetadata(index: index, term: term, configuration: log.configuration(at: index))
     }
 
-    /// Reports that a local snapshot is on disk, and drops the log entries that it covers. Slow followers may still
-    /// need some of those entries, so the last `trailingEntries` are kept, and so are all entries after an older
-    /// snapshot that is still being sent. If the log exceeds half of `maximumLogBytes`, no covered entry is kept.
+    /// Reports that a local snapshot is on disk, and drops the log entries that it covers.
+    ///
+    /// Some of those entries are kept for slow followers, unless the log exceeds half of `maximumLogBytes`. The last
+    /// `trailingEntries` are kept. If a follower is still receiving an older snapshot, all later entries are kept too.
     public mutating func snapshotTaken(_ taken: SnapshotMetadata) {
         guard taken.index > snapshot?.index ?? .zero, taken.index <= appliedIndex,
             taken.index < log.compactedIndex || log.term(at: taken.index) == taken.term
@@ -81,7 +82,8 @@ extension Raft {
     public mutating func chunkUnavailable(_ request: Ready.ChunkRequest) {
         guard let position = peerPosition(asking: request) else { return }
         peers[position].probe(from: .zero)
-        // This delays the probe until the follower next responds, so the unreadable file is not retried in a loop.
+        // An immediate probe would start the transfer again, and retry the unreadable file in a loop. Pretend that the
+        // probe was already sent, so that the leader waits until the follower next responds.
         peers[position].isProbeSent = true
     }
 

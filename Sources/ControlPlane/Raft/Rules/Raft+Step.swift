@@ -15,8 +15,9 @@ extension Raft {
         }
         if message.term < term { return rejectStale(message) }
         if message.term > term {
-            // With `checkQuorum`, a node that has a live leader ignores a vote request and keeps its own term
-            // (dissertation, 4.2.3). A vote request for a leadership transfer is exempt.
+            // A node that has lost contact with a working leader could depose it by requesting votes in a higher term.
+            // So ignore the request if this node still has a live leader (`withholdsVote`; Raft dissertation, 4.2.3).
+            // A leadership transfer is exempt, because the leader itself asked for that election.
             if case .voteRequest(_, _, isTransfer: false) = message.body, withholdsVote { return }
             becomeFollower(in: message.term, leader: nil)
         }

@@ -68,8 +68,9 @@ extension Raft {
         guard isWriteDue else { return nil }
         let chunk = unwrittenChunk
         unwrittenChunk = nil
-        // The last chunk of a snapshot replaces the whole log on disk, so new entries wait for the following write.
         let first = writes.issuedIndex.next
+        // The last chunk of a snapshot replaces the whole log on disk. A write with that chunk therefore includes no
+        // entries, and leaves them for the next write.
         let last = chunk?.isLast == true ? writes.issuedIndex : log.lastIndex
         let entries = first <= last ? log.slice(from: first, through: last) : []
         let sequence = writes.issue(through: last, chunk: chunk, tick: ticks)
@@ -79,11 +80,12 @@ extension Raft {
     }
 
     /// Returns the term, vote and commit index to store in the write numbered `sequence`, or nil if none has changed.
-    /// Storing the commit index only speeds up a restart, so a change to it alone triggers at most one write per tick.
     private mutating func nextHardState(_ sequence: UInt64) -> HardState? {
         guard isVoteUnwritten || writtenCommit < durableCommit else { return nil }
         if isVoteUnwritten { voteSequence = sequence }
         isVoteUnwritten = false
+        // Storing the commit index only speeds up a restart, so it need not be written on every change. Clearing this
+        // flag keeps it from triggering another write until the next tick.
         isCommitWriteDue = false
         writtenCommit = max(writtenCommit, durableCommit)
         return HardState(term: term, votedFor: votedFor, commitIndex: writtenCommit)

@@ -1,4 +1,3 @@
-/// A follower's progress in receiving a snapshot.
 struct IncomingSnapshot: Sendable {
     let metadata: SnapshotMetadata
     let source: NodeID

@@ -81,7 +81,6 @@ struct Balancer {
         return Array(states.indices.filter { states[$0] == .idle }.prefix(1))
     }
 
-    /// The aggregate connectivity state.
     var overall: State {
         if states.contains(.ready) { return .ready }
         if states.contains(.connecting) { return .connecting }

@@ -140,7 +140,7 @@ final class ClientConnection: HTTP2Driver, @unchecked Sendable {
         switch post {
         case .start(let call): start(call)
         case .cancel(let call):
-            // Ignore a `.cancel` that arrives before the call's `.start`. The calling task posts another one later.
+            // A task can be cancelled before it posts `.start`. It then posts `.cancel` again, so ignore the early one.
             guard call.isStarted else { return }
             cancel(call, GRPCError(.cancelled, "the call was cancelled", cause: CancellationError()))
         case .outgoing(let call):

@@ -93,7 +93,6 @@ final class ClientCore: Sendable {
 
     // MARK: Picking
 
-    /// Returns a connection for a call if one is ready now.
     func pick(for head: GRPCCallHead) throws -> PickedConnection? {
         let (connection, connects) = try state.withLock { state throws -> (PickedConnection?, [Subchannel]) in
             if state.isClosed { throw Self.closed }
@@ -136,7 +135,8 @@ final class ClientCore: Sendable {
             state.nextWaiting += 1
             return state.nextWaiting
         }
-        // `onCancel` can run just after the wait has ended, and then adds `id` to `cancelled`. Do not leave it there.
+        // If `onCancel` finds no waiting call, it adds `id` to `cancelled` so that the wait does not begin. That can
+        // also happen just after the wait has ended. Remove `id` on return, or it would stay in the set forever.
         defer { state.withLock { _ = $0.cancelled.remove(id) } }
         return try await withTaskCancellationHandler {
             try await withCheckedThrowingContinuation { continuation in
@@ -224,7 +224,6 @@ final class ClientCore: Sendable {
         waiting?.resume()
     }
 
-    /// The keep-alive interval for new connections.
     var keepaliveInterval: Duration? { state.withLock { $0.keepaliveInterval } ?? settings.keepaliveInterval }
 
     /// Doubles the keep-alive interval of new connections (gRPC proposal A8).

@@ -134,7 +134,6 @@ final class ClientHandle: Sendable {
         self.mailbox = mailbox
     }
 
-    /// Hands `call` to the connection, or fails it as not sent if the connection has ended.
     func start(_ call: ClientStream) {
         guard !mailbox.post(.start(call)) else { return }
         call.finish(

@@ -44,7 +44,6 @@ struct RetryState {
     /// The exponent of the next backoff. It is reset when the server dictates a delay (`GRPCError.retryPushback`).
     private var waits = 0
     private var wasRefused = false
-    /// The number of attempts that failed before anything was sent.
     private var unsent = 0
     static let maximumUnsent = 100
     /// Whether the server may have processed an earlier attempt.

@@ -67,7 +67,7 @@ final class StreamAttempts: Sendable {
         do {
             try await pipe.send(message, isCompressed: isCompressed)
         } catch let error as GRPCError where isKept {
-            // The next attempt resends `message` from the retry buffer, so there is no need to send it again here.
+            // `isKept` means that `message` was buffered for retries. The next attempt will send it from that buffer.
             try await restart(number, error)
         }
     }

@@ -37,7 +37,6 @@ public struct GRPCMessages<Element: Sendable>: AsyncSequence, Sendable {
         GRPCMessages<Mapped> { try await next().map(transform) }
     }
 
-    /// Returns the message of a stream that must have exactly one.
     func only() async throws -> Element {
         guard let element = try await next() else {
             throw GRPCError(.internalError, "the stream ended without its message", reach: .answered)
@@ -55,7 +54,6 @@ public struct GRPCMessageWriter<Element: Sendable>: Sendable {
     private let putAll: @Sendable ([Element]) async throws -> Void
     private let tryPut: @Sendable ([Element]) throws -> Bool
 
-    /// The closures implement `send(_:)`, `send(contentsOf:)` and `offer(contentsOf:)`, in that order.
     init(
         _ put: @escaping @Sendable (Element) async throws -> Void,
         all putAll: @escaping @Sendable ([Element]) async throws -> Void,
@@ -66,7 +64,6 @@ public struct GRPCMessageWriter<Element: Sendable>: Sendable {
         self.tryPut = tryPut
     }
 
-    /// Creates a writer whose `offer` always returns false.
     init(_ put: @escaping @Sendable (Element) async throws -> Void) {
         self.init(put, all: { for message in $0 { try await put(message) } }, tryPut: { _ in false })
     }

@@ -16,7 +16,6 @@ struct MessageDecoder {
         self.limit = limit
     }
 
-    /// The number of buffered bytes that `next()` has not yet returned as a message.
     var pendingBytes: Int { pending.readableBytes }
 
     mutating func append(_ data: ByteBuffer) {

@@ -8,7 +8,6 @@ final class HeldConnection: ChannelDuplexHandler, RemovableChannelHandler {
     typealias InboundOut = ByteBuffer
     typealias OutboundIn = NIOAny
 
-    /// The user event that tells this handler to stop holding the connection and to start serving it.
     struct Release: Sendable {}
 
     /// The buffer size at which reading stops. Below it, the handler keeps reading so that it notices a disconnect.

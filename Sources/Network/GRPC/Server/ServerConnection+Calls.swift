@@ -85,8 +85,8 @@ extension ServerConnection {
         if endStream { inputEnded(call) }
     }
 
-    /// Buffers `count` more bytes of a unary request. They are credited back to the HTTP/2 flow-control window
-    /// immediately, so flow control does not bound the buffered bytes, and the memory limits are checked here instead.
+    /// Buffers `count` more bytes of a unary request. The bytes are reported to HTTP/2 as `consumed` immediately, which
+    /// lets the client send more. Flow control therefore cannot limit the buffer, so this method checks the limits.
     private func collect(_ call: ServerStream, _ count: Int) throws(GRPCError) {
         http2.consumed(count, on: call.stream)
         try call.decoder.takeOnly(into: &call.message)

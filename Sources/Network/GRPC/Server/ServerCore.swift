@@ -9,7 +9,7 @@ final class ServerCore: Sendable {
     let settings: GRPCServerSettings
     let methods: MethodTable
     let middleware: [any GRPCServerMiddleware]
-    /// Sets up connections that are not HTTP/2; nil if the port is not shared.
+    /// Adds the channel handlers for a connection that is not HTTP/2; nil if the port serves only gRPC.
     let otherwise: (@Sendable (any Channel) throws -> Void)?
     let logger: Logger
     let sslContext: NIOSSLContext?

@@ -1,4 +1,3 @@
-/// A method of a server, shared by all of its connections.
 final class ServerMethod: Sendable {
     /// The full name of the method, in the form "package.Service/Method".
     let path: String
@@ -59,7 +58,7 @@ struct MethodTable: Sendable {
     }
 
     /// Computes the FNV-1a hash of a path's length and last 16 bytes, because method paths mostly differ at the end.
-    /// The table is fixed at startup, so clients cannot slow it down by adding colliding entries (hash flooding).
+    /// Such a weak hash is safe here: the table is fixed at startup, so an attacker cannot add colliding entries.
     @inline(__always)
     private static func hash(_ path: UnsafeRawBufferPointer) -> Int {
         var hash: UInt32 = 2_166_136_261 ^ UInt32(truncatingIfNeeded: path.count)

@@ -9,7 +9,6 @@ final class ServerStream: @unchecked Sendable, MessagePort {
         case open
         /// The status has been queued on the HTTP/2 connection. The next phase is `closed`.
         case responded
-        /// Nothing is sent or received any more.
         case closed
     }
 

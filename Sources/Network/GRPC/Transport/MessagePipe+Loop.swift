@@ -6,9 +6,11 @@ import NIOCore
 extension MessagePipe {
     /// Takes the complete messages from `decoder`, to which `count` bytes have just been added.
     ///
-    /// - Returns: the number of bytes to give back to the HTTP/2 flow-control window now. A queued message holds its
-    ///   bytes until the task reads it. An incomplete message holds its bytes only while another message is queued
-    ///   before it. Otherwise the peer could run out of window and never send the rest.
+    /// To slow down the peer, a queued message keeps its share of the HTTP/2 flow-control window until it is read.
+    /// An incomplete message keeps its share too, but only while a message is queued before it. With an empty queue,
+    /// no read would ever free the window, so the peer might be unable to send the rest.
+    ///
+    /// - Returns: the number of bytes to give back to the window now.
     func feed(_ decoder: inout MessageDecoder, _ count: Int) throws(GRPCError) -> Int {
         var free = 0
         var kept =
@@ -33,8 +35,8 @@ extension MessagePipe {
         }
     }
 
-    /// A queued message is a slice that keeps its whole read buffer alive. To free that buffer, the message is copied
-    /// if the buffer's capacity exceeds `storageRatio × max(message size, size of the last received chunk)`.
+    /// A message is a slice of a read buffer, so a small queued message can keep a large buffer alive. It is copied out
+    /// if the buffer is more than this many times as large as both the message and the chunk that completed it.
     static let storageRatio = 16
 
     /// Hands a message to the waiting reader and returns true, or queues the message and returns false. `count` is the

@@ -154,7 +154,6 @@ final class MessagePipe: Sendable {
         if try !handOver({ state in for message in messages { state.append(message) } }) { try await waitForRoom() }
     }
 
-    /// Enqueues all of the messages, or returns false if there is no room.
     func offer(contentsOf messages: [Prepared]) throws -> Bool {
         guard state.withLock({ !$0.mustWait }) else { return false }
         _ = try handOver { state in for message in messages { state.append(message) } }

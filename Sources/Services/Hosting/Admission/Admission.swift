@@ -23,8 +23,8 @@ final class Admission: Sendable {
     private typealias Request = Waiter<ConcurrencyLimit.Permit?>
     private typealias Queue = AdmissionQueue<Request>
 
-    /// The concurrency limit may grow while the request latency is below this. Higher concurrency can make each request
-    /// cheaper, because concurrent requests can share work such as a database write.
+    /// Latency below this value never lowers the concurrency limit. Some added latency is worth accepting, because
+    /// concurrent requests can share work such as a database write, which makes each one cheaper.
     private static let targetLatency: Duration = .milliseconds(250)
     private static let initialLimit: Int = 256
     /// The maximum number of 503 responses being delayed at one time. The delay slows clients that retry too fast.
@@ -68,7 +68,8 @@ final class Admission: Sendable {
     ///
     /// - Parameters:
     ///   - client: returns a key that identifies the request's client.
-    ///   - connection: nil for an RPC call. Such calls are rejected without delay, so they can try another instance.
+    ///   - connection: the HTTP connection; nil for an RPC call. Under overload, the 503 for an HTTP request may be
+    ///     delayed. The 503 for an RPC call never is, so that the caller can try another instance.
     ///   - hasFailed: returns whether a result represents an error.
     /// - Throws: `Problem` 503 without running `body`; `CancellationError`; the error of `body`.
     @inline(__always)
@@ -124,9 +125,8 @@ final class Admission: Sendable {
         if let retry = connection?.retry, retry.client == client, retry.time > start {
             try await time.sleep(until: min(retry.time, halfway))
         }
-        // Requests below normal priority are not queued. The queue serves clients round-robin, and all critical
-        // requests count as one client (key 0). They are therefore served in every round, but a flood of requests that
-        // claim to be critical gets only one client's share of the permits.
+        // The queue serves clients round-robin. All critical requests are queued as one client, with key 0. That gives
+        // them a permit in every round. It also keeps a flood of supposedly critical requests from starving the others.
         if terms.priority >= .normal,
             let permit = try await permit(of: terms.priority == .critical ? 0 : client, until: deadline, on: time)
         {
@@ -155,7 +155,8 @@ final class Admission: Sendable {
         record(.rejected(by: .loadShedding, ResilienceError(code: .overloaded, message: message, policy: name)))
         var retryAfter: Duration = rejection.retryAfter
         if rejection.isFlood, connection?.hasEnded == false, delayed.withLock({ $0 < Self.maxDelayed }) {
-            // Delay the rejection itself, to slow down clients that open a new connection for each attempt.
+            // `isFlood` suggests that clients ignore `Retry-After`. An early retry on the same connection is made to
+            // wait, but a client can avoid that by reconnecting. So hold back this 503, which slows such clients too.
             delayed.withLock { $0 += 1 }
             defer { delayed.withLock { $0 -= 1 } }
             try await time.sleep(until: min(now + retryAfter, halfway))

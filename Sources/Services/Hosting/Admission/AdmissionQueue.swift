@@ -8,8 +8,8 @@ import DequeModule
 struct AdmissionQueue<Request: AnyObject> {
     struct Rejection {
         let retryAfter: Duration
-        /// Whether so many requests are being rejected that their retries can no longer be spread over `maxRetryAfter`.
-        /// This happens when clients ignore `Retry-After`.
+        /// Whether all retry times up to `maxRetryAfter` are taken. Each rejected request is given a later retry time
+        /// than the previous one. The times run out when clients ignore `Retry-After` and are rejected again and again.
         let isFlood: Bool
     }
 
@@ -44,7 +44,6 @@ struct AdmissionQueue<Request: AnyObject> {
         self.maxWaiting = maxWaiting
     }
 
-    /// Returns a permit if a request need not wait.
     mutating func admit(_ priority: RequestPriority, at now: MonotonicTime) -> ConcurrencyLimit.Permit? {
         guard waiting == 0, limit.inFlight < limit.limit(for: priority) else { return nil }
         return try? limit.acquire(priority, at: now)
@@ -65,8 +64,9 @@ struct AdmissionQueue<Request: AnyObject> {
         if let throughput, ahead > limit.limit, Double(ahead) > throughput * maxWait.seconds { return nil }
         var evicted: Request?
         if waiting >= maxWaiting {
-            // The queue is full. Evict a request of the client with the longest queue, if that client has at least two
-            // more requests than this one. The first condition skips the search if no queue can be that long.
+            // The queue is full. For fairness, evict a request of the client with the `longest` queue, if that queue
+            // exceeds `own` by two or more. The first condition is only a shortcut: it fails if the other clients have
+            // too few requests in total for any queue to be that long.
             guard waiting - own - (clients.count - min(own, 1)) > own,
                 let longest = rotation.max(by: { clients[$0]?.count ?? 0 < clients[$1]?.count ?? 0 }),
                 let count = clients[longest]?.count, count > own + 1
@@ -96,11 +96,13 @@ struct AdmissionQueue<Request: AnyObject> {
     mutating func release(
         _ permit: ConcurrencyLimit.Permit, _ outcome: ConcurrencyLimit.Outcome, isAbandoned: Bool, at now: MonotonicTime
     ) -> Int? {
-        // While `limit` probes the base latency it admits fewer requests. Restart the count to leave that period out.
+        // At times `limit` lowers itself to measure the latency without queuing ("probing"). Fewer requests finish
+        // then, which would understate the throughput. So restart the measurement.
         if limit.isProbing, window != nil { window = Window(start: now) }
         window?.ended += 1
         if isAbandoned { window?.abandoned += 1 }
-        // Requests may finish in bursts, so a measurement covers at least as many requests as the limit.
+        // Requests that run concurrently may all finish in one burst, so a short window can give a misleading rate.
+        // Keep the window open until as many requests have ended as can run concurrently.
         if let window, now - window.start >= Self.windowLength, window.ended >= limit.limit {
             let measured: Double = Double(window.ended) / (now - window.start).seconds
             throughput = (measured + (throughput ?? measured)) / 2

@@ -9,8 +9,10 @@ extension ServiceResponder {
     /// A request whose body is longer than this counts as an upload.
     private static let maxSmallBodyBytes: Int = 16 << 10
 
-    /// Whether `policy` has a rate limit, a bulkhead or load shedding. These must apply before a request is queued.
-    /// `HostSettings.servesMethodsDirectly` would queue the request first, so that setting is ignored if this is true.
+    /// Whether `policy` has a rate limit, a bulkhead or load shedding.
+    ///
+    /// These limits must apply before a request is queued. The fast path for RPC methods (`servesMethodsDirectly`)
+    /// queues a request first, so it is not used if this is true.
     var policyLimitsRequests: Bool {
         let parts: ResiliencePolicy.Configuration = policy.configuration
         return parts.rateLimit != nil || parts.bulkhead != nil || parts.loadShedding != nil
@@ -42,9 +44,10 @@ extension ServiceResponder {
         ) { try await routed(request, context) }
     }
 
-    /// Queues a request that bypasses Hummingbird's request loop. Calls `reply` with nil once the request is admitted,
-    /// or with the error if it is rejected. The request is queued before `reply` calls `respond`. This saves memory,
-    /// because a waiting request does not hold the large async frames of `respond`.
+    /// Waits until a request that bypasses Hummingbird's request loop is admitted, and then calls `reply` with nil. If
+    /// the request is rejected, `reply` gets the error instead.
+    ///
+    /// Handling a request allocates large async frames. Waiting here, before `reply` starts that work, saves memory.
     @inline(never)
     func whenAdmitted(
         _ request: DirectRequest, on channel: any Channel, _ control: ConnectionControl,

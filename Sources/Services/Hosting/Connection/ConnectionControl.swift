@@ -44,7 +44,8 @@ final class ConnectionControl: Sendable {
         set { state.withLock { $0.waitsForBody = newValue } }
     }
 
-    /// The task that runs handlers outside Hummingbird's request loop. The connection waits for it before ending.
+    /// The task that serves direct requests. These go from the event loop straight to their handler, bypassing the
+    /// Hummingbird framework's request loop. The connection waits for this task before ending.
     var directTask: Task<Void, Never>? {
         get { state.withLock { $0.directTask } }
         set { state.withLock { $0.directTask = newValue } }
@@ -55,7 +56,8 @@ final class ConnectionControl: Sendable {
 
     func takeResponse() -> Response? { state.withLock { $0.response.take() } }
 
-    /// Registers the current task until `endHandler`, so that a disconnect cancels it, even an earlier disconnect.
+    /// Registers the current task, so that it is cancelled if the client disconnects before `endHandler` is called.
+    /// If the client has already disconnected, the task is cancelled immediately.
     func beginHandler(until deadline: Deadline) {
         state.withLock { state in
             state.task = withUnsafeCurrentTask { $0 }

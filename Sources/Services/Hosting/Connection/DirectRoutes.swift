@@ -1,10 +1,10 @@
 import HTTPTypes
 import HummingbirdCore
 
-/// Recognizes the requests that no handler but an RPC method can match, for `HostSettings.servesMethodsDirectly`.
+/// Decides which requests may bypass Hummingbird's request loop when `HostSettings.servesMethodsDirectly` is set.
 ///
-/// These requests may bypass Hummingbird's request loop. Other handlers may rely on that loop to notice a closed
-/// connection, but RPC methods do not.
+/// An ordinary handler may rely on that loop to notice a closed connection. RPC methods do not. So a request may bypass
+/// the loop only if it cannot match an ordinary handler's route.
 struct DirectRoutes: Sendable {
     /// The path patterns of the routes that need Hummingbird's request loop, split into segments, by HTTP method.
     private var others: [Substring: [[Substring]]] = [:]

@@ -27,7 +27,8 @@ enum HeadCheck {
                         }
                         count += 1
                     } else if let name = HTTPField.Name(bytes[field.name].text) {
-                        // Do not assign to `fields[count]`: it would keep its old name if the two differ only in case.
+                        // Remove the remaining old fields and append the new one. Assigning to `fields[count]` is not
+                        // enough: `HTTPFields` skips the assignment if only the case of the name differs.
                         if count < fields.count { fields.removeSubrange(count..<fields.count) }
                         fields.append(HTTPField(name: name, value: value.text))
                         count += 1

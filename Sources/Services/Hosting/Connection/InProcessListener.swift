@@ -62,13 +62,15 @@ final class InProcessListener: Sendable {
     private func accept(at address: SocketAddress, on loop: any EventLoop) -> (any Channel)? {
         guard all.count < service.responder.settings.current.maxConnections else { return nil }
         let (client, server) = MemoryChannel.pair(at: address, on: loop)
-        // Track the connection before queuing it, so that `stop` reaches every connection that is served.
+        // `stop` closes only the connections in `own`. Add this one before the callback below hands it over to be
+        // served, or a concurrent `stop` could miss it.
         own.add(server)
-        // `setup` returns a completed future on this event loop, so the callback runs before the `return` below.
         service.setup(channel: server, logger: logger).whenComplete { [accepted] result in
             if case .success(let value) = result, case .enqueued = accepted.continuation.yield(value) { return }
             server.close(promise: nil)
         }
+        // `setup` finishes synchronously on this event loop, so the callback above has already run. If it could not
+        // queue the connection, it has closed `server`.
         return server.isActive ? client : nil
     }
 }

@@ -73,7 +73,8 @@ final class MemoryChannel: Channel, ChannelCore, @unchecked Sendable {
         }
     }
 
-    /// Whether bytes or end-of-stream can be passed to the pipeline. After the peer closes, no `read` call is required.
+    /// Whether there is something to pass to the pipeline now. Normally, `unread` bytes wait until the pipeline asks
+    /// for a read. Once the peer has closed, the remaining bytes and the end of the stream are delivered regardless.
     private var canDeliver: Bool { isActive && (peer == nil || isReadWanted && unread != nil) }
 
     /// Schedules a delivery. It is never immediate, so that a write does not call back into the writer.

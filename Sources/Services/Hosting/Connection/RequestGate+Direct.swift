@@ -31,11 +31,11 @@ extension RequestGate {
         }
     }
 
-    /// Starts the handler on the event loop, or in a worker task once any handler on this connection has suspended.
+    /// Starts the request's handler. With `directRoutes`, it always runs on the global pool. Otherwise a connection's
+    /// handlers start on the event loop until one of them suspends (`hasWaited`). Later ones run in a worker task.
     ///
-    /// The handler and the write of its response are scheduled on the event loop instead of run inline. A busy loop
-    /// thus reads all requests, then runs all handlers, then writes all responses. The handlers run back to back, with
-    /// no system calls in between that would evict their data from the CPU's caches.
+    /// Work on the event loop is queued, not run inline. A busy loop thus reads all requests, then runs all handlers,
+    /// then writes all responses. System calls between the handlers would evict their data from the CPU's caches.
     func serve(_ head: HTTPRequest, body: ByteBuffer, _ context: ChannelHandlerContext) {
         let request = DirectRequest(head, body: body, arrival: service.responder.arrival(of: head, isDirect: true))
         guard service.directRoutes == nil else { return startOnPool(request, context) }
@@ -51,8 +51,8 @@ extension RequestGate {
         setAlarm(for: request)
     }
 
-    /// Runs the handler in a new task on the global pool, for `servesMethodsDirectly`. Unlike in `startWorker`, the
-    /// task is not reused, so that an idle connection holds no task stack.
+    /// Runs the handler in a new task on the global pool. The task ends with the request, so that an idle connection
+    /// does not keep a task's stack in memory.
     private func startOnPool(_ request: DirectRequest, _ context: ChannelHandlerContext) {
         let loop: any EventLoop = context.eventLoop
         let bound = NIOLoopBound((gate: self, context: context), eventLoop: loop)
@@ -112,7 +112,7 @@ extension RequestGate {
 
     func stopIdleWorker() { idleWorker.take()?.resume(returning: nil) }
 
-    /// Sends a handler's reply. `worker` resumes the handler's task with the next request; nil if that task is ending.
+    /// Sends a handler's reply. If the handler's task waits to serve another request, it is passed as `worker`.
     private func completed(_ reply: DirectReply, by worker: IdleWorker?, _ context: ChannelHandlerContext) {
         if case .waiting(let alarm) = direct { alarm.cancel() }
         if worker == nil { control.directTask = nil }

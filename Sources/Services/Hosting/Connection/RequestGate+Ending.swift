@@ -28,15 +28,17 @@ extension RequestGate {
         }
     }
 
-    /// Postpones the close when more input arrives, because some clients read the response only after sending the body.
+    /// Postpones the close when input arrives after the response was sent. Some clients send their whole request body
+    /// before they read the response, and would lose the response if the connection closed earlier.
     func extendLinger(_ context: ChannelHandlerContext) {
         guard let lingeringSince else { return }
         let now = NIODeadline.now()
         expire(in: LingeringClose.deadline(afterInputAt: now, respondedAt: lingeringSince) - now, context)
     }
 
-    /// Closes the connection immediately. If the response body is delimited only by the close (`resetsOnClose`), this
-    /// skips TLS's `close_notify`, because that alert would make the truncated body appear complete.
+    /// Closes the connection immediately. If `resetsOnClose` is set, the client is reading a body of unknown length. It
+    /// would take a clean TLS shutdown as the end of that body, and accept the truncated body as complete. So in that
+    /// case the close bypasses the TLS handler.
     func abort(_ context: ChannelHandlerContext, promise: EventLoopPromise<Void>? = nil) {
         let tls = resetsOnClose ? try? context.pipeline.syncOperations.context(handlerType: NIOSSLHandler.self) : nil
         (tls ?? context).close(mode: .all, promise: promise)
@@ -45,7 +47,8 @@ extension RequestGate {
     func close(context: ChannelHandlerContext, mode: CloseMode, promise: EventLoopPromise<Void>?) {
         // Hummingbird's request loop closes the output when done. Close gracefully, as the client may still be reading.
         if mode == .output, exchange == nil { finish(context) }
-        // A close without `finish` means that a response was aborted or the service is being cancelled, so do not wait.
+        // `finish` starts every graceful close. If it was not called, a response was aborted or the service is being
+        // cancelled, so close immediately.
         guard isFinishing else { return abort(context, promise: promise) }
         if mode != .output, lingeringSince == nil { expire(in: limits.lingerTimeout, context) }
         promise?.succeed()

@@ -65,7 +65,8 @@ final class RequestGate: ChannelDuplexHandler {
         var isChunked = false
     }
 
-    /// The progress of a direct request, whose handler is started from the event loop, not Hummingbird's request loop.
+    /// The progress of a direct request. Requests normally reach their handler through the request loop of the web
+    /// framework, Hummingbird. A direct request bypasses that loop: this gate starts the handler itself.
     enum Direct {
         case reading(HTTPRequest, body: ByteBuffer?)
         /// The handler is queued or running on the event loop.
@@ -91,7 +92,8 @@ final class RequestGate: ChannelDuplexHandler {
     var reading = Reading.idle
     var exchange: Exchange?
     var direct: Direct?
-    /// Whether a handler started on the event loop has ever suspended. Later requests then go to a worker task.
+    /// Whether a `direct` handler on this connection has ever suspended. A suspended handler resumes on the global
+    /// thread pool, so starting on the event loop gained little. Later handlers therefore start on that pool.
     var hasWaited = false
     var idleWorker: IdleWorker?
     var isDraining = false
@@ -99,8 +101,9 @@ final class RequestGate: ChannelDuplexHandler {
     var isFinishing = false
     /// The time at which the final response was written. After it, the connection only waits for the client to close.
     var lingeringSince: NIODeadline?
-    /// Whether an abort sends a TCP reset. It is set while writing a body that has no length and ends with the
-    /// connection, because after a normal close the client would take a truncated body to be complete.
+    /// Whether an abort sends a TCP reset instead of closing normally. Without a Content-Length, an HTTP/1.0 client
+    /// reads the body until the connection closes. After a normal close it would accept a truncated body as complete,
+    /// so this flag is set while such a body is being written.
     var resetsOnClose: Bool = false
     /// Whether the pipeline has called `read` to ask for more input since bytes last arrived.
     var isReadWanted = false

@@ -165,7 +165,8 @@ final class StreamChannel: Channel, ChannelCore, @unchecked Sendable {
     func tick(now: MonotonicTime) {
         if let writeDue, writeDue <= now { return gate.http2.reset(stream, .cancel) }
         if let moment = readDue, moment <= now {
-            // Extend the deadline if the handler has yet to read the buffered body, or the route has its own timeout.
+            // The request body is overdue. Extend the deadline if the handler is the slow side (it has unread bytes),
+            // or if the route has its own timeout, which replaces the read timeout (`waitsForBody`).
             if unreadBytes > 0 || control.waitsForBody { readDue = due(limits.readTimeout) } else { fail(.bodyTimeout) }
         }
         gate.wake(at: min(readDue ?? .distantFuture, writeDue ?? .distantFuture))

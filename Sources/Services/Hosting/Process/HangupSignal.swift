@@ -68,7 +68,6 @@ package enum HangupSignal {
         }
     }
 
-    /// The `errno` from opening the controlling terminal; nil if the terminal can be opened.
     private static var terminalError: Int32? {
         let descriptor: Int32 = open("/dev/tty", O_RDONLY | O_NONBLOCK | O_CLOEXEC)
         guard descriptor >= 0 else { return errno }

@@ -25,7 +25,8 @@ final class HostClaim: Sendable {
         let token: ULID = ULID.fresh()
         let given: String? = id ?? settings.configCenter?.instance
         let variables: ProcessVariables = settings.processVariables
-        // `APUS_INSTANCE` is unique only on one machine, so append the host's address if other machines can reach it.
+        // `variables.instance` comes from `APUS_INSTANCE`, and another machine may use the same value. To keep the ID
+        // unique, append the host's address, unless that is a loopback or wildcard address.
         let address: String = settings.advertisedHost ?? settings.host
         let isLocal: Bool = SocketAddress.isLoopback(address) || ["0.0.0.0", "::"].contains(address)
         let instance: String? = variables.instance.map { isLocal ? $0 : "\($0)-\(address.replacing(":", with: "."))" }
@@ -46,14 +47,15 @@ final class HostClaim: Sendable {
         Self.entries.withLock { [token] entries in entries.removeAll { $0.token == token } }
     }
 
-    /// Moves this host to the front of `entries`, so that it gets `PORT` even if other hosts were created before it.
+    /// Gives this host priority for the port in the `PORT` environment variable, ahead of hosts created earlier.
     func takePrecedence() {
         Self.entries.withLock { entries in
             entries = entries.filter { $0.token == token } + entries.filter { $0.token != token }
         }
     }
 
-    /// Returns the settings to listen with. If `PORT` belongs to another listener, any free port is used instead.
+    /// Returns the settings to listen with. Only one listener in the process can bind the port in `PORT`. If that is
+    /// another listener, the result has port 0, which selects any free port.
     func resolvingPort(of settings: HostSettings) -> HostSettings {
         guard settings.processVariables.providesPort else { return settings }
         let isOwner: Bool = Self.entries.withLock { entries in

@@ -45,7 +45,8 @@ public final class ReloadHandler: Service {
         self.action = action
     }
 
-    /// Creates a handler that only validates a certificate and its key, since the next TLS handshake reloads them.
+    /// Creates a handler that checks a certificate and its key, but does not install them. The next TLS handshake picks
+    /// up changed files by itself.
     package convenience init(certificate: String, key: String) {
         self.init("certificate \(certificate)", isWatched: true) {
             _ = try CertificateFiles(certificate: certificate, key: key)
@@ -92,7 +93,8 @@ public final class ReloadHandler: Service {
 }
 
 extension Logger {
-    /// A copy of the logger that never filters out notices. Only the log shows an operator what a Unix signal did.
+    /// A copy of the logger that logs notices even if its level is set higher. The sender of SIGHUP gets no response,
+    /// so the log is where an operator sees the result.
     var withNotices: Logger {
         var logger: Logger = self
         logger.logLevel = min(logLevel, .notice)

@@ -25,8 +25,8 @@ public final class ActorHost: Service {
     private struct Activation {
         let actor = Signal<any DistributedActor>()
         var calls = 0
-        /// Whether no call has ended since the last `dropIdle` sweep. If so, the next sweep drops the actor, unless a
-        /// call is running.
+        /// Set by each periodic `dropIdle` sweep, and cleared when a call ends. If it is still set at the next sweep
+        /// and no call is running, the actor is dropped.
         var isIdle = false
         /// Set when the actor has moved to another instance. New calls are rejected, and the actor is dropped as soon
         /// as its running calls have ended.

@@ -30,7 +30,6 @@ struct BearerToken: Equatable, Sendable, CustomStringConvertible, CustomReflecta
         try self.init(String(decoding: field.utf8[scheme.endIndex...].drop { $0 == space }, as: UTF8.self))
     }
 
-    /// The value of an `Authorization` field.
     var field: String { "Bearer " + text }
 
     var description: String { "<redacted>" }

@@ -16,7 +16,6 @@ enum CallCredentials: Sendable {
         if case .incoming(let fields)? = current { fields } else { [] }
     }
 
-    /// Runs the handler of a call that arrived with these `Authorization` fields.
     @inline(__always)
     static func receiving<Value>(_ fields: [String], _ body: () async throws -> Value) async rethrows -> Value {
         guard !fields.isEmpty else { return try await body() }

@@ -10,7 +10,6 @@ package protocol BatchHolding: Sendable {
     func release()
 }
 
-/// The error thrown when a batch handler does not return exactly one result for each input.
 struct BatchCountError: Error, CustomStringConvertible {
     let description: String
 
@@ -20,8 +19,8 @@ struct BatchCountError: Error, CustomStringConvertible {
     }
 }
 
-/// Groups calls into batches for a batch handler. The first call schedules a task, which takes all calls that have
-/// arrived when it starts. There is no timer, so batches grow only while the executor is busy or during a `hold`.
+/// Groups calls into batches for a batch handler. The first call schedules a task, and later calls join the batch until
+/// that task starts. No timer delays the task. It starts late only if the executor is busy or a caller used `hold()`.
 package final class BatchQueue<Input: Sendable, Output: Sendable>: BatchHolding {
     package typealias Handler = @Sendable ([RPCCall<Input>]) async throws -> [Result<Output, any Error>]
 
@@ -121,11 +120,11 @@ package final class BatchQueue<Input: Sendable, Output: Sendable>: BatchHolding 
     private func results(for calls: [RPCCall<Input>]) async throws -> [Result<Output, any Error>] {
         let deadlines = calls.compactMap(\.deadline)
         let latest = deadlines.count == calls.count ? deadlines.max() : nil
-        // A batch of several calls belongs to no single trace, so its handler runs without one. Telemetry normally
-        // takes its service from the trace, so `SharedOrigin` is set to name the service instead.
+        // Each call has its own trace, so the handler runs in a trace only if the batch has a single call.
         let trace = calls.count == 1 ? calls[0].trace : nil
         return try await Deadline.$current.withValue(latest) {
             try await RequestPriority.$current.withValue(calls.map(\.priority).max() ?? .normal) {
+                // Logs and spans get the service name from the trace. Pass it separately, as `trace` may be nil.
                 try await SharedOrigin.$current.withValue(calls[0].trace?.origin) {
                     try await TraceContext.$current.withValue(trace) { try await handler(calls) }
                 }

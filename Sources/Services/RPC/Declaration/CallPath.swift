@@ -52,8 +52,8 @@ extension RPCSignature {
 }
 
 extension RPCService {
-    /// A copy of this service whose calls are also checked against gateway rules as "/internal/Service/Method". A
-    /// gateway that denies `/internal` therefore denies these methods to outside clients.
+    /// A copy of this service that a gateway can hide from outside clients. Each call is also checked against the
+    /// gateway's rules under the path "/internal/Service/Method". So a rule that denies `/internal` blocks the call.
     package var internalOnly: RPCService {
         replacingBodies { method, body in
             let paths = [CallPath(method: "POST", path: "/internal/\(method.service)/\(method.method)", isREST: false)]

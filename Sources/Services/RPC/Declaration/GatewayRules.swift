@@ -3,9 +3,11 @@ import ApusPatterns
 
 /// The rules by which a gateway allows or denies paths for one request. The gateway sends them in a header.
 ///
-/// A method can be called without its REST path, for example over gRPC. Only the service host knows that REST path, so
-/// the host checks such calls against the rules. Every value of the header must allow a call, so a client cannot gain
-/// access by adding a value of its own.
+/// A gateway's rules name REST paths. But a client can call the same method without its REST path, for example over
+/// gRPC. Only the service host knows which REST path belongs to the method, so the host checks such calls.
+///
+/// The header may have several values, each with a list of rules. A call must pass all of the lists, so a client cannot
+/// gain access by adding a value of its own.
 package struct GatewayRules: Sendable {
     private typealias Rule = GatewayRulesHeader.Rule
 
@@ -67,8 +69,9 @@ package struct GatewayRules: Sendable {
         let first = list.first { rule, regex in
             guard rule.methods.isEmpty || rule.methods.contains(call.method) else { return false }
             if let regex { return path.withUnsafeBytes(regex.matches) }
-            // A rule for "/" applies only to REST paths. Otherwise "allow /cart, deny /" would deny a method whose REST
-            // path is "/cart", because the method is also checked under the path "/Service/Method".
+            // Each call is checked under two paths: its REST path, say "/cart", and "/Service/Method". With the rules
+            // "allow /cart, deny /", the second path would match "deny /", and the call would be denied. So a rule for
+            // "/" applies only to REST paths.
             guard call.isREST || rule.path.count > 1 else { return false }
             let foldsCase = call.isREST && !rule.isAllowed
             guard path.starts(with: rule.path, by: { $0 == $1 || foldsCase && $0 | 0x20 == $1 | 0x20 }) else {

@@ -22,7 +22,6 @@ extension RPCPayload {
     }
 }
 
-/// The encoded incoming and outgoing streams of a call.
 protocol RPCStreamPayload: Sendable {
     /// Returns nil at the end of the stream.
     func next<Value: Decodable>(_ type: Value.Type) async throws -> Value?

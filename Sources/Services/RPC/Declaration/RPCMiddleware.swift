@@ -19,7 +19,6 @@ extension RPCService {
     /// Returns the service with `middleware` around each of its calls.
     public func within(_ middleware: some RPCMiddleware) -> RPCService { withinEach { middleware } }
 
-    /// Returns the service with a separate middleware instance around each method.
     package func withinEach(_ make: () -> some RPCMiddleware) -> RPCService {
         replacingBodies { signature, body in
             let middleware = make()
@@ -32,7 +31,6 @@ extension RPCService {
         }
     }
 
-    /// Returns the service with a middleware around each method, created from the method's signature.
     package func withinEach(method make: (RPCSignature) -> any MethodMiddleware) -> RPCService {
         replacingBodies { signature, body in
             let middleware = make(signature)

@@ -32,7 +32,6 @@ struct RPCRoute: Hashable, Sendable, CustomStringConvertible {
     /// Whether the input's properties that are not path parameters go in the query instead of a body.
     var usesQuery: Bool { ["GET", "HEAD", "DELETE"].contains(method) }
 
-    /// The path template, such as "/products/{id}".
     var path: String {
         segments.reduce(into: segments.isEmpty ? "/" : "") { path, segment in
             switch segment {

@@ -16,7 +16,7 @@ extension RPCService {
 }
 
 extension RPCMethodTable {
-    /// Calls a unary method with a copy of `input` that is made by encoding and decoding it.
+    /// Calls a unary method in this process. As in a network call, `input` is encoded and the handler decodes it.
     ///
     /// - Parameter encoded: the result of `FrameValue.encode(input)`, if the caller already has it.
     @inline(never)

@@ -87,7 +87,8 @@ public struct RPCService: Sendable {
 }
 
 extension RPCMethod {
-    /// Runs `handler` if `check` allows the call. It is not inlined, so that unchecked calls keep a small async frame.
+    /// Runs `handler` if the access `check` allows the call. Inlining this function would enlarge its caller's async
+    /// frame, which every call needs, even one that has no access check.
     @inline(never)
     fileprivate func respond(
         _ payload: any RPCPayload, checkedBy check: CallPath.Check, _ handler: (Input) async throws -> Output

@@ -37,7 +37,8 @@ struct Frame: Equatable, Sendable {
     static let headerBytes = 13
     /// The feature bit in a `hello` frame that says that the server accepts a bearer token in a `FrameCallHead`.
     static let tokensFeature: UInt8 = 1
-    /// The feature bit in a `hello` frame that says that the server lists its schema hashes and decodes by field name.
+    /// The feature bit in a `hello` frame that says that a schema hash for each method follows. If a client's schema
+    /// differs, such a server also accepts values that are encoded by field name.
     static let schemasFeature: UInt8 = 2
 
     let kind: Kind
@@ -61,7 +62,6 @@ extension Frame {
         self.init(.failure, call, ByteBuffer(bytes: bytes ?? []))
     }
 
-    /// The problem in a `failure` frame.
     var problem: Problem {
         guard let sent = try? JSONCoding.decode(WholeProblem.self, from: payload.readableBytesView).restored,
             (400...599).contains(sent.status)

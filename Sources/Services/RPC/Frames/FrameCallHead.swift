@@ -4,7 +4,6 @@ import ApusResilience
 import ApusText
 import NIOCore
 
-/// The method, deadline, priority, trace and bearer token of a call.
 struct FrameCallHead: Equatable, Sendable {
     /// In an encoded head, this bit is set in the priority byte if a bearer token follows that byte.
     private static let tokenFlag: UInt8 = 0x80

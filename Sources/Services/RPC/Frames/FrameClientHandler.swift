@@ -12,7 +12,7 @@ final class FrameClientHandler: ChannelInboundHandler, @unchecked Sendable {
     /// The error for a call that is not sent, because the server does not list the call's `fingerprint`.
     struct SchemaMismatch: Error {}
 
-    // Safe: the event loop sets `stream` before it resumes `waiter`, and only the event loop uses `number`.
+    // Safe: the event loop sets `stream` once, before the caller wakes up to read it. Only the loop uses `number`.
     final class Call: @unchecked Sendable {
         let kind: Frame.Kind
         let head: FrameCallHead

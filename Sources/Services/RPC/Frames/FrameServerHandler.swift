@@ -28,8 +28,9 @@ final class FrameServerHandler: ChannelDuplexHandler, @unchecked Sendable {
     /// input would reset the TCP connection, and the client could lose the last responses.
     private static let linger = TimeAmount.milliseconds(500)
 
-    /// The maximum size of one socket write. The `stalledOutputTimeout` timer is reset only when the channel becomes
-    /// writable again, so one large write to a slow client could time out even though the client is still reading.
+    /// The maximum size of one socket write. The server disconnects a client that seems to have stopped reading, but
+    /// it sees progress only when the channel becomes writable again. After one huge write, that would take so long
+    /// that a slow client would be disconnected while it is still reading.
     private static let chunkBytes = 256 * 1024
 
     private let server: FrameServer
@@ -162,8 +163,9 @@ final class FrameServerHandler: ChannelDuplexHandler, @unchecked Sendable {
     private func beginEnvelope(_ frame: Frame) throws(Problem) {
         let calls = try FrameEnvelope.calls(in: frame.payload)
         let found = Result { () throws(Problem) in try server.methods.find(calls[0].head.method, withStreams: false) }
-        // If the method has a batch handler, pause its queue with `hold` and start the calls inline on the event loop.
-        // All calls of the envelope are then enqueued before `release` resumes the queue, so they form one batch.
+        // An envelope holds several calls of one method. If that method processes its calls in batches, these calls
+        // should end up in the same batch. So pause the method's queue until this function returns. Also start the
+        // calls directly on the event loop, so that they are all in the queue by then.
         let queue = try? found.get().batchQueue
         queue?.hold()
         defer { queue?.release() }

@@ -6,7 +6,7 @@ import NIOCore
 extension GRPCClient {
     /// How long requests include a JSON copy of their input after a server has reported a schema mismatch.
     private static let mismatchLifetime: Duration = .seconds(60)
-    /// A larger stream message gets no JSON copy (`NamedField`), because the two could exceed the server's size limit.
+    /// Stream messages above this size get no JSON copy, as the copy could push them over the server's size limit.
     private static let maxNamedStreamBytes: Int = 64 * 1024
     /// Maps the hash of an input schema to the time until which requests with that schema include a JSON copy. One
     /// entry applies to all servers. That is harmless, because a server that does not need the copy ignores it.
@@ -33,8 +33,9 @@ extension GRPCClient {
         return try await unary(raw: method.signature.path, named, options: options)
     }
 
-    /// Encodes a stream message as a JSON copy followed by protobuf. The copy is sent without waiting for the server to
-    /// report a schema mismatch, because a stream cannot be retried. Large and protoc-generated messages get no copy.
+    /// Encodes a stream message as a JSON copy followed by protobuf. A server with a different schema needs the copy to
+    /// decode the fields by name. A unary call adds the copy when it retries, but a stream cannot be retried, so it
+    /// sends the copy from the start. Large and protoc-generated messages get no copy.
     static func streamMessage(_ value: some Encodable, _ coding: MessageCoding) throws -> ByteBuffer {
         let positions: ByteBuffer = try coding.encode(value)
         guard case .shaped = coding, positions.readableBytes <= maxNamedStreamBytes else { return positions }

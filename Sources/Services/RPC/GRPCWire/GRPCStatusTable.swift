@@ -1,6 +1,5 @@
 import ApusGRPC
 
-/// Maps between HTTP statuses and gRPC codes.
 enum GRPCStatusTable {
     /// A status or a code may occur in several rows. Lookups in either direction use the first row that matches.
     private static let rows: [(status: Int, code: GRPCCode)] = [

@@ -37,7 +37,6 @@ public struct GoInterface: Codable, Sendable {
 
         fileprivate(set) var readers: [String: Read] = [:]
         fileprivate(set) var names: [ObjectIdentifier: String] = [:]
-        /// The registered types, in the order in which they were registered.
         fileprivate(set) var types: [any (Codable & Sendable).Type] = []
 
         fileprivate mutating func add<Value: Codable & Sendable>(_ type: Value.Type, _ name: String) {

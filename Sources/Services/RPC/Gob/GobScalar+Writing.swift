@@ -1,7 +1,7 @@
 import Foundation
 
-/// The gob schema is inferred from a type's `init(from:)`, but the type's `encode(to:)` may write other types. A value
-/// that does not match the schema's `kind` would corrupt the stream, so each `write` throws for such a value.
+/// A gob stream declares the `kind` of each field in advance. The kinds are inferred from what a type decodes, but the
+/// type may encode something else. That would corrupt the stream, so each `write` throws if its value does not fit.
 extension GobScalar {
     func misfit(_ writer: GobWriter, _ kind: GobPlan.Kind) -> EncodingError {
         writer.error(self, "\(Self.self) where the type decodes \(kind)")

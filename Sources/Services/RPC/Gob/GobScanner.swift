@@ -1,5 +1,7 @@
-/// Skips over a gob value without decoding it, and registers the types defined inside it. A definition inside a value
-/// ends the current gob message, so `run` can stop there and be called again when the next message has arrived.
+/// Skips over a gob value without decoding it, and registers the types that are defined inside it.
+///
+/// A gob stream is a sequence of messages. A type definition inside a value can end the current message, and the value
+/// then continues in the next one. So `run` can stop there, and resume when the next message has arrived.
 struct GobScanner {
     /// The maximum nesting of structures, lists, maps and interfaces.
     static let maxDepth = 100

@@ -16,7 +16,6 @@ struct GobValue: Sendable {
 
 /// Splits an incoming gob stream into values.
 struct GobInput {
-    /// The maximum size of one value.
     let maxBytes: Int
     private(set) var types = GobTypes()
     private var buffer = ByteBuffer()
@@ -87,7 +86,6 @@ struct GobInput {
         return result
     }
 
-    /// Resumes scanning the incomplete value in `open`, and returns the value once it is complete.
     private mutating func resume() throws(GobMalformed) -> GobValue? {
         var (value, scanner, position) = open!
         // Move `self.types` into a local variable, so that the scanner adds definitions without a copy-on-write.

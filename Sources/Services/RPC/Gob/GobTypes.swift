@@ -30,7 +30,6 @@ final class GobStructure: Sendable {
         self.indices = indices
     }
 
-    /// Returns the index of a field, trying `expected` first.
     func index(of name: String, expected: Int) -> Int? {
         if expected < fields.count, fields[expected].name == name { return expected }
         return indices[name]
@@ -73,8 +72,9 @@ struct GobTypes: Sendable {
         defined[id] = type
     }
 
-    /// Returns whether a value of this type may contain an interface, and therefore inline type definitions.
-    /// After visiting `maxSearchedTypes` types it gives up and returns true, which only costs the caller an extra scan.
+    /// Returns whether a value of this type may contain a Go interface. Gob can define new types inside an interface
+    /// value, so the caller must scan such values for definitions. If the search exceeds `maxSearchedTypes`, the
+    /// result is true, which at worst causes a needless scan.
     func containsInterface(_ id: Int) -> Bool {
         var seen: Set<Int> = []
         var open = [id]

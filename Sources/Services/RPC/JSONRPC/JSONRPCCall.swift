@@ -1,4 +1,3 @@
-/// The client's side of a JSON-RPC call over HTTP.
 enum JSONRPCCall {
     static let path = "/rpc"
 

@@ -1,6 +1,5 @@
 /// One call of a request or batch (JSON-RPC 2.0, section 4).
 struct JSONRPCRequest {
-    /// The error for an invalid call, and the ID to respond with.
     struct InvalidCall: Error {
         let error: JSONRPCError
         let id: JSONFragment

@@ -17,7 +17,6 @@ final class NetRPCPendingCall: Sendable {
 
     var isOver: Bool { state.withLock { $0.isOver } }
 
-    /// Stores the continuation for `finish`. Returns false if the call has already finished.
     func wait(_ continuation: CheckedContinuation<any RPCPayload, any Error>) -> Bool {
         state.withLock { state in
             guard !state.isOver else { return false }
@@ -35,7 +34,6 @@ final class NetRPCPendingCall: Sendable {
     }
 }
 
-/// The client's side of a net/rpc connection.
 // Safe: the handler's state is confined to its event loop. Other threads only post to the thread-safe `inbox`.
 final class NetRPCClientHandler: ChannelInboundHandler, @unchecked Sendable {
     typealias InboundIn = ByteBuffer

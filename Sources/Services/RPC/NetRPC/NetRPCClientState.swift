@@ -24,7 +24,6 @@ struct NetRPCClientState {
 
     var heldBytes: Int { output.readableBytes }
 
-    /// Queues a call with an encoded input, and returns its sequence number.
     mutating func call(_ method: String, _ input: ByteBuffer, token: BearerToken? = nil) -> UInt64 {
         let sequence = nextSequence
         nextSequence += 1

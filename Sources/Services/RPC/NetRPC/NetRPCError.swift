@@ -22,7 +22,6 @@ struct NetRPCError: Error, Equatable {
         error is Problem || error is CancellationError || error is ResilienceError
     }
 
-    /// The equivalent `Problem`: 404 for a method that the server does not have, and 500 for any other error.
     var problem: Problem {
         text.hasPrefix("rpc: can't find ") ? .notFound(text) : Problem(status: 500, detail: text)
     }

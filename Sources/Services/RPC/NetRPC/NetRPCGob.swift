@@ -49,7 +49,6 @@ struct NetRPCGob {
     private static let nothing: [UInt8] = [3, 2, 0, 0]
 }
 
-/// The gob-encoded arguments or result of a call.
 struct NetRPCGobPayload: RPCPayload {
     let value: GobValue
     var byteCount: Int { value.bytes.readableBytes }

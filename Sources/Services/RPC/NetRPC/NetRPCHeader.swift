@@ -48,7 +48,6 @@ struct NetRPCHeader: Equatable {
         (self.method, self.sequence, self.error) = (method, sequence, error)
     }
 
-    /// Encodes the header as the content of a gob message.
     func gob(isResponse: Bool) -> [UInt8] {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(method.utf8.count + error.utf8.count + 24)

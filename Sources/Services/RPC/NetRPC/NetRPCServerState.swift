@@ -15,7 +15,6 @@ struct NetRPCServerState {
         let ticket: Ticket
         let method: String
         let payload: any RPCPayload
-        /// Set if the request was invalid.
         var error: NetRPCError?
         var authorization: [String] = []
     }
@@ -50,7 +49,6 @@ struct NetRPCServerState {
 
     mutating func endInput() { isClosed = true }
 
-    /// Returns the next complete call, unless the limit of calls in flight is reached.
     mutating func next() -> Call? {
         guard takesCalls, !isClosed else { return nil }
         do {

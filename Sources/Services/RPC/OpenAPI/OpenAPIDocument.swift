@@ -68,7 +68,8 @@ package enum OpenAPIDocument {
             json = .object(["required": .bool(isRequired), "content": content(request, &schemas)])
         }
         var success: [String: JSONValue] = ["description": "The result"]
-        // Declare a response body, because a generated client discards a body that the document does not declare.
+        // A route that declares neither a response nor a status may still send a body. Describe that body as `*/*`,
+        // because a generated client discards any body that the document does not declare.
         if route.response != nil || route.status == nil {
             success["content"] = content(route.response ?? RouteBody.raw("*/*"), isResponse: true, &schemas)
         }
@@ -98,7 +99,8 @@ package enum OpenAPIDocument {
         return .object(Dictionary(body.contentTypes.map { ($0, media) }) { first, _ in first })
     }
 
-    /// - Parameter shown: the path parameters' names in the document. They may come from another route on this path.
+    /// - Parameter shown: the names that the document uses for the path parameters. Routes such as `/a/{x}` and
+    ///   `/a/{y}` share one entry in the document, so these names may differ from those in `route.path`.
     private static func input(
         _ route: OpenAPIRoute, _ shown: [String], _ schemas: inout OpenAPISchemas
     ) -> (parameters: [JSONValue], body: JSONValue?) {

@@ -85,8 +85,8 @@ struct ProtoFileBuilder {
     // MARK: Messages
 
     private mutating func message(_ shape: ProtobufShape.Pointer) -> String {
-        // The key has the message's name and own fields, and does not expand nested messages. So if A and B contain
-        // each other, A gets the same key whether the traversal began at A or at B, and is declared only once.
+        // `key` identifies a message, so that it is declared only once. It leaves out the fields of nested messages,
+        // because messages can contain each other. An expanded key would depend on which of them was visited first.
         let key = "\(shape.pointee.name):" + shape.pointee.fields.map(\.layout).joined(separator: ",")
         if let name = known[key] { return name }
         let name = name(for: shape.pointee.name)
@@ -203,6 +203,5 @@ extension ProtobufField {
 }
 
 extension RPCService {
-    /// The name without its package: "Cart" for "shop.Cart".
     fileprivate var ownName: String { name.split(separator: ".").last.map(String.init) ?? name }
 }

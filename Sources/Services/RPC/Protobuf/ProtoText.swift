@@ -1,6 +1,5 @@
 import SwiftProtobuf
 
-/// Prints a file descriptor as `.proto` source.
 enum ProtoText {
     static func print(_ file: Google_Protobuf_FileDescriptorProto) -> String {
         var text = "syntax = \"proto3\";\n"

@@ -135,7 +135,8 @@ private struct ProtobufSingleReader: SingleValueDecodingContainer {
     func decodeNil() -> Bool { slot.count == 0 }
 
     func decode<Value: Decodable>(_ type: Value.Type) throws -> Value {
-        // The type being decoded only wraps a message, whose fields are already scanned. Reuse the same decoder.
+        // A wrapper type can decode a whole message as its single value. `decoder` has already scanned the fields of
+        // that message, so pass it on to the wrapped type.
         if decoder.field.pointee.form == .message { return try Value(from: decoder) }
         return try decoder.reader.value(type, decoder.field, slot)
     }

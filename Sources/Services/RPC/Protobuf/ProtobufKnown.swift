@@ -3,7 +3,6 @@ import Foundation
 /// Reads and writes the standard types that have a built-in protobuf encoding, such as `String` and `Date`. Types are
 /// recognized with `==`, because a dynamic cast to `ProtobufScalar` would take longer than the encoding itself.
 enum ProtobufKnown {
-    /// - Parameter other: reads a value of any other type.
     static func read<Value>(
         _ type: Value.Type, _ slot: ProtobufSlot, _ field: ProtobufField.Pointer, other: () throws -> Value
     ) throws -> Value {

@@ -74,7 +74,6 @@ final class ProtobufReader {
         index < memory.pointee.used ? memory.pointee.slots[index] : ProtobufSlot()
     }
 
-    /// Subtracts `bytes` from the memory budget for decoded list elements, and throws if the budget is exceeded.
     @inline(__always)
     func charge(_ bytes: Int) throws {
         memory.pointee.allowance -= bytes
@@ -132,7 +131,8 @@ final class ProtobufReader {
                 debugDescription: "it is not written as \(field.pointee.schema.word)."))
     }
 
-    /// Decodes a message after `scan`. The message's slot is at stack index `own`, followed by its fields' slots.
+    /// Decodes a message whose fields `scan` has already located. `own` is the index of the message's slot on the
+    /// reader's stack. The slots of its fields start at `own + 1`.
     private func fields<Value: Decodable>(
         _ type: Value.Type, _ field: ProtobufField.Pointer, _ own: Int
     ) throws -> Value {
@@ -213,7 +213,6 @@ final class ProtobufReader {
         return try single(type, field, slot)
     }
 
-    /// Decodes a type that wraps a single value.
     private func single<Value: Decodable>(
         _ type: Value.Type, _ field: ProtobufField.Pointer, _ slot: ProtobufSlot
     ) throws -> Value {

@@ -8,7 +8,6 @@ protocol ProtobufScalar: Codable {
 }
 
 extension ProtobufField {
-    /// Returns the error for a value whose Swift `type` does not match the type that the schema has for this field.
     func misfit(_ type: any Any.Type) -> DecodingError {
         .typeMismatch(type, .init(codingPath: [], debugDescription: "\(name) is \(schema.word), not \(type)"))
     }

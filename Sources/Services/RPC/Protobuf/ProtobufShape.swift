@@ -34,7 +34,6 @@ struct ProtobufShape {
     }
 }
 
-/// The wire layout of one field.
 struct ProtobufField {
     typealias Pointer = UnsafePointer<ProtobufField>
 

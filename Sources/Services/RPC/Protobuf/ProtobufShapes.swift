@@ -9,7 +9,7 @@ struct ProtobufShapes {
 
     private static let known = Locked<[ObjectIdentifier: Known]>([:])
 
-    /// Returns the layout of `type`, wrapped in a root field. That field has no tag, and stands for the whole message.
+    /// Returns a field that stands for a whole message of `type`. It has no tag, and its `message` is the layout.
     ///
     /// - Throws: `TypeSchema.Unknown` for a type without a schema, or with field numbers that protobuf does not allow.
     static func of(_ type: any Decodable.Type) throws(TypeSchema.Unknown) -> ProtobufField.Pointer {

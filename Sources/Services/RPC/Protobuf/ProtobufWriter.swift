@@ -1,6 +1,5 @@
 import ApusPrimitives
 
-/// The output buffer of a message that is being encoded.
 final class ProtobufWriter {
     private struct Memory {
         var start: UnsafeMutableRawPointer
@@ -128,6 +127,5 @@ final class ProtobufWriter {
         }
     }
 
-    /// Records that the nested message being written is nil, so that `close` removes its field from the output.
     func markNil() { memory.pointee.sawNil = true }
 }

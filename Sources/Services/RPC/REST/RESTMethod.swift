@@ -115,7 +115,8 @@ package struct RESTMethod: Sendable {
     private func members(_ pairs: [(name: String, value: String)]) throws -> [(name: String, value: JSONFragment)] {
         var (names, values): ([String], [String: [String]]) = ([], [:])
         for (name, value) in pairs {
-            // Keep only the first value of a parameter that is not in the schema, so that repeating it is not an error.
+            // A repeated parameter is rejected below unless it is a list. Parameters that the schema does not know must
+            // not fail the request, so drop their repeats here.
             if values[name] != nil, schema != nil, field(name) == nil { continue }
             if values[name] == nil { names.append(name) }
             values[name, default: []].append(value)

@@ -50,7 +50,7 @@ final class SchemaRecorder {
         } catch let error as TypeSchema.Unknown {
             throw TypeSchema.Unknown(place: "\(recorder.name).\(error.place)", reason: error.reason)
         } catch {
-            // The fields after the failure were not seen and may be classes, so make `hasOnlyValues` return false.
+            // Decoding stopped early, so the remaining fields are unknown. To be safe, assume that one is a class.
             Self.hasMetClass?.withLock { $0 = true }
             let example = (type as? any SchemaExample.Type)?.schemaExample
             guard example != nil || recorder.schema == .array(.json) && !needsValue else {
@@ -170,7 +170,8 @@ extension SchemaRecorder: Decoder {
         func decodeIfPresent<Value: Decodable>(_ type: Value.Type, forKey key: Key) throws -> Value? {
             try absent(type, key)
         }
-        // Without these overloads, the standard library's defaults would decode a placeholder instead of returning nil.
+        // An optional field must decode as nil. For the types below, Swift does not call the generic method above, and
+        // its default implementation would return an empty value such as 0. So each type needs its own overload.
         func decodeIfPresent(_ type: Bool.Type, forKey key: Key) throws -> Bool? { try absent(type, key) }
         func decodeIfPresent(_ type: String.Type, forKey key: Key) throws -> String? { try absent(type, key) }
         func decodeIfPresent(_ type: Double.Type, forKey key: Key) throws -> Double? { try absent(type, key) }

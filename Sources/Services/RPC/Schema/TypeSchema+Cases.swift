@@ -11,8 +11,8 @@ extension TypeSchema {
             var outer: [String: TypeSchema] = [:]
             var schema: TypeSchema? = TypeSchema.withAllCases(Value.self)
             for key in field.split(whereSeparator: { ".[]".contains($0) }) {
-                // Stop at an enum even if keys remain. That happens if the whole input is an enum: `field` is then a
-                // label such as "params[0]", and not a path.
+                // If the whole input is a single enum value, `field` is only a label, such as "params[0]". Its keys
+                // must not be followed as a path, so stop as soon as the schema is an enum.
                 if case .enumeration? = schema { break }
                 if case .reference(let name)? = schema { schema = outer[name] }
                 if case .structure(let structure)? = schema { outer[structure.name] = schema }

@@ -4,7 +4,6 @@ import ApusPrimitives
 import ApusResilience
 import NIOCore
 
-/// Calls one instance over the `RPCWire.frames` protocol.
 final class FrameWireConnection: WireConnection {
     private let connect: @Sendable () -> FrameClient
     private let time: TimeSource

@@ -158,7 +158,8 @@ private final class LocalValues<Input, Output>: RPCPayload, @unchecked Sendable 
         hasOutput ? decodeOutput() : unsafeBitCast(input, to: type)
     }
 
-    /// Returns the output. This is kept out of `decode`, so that decoding the input avoids a runtime metadata lookup.
+    /// Returns the output. Reading it needs a lookup of type metadata at run time. This method is not inlined, so that
+    /// `decode` does not pay for that lookup when it returns the input.
     @inline(never)
     private func decodeOutput<Value>() -> Value {
         unsafeBitCast(output!, to: Value.self)

@@ -2,7 +2,6 @@ import ApusHTTP
 import ApusPrimitives
 import NIOCore
 
-/// Calls one instance with Go's net/rpc protocol and its gob encoding.
 final class NetRPCWireConnection: WireConnection {
     private let host: String
     private let port: Int

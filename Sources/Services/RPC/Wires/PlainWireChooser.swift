@@ -47,7 +47,8 @@ package final class PlainWireChooser: ChannelInboundHandler, RemovableChannelHan
     /// Identifies the protocol, given the newly read `bytes`. Returns nil if more bytes are needed to decide.
     private func wire(of bytes: inout ByteBuffer) -> PlainWire? {
         if received.peekInteger(as: UInt8.self) == Frame.preface[0] { return .frames }
-        // Detect gob by its non-ASCII second byte. Its first byte is a length, which could be mistaken for `{` or `[`.
+        // Go's gob format starts with a length byte, which may happen to equal `{` or `[` and so look like JSON.
+        // Recognize gob by its second byte instead, which is not ASCII.
         if let second = received.getInteger(at: received.readerIndex + 1, as: UInt8.self), second >= 0x80 {
             return .netRPC
         }

@@ -25,7 +25,7 @@ extension Problem {
         return problem.markedAsNotSent
     }
 
-    /// A copy with `wasNotSent` set. Unlike `isBeforeWork`, this flag does not make a breaker ignore the failure.
+    /// A copy with `wasNotSent` set. A circuit breaker still counts the failure, unless `isBeforeWork` is set too.
     var markedAsNotSent: Problem {
         var problem = self
         problem.wasNotSent = true

@@ -16,7 +16,6 @@ public enum RPCWire: String, CaseIterable, Hashable, Sendable {
     /// The key of this protocol's port in an instance's metadata, such as "port.grpc".
     public var metadataKey: String { "port.\(rawValue)" }
 
-    /// Returns the metadata that advertises an instance's ports.
     package static func metadata(port: Int, rpcPort: Int?) -> [String: String] {
         var metadata = [rest.metadataKey: "\(port)", jsonRPC.metadataKey: "\(port)"]
         if let rpcPort {

@@ -28,7 +28,6 @@ struct GatewayRanking: Sendable {
         (order, entries) = (Array(0..<count), Array(repeating: Entry(), count: count))
     }
 
-    /// Whether the best gateway is healthy and has responded to a probe.
     var hasFavourite: Bool { order.first.map { entries[$0].tier == 0 && entries[$0].latency != nil } ?? false }
 
     /// Records an outcome and re-ranks the gateways. `probeTime` is a probe's latency. It is nil for other requests,

@@ -7,7 +7,6 @@ import NIOCore
 import NIOHTTP1
 import NIOPosix
 
-/// The error for a request that got no usable response from a gateway.
 struct GatewayFailure: Error {
     let reason: String
     let wasSent: Bool

@@ -44,7 +44,7 @@ public struct SiteClientSettings: Sendable {
     public var attemptTimeout = Duration.seconds(1)
     /// The interval between probes of each gateway, while requests are being made.
     public var probeInterval = Duration.seconds(1)
-    /// The path that probes request. Any status except 502 and 503 counts as healthy.
+    /// The URL path for health probes. Any status except 502 and 503 counts as healthy.
     public var probePath = "/site"
     public var maxResponseBytes = 16 << 20
 

@@ -5,8 +5,8 @@ import ApusSiteHealth
 
 /// Carries calls to one site endpoint, and reconnects if the connection is lost. Probes use separate connections.
 final class EndpointLink: Sendable {
-    /// If a call fails after at least this long, and its connection received no response to any call in that time, the
-    /// connection is replaced.
+    /// The time after which a silent connection is presumed dead. When a call has waited this long and fails, its
+    /// connection is replaced, unless another call got a response on it in the meantime.
     private static let suspectAfter = Duration.seconds(2)
 
     private let dialer: LinkDialer

@@ -7,7 +7,6 @@ import ApusResilience
 final class LinkConnection: Sendable {
     private struct State {
         var opening: Task<Void, Never>?
-        /// Nil until the handshake has succeeded.
         var client: FrameClient?
         var calls = 0
         var responses = 0

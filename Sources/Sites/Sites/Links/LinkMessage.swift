@@ -27,7 +27,6 @@ enum LinkMessage {
         throw problem
     }
 
-    /// Encodes `[UInt8]` unchanged, and anything else as JSON.
     static func encode<Value: Encodable>(_ value: Value) throws -> [UInt8] {
         if Value.self == [UInt8].self, let bytes = value as? [UInt8] { return bytes }
         let encoder = JSONEncoder()

@@ -5,7 +5,6 @@ import ApusResilience
 
 /// Serves one of this site's tables (settings or service instances) to the other sites, and fetches copies of theirs.
 final class FeedExchange: Sendable {
-    /// Another site's whole table.
     struct Fetched: Sendable {
         let table: [Bytes: Bytes]
         let cursor: ChangeFeed.Cursor

@@ -83,9 +83,11 @@ struct MirroredApplication: Sendable {
         return steps.isEmpty ? nil : try transaction(steps, at: now)
     }
 
-    /// Returns the version timestamp for a change made at this site, which is normally its write time. A change with no
-    /// recorded write time gets `now` if `wasWatched` is true. If not, the change may come from a restored backup, so
-    /// it gets the lowest possible timestamp: one more than that of the version it replaced.
+    /// Returns the timestamp for a change made at this site. Between sites, the change with the later timestamp wins.
+    ///
+    /// Normally this is the time of the write. If that was not recorded, `wasWatched` decides. If it is true, the store
+    /// was last read moments ago, so the change is recent and gets `now`. If it is false, the change may come from an
+    /// old backup. It then gets the previous version's timestamp plus one, so that it loses to newer changes.
     private func stamp(ofChangeTo entry: Bytes, at now: SharedClock.Reading, wasWatched: Bool) -> Int64 {
         let own = release(values.entries[entry]?.value, at: entry).map { $0.serial &* 1000 } ?? written[entry.text] ?? 0
         let time =
@@ -112,7 +114,8 @@ struct MirroredApplication: Sendable {
         for var step in steps {
             if let incoming = step.incoming {
                 let value = try localized(incoming, at: step.entry, now)
-                // A running `ConfigCenter` accepts a new value only if its write time is later, so advance that time.
+                // Services read settings through a `ConfigCenter`, which ignores a value unless its write time is later
+                // than that of the cached value. So give the incoming value a later `written` time.
                 if !step.entry.hasPrefix(Self.files) {
                     step.record.written = max(now.machine, written[step.entry.text, default: 0] &+ 1)
                     written[step.entry.text] = step.record.written
@@ -124,15 +127,17 @@ struct MirroredApplication: Sendable {
             request.success.append(stored.write(step.entry, step.record.encoded))
         }
         if written != self.written {
-            // Store the timestamps (`written`) before the settings, which is the order that `ConfigCenter` uses.
+            // Put the write times first. A watcher sees a transaction's writes in order, and needs to know a setting's
+            // write time when it sees the new value.
             request.success.insert(values.write(Self.stamps, try ConfigLayout.encode(written)), at: 0)
         }
         return request
     }
 
-    /// Returns the value to store for a setting from another site. Only a config file, which is a `ConfigRelease`, is
-    /// modified: its `serial` (a timestamp) and `version` are raised above those of the local release. Otherwise a
-    /// `ConfigCenter` would treat the file as an outdated copy and revert it.
+    /// Returns the value to store for a setting from another site. Only config files are modified.
+    ///
+    /// Services cache each config file, and revert a stored file that looks older than their copy. So the incoming file
+    /// gets a higher `serial` (a timestamp) and `version` than the `old` one that it replaces.
     private func localized(_ setting: SharedSetting, at entry: Bytes, _ now: SharedClock.Reading) throws -> Bytes? {
         guard var incoming = release(setting.value, at: entry) else { return setting.value }
         let old = release(values.entries[entry]?.value, at: entry)

@@ -15,7 +15,7 @@ struct RegistryMirror: Sendable {
         exchange = FeedExchange(EndpointMethods.registry, network: network)
     }
 
-    /// The replication progress. Its `uncopied` list is empty, because a lost site's instances need not be recovered.
+    /// The replication progress. It reports no unreplicated keys, because a lost site's instances need no recovery.
     var progress: ReplicationProgress { ReplicationProgress(store: "registry", peers: exchange.peers) }
 
     func run() async {

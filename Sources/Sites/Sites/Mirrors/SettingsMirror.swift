@@ -102,7 +102,8 @@ struct SettingsMirror: Sendable {
         _ application: inout MirroredApplication, others: [Bytes: SharedSetting], lead: Int64, wasWatched: Bool
     ) async throws {
         for _ in 0..<Self.maxTransactions {
-            // Read the clock after each read of the store, so that no change in the store is later than `now`.
+            // `next` uses `now` to timestamp the changes found in the store, so `now` must not be older than they are.
+            // Each iteration ends by reading the store again, so the clock must be read again too.
             let now = SharedClock.Reading(lead: lead)
             guard let request = try application.next(site: site, others: others, at: now, wasWatched: wasWatched) else {
                 return

@@ -31,7 +31,7 @@ public final class SiteActivity: Sendable {
     private struct State {
         /// The time of the last change in this process.
         var recorded: MonotonicTime
-        /// When a probe from any process last reported a change to the `SiteEndpoint` in this process.
+        /// When an incoming health probe last reported that its sender had changed data.
         var relayed: MonotonicTime
         /// When this process was last woken, for any reason.
         var woken: MonotonicTime
@@ -98,7 +98,6 @@ public final class SiteActivity: Sendable {
     /// Whether this or another process has changed data recently, which the responses to probes then report.
     var hasKnownChange: Bool { state.withLock { time.now() - max($0.recorded, $0.relayed) < linger } }
 
-    /// Records a change that a probe has reported.
     func relay() {
         state.withLock { $0.relayed = time.now() }
         wake()

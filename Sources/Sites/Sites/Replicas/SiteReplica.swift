@@ -58,7 +58,7 @@ public final class SiteReplica: Service {
     private let opening: Signal<Void> = Signal()
     private let created: MonotonicTime = TimeSource.continuous.now()
     private let isOpen: Locked<Bool> = Locked(false)
-    /// Whether `replication()` was called, which means that replication pauses while the sites are idle.
+    /// Whether replication pauses while the sites are idle. If so, idle time is not reported as replication lag.
     private let sleepsWhenIdle: Locked<Bool> = Locked(false)
 
     /// - Parameters:
@@ -91,8 +91,9 @@ public final class SiteReplica: Service {
     /// Returns a service that replicates the `CRDTStore`, but pauses while all sites are idle. Run this service instead
     /// of running the store itself.
     ///
-    /// Each update of the store wakes all sites. If another process updates the data without running this service, the
-    /// sites wake only when a `SiteReport` shows unreplicated keys, so include `State.progress` in that report.
+    /// This service wakes all sites whenever the store is updated. A process that does not run this service may update
+    /// the data too. The sites then wake only when a `SiteReport` shows unreplicated keys. So if there is such a
+    /// process, include `State.progress` in the report.
     public func replication() -> any Service {
         sleepsWhenIdle.withLock { $0 = true }
         return ClosureService(replicate)
@@ -124,8 +125,10 @@ public final class SiteReplica: Service {
         return peers.isSuperset(of: site.reachable) || TimeSource.continuous.now() - created > Self.startupTimeout
     }
 
-    /// Fetches the changes of all reachable sites, within `timeout`. Errors are ignored. Otherwise another site's
-    /// failure could open the circuit breaker that a local service uses for its calls to this instance.
+    /// Fetches the changes of all reachable sites, within `timeout`, and ignores errors.
+    ///
+    /// Local services call this method by RPC, through a circuit breaker. If it failed whenever another site failed,
+    /// the breaker could open and block their calls to this healthy instance.
     public func catchUp() async {
         let reachable = site.reachable
         await withDiscardingTaskGroup { group in

@@ -8,9 +8,7 @@ struct ACMEError: Error, CustomStringConvertible {
     let description: String
     /// The ACME error type without the prefix `urn:ietf:params:acme:error:`, such as `badNonce`.
     private(set) var type: String?
-    /// The minimum wait before the next attempt.
     var retryAfter: Duration?
-    /// The HTTP status of the response that reported the error.
     var status: Int?
 
     init(_ description: String) {

@@ -20,9 +20,9 @@ struct ACMESchedule: Codable, Sendable {
     /// The earliest time for the next renewal. If the local clock is ahead, every new certificate looks due for
     /// renewal, and without this delay the gateway would exhaust the authority's rate limits.
     private var renewAfter: Int64 = 0
-    /// The earliest time to replace a certificate whose file is missing. `issued` sets it to the previous `renewAfter`,
-    /// which has normally passed, so a file that is lost once is replaced immediately. If the file keeps being deleted,
-    /// further orders are delayed, so that they do not exhaust the authority's rate limits.
+    /// The earliest time to replace a certificate whose file is missing. A file that is lost once should be replaced
+    /// immediately, but repeated losses must not exhaust the authority's rate limits. So this time is counted from the
+    /// order before the latest one, and delays a replacement only if there were two recent orders.
     private var replaceAfter: Int64 = 0
 
     /// Whether the certificate is missing, is in the last third of its lifetime, or becomes valid in more than a day.
@@ -33,7 +33,8 @@ struct ACMESchedule: Codable, Sendable {
     }
 
     func isDue(at now: Int64) -> Bool {
-        // An `end` more than `seconds` away is ignored: it must have been stored while the clock was wrongly ahead.
+        // No wait is ever set to more than `seconds`. An `end` that is further away was stored while the clock was
+        // wrongly ahead. Ignore it, or it would block orders for too long.
         func waits(until end: Int64, atMost seconds: Int64) -> Bool { now < end && end <= now + seconds }
         return needsCertificate(at: now) && !waits(until: notBefore, atMost: Self.maxRetryAfter.components.seconds)
             && !waits(until: validity == nil ? replaceAfter : renewAfter, atMost: Self.day)

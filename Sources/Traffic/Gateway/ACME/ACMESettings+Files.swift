@@ -10,7 +10,6 @@ import NIOSSL
 extension ACMESettings {
     private static let maxKeyBytes: Int = 4096
 
-    /// Loads the ACME account's key from disk, and first generates the key if its file does not exist.
     func accountKey() throws -> ACMEAccountKey {
         let path = "\(authorityDirectory)/account.key"
         try createDirectories()

@@ -76,7 +76,8 @@ struct AccessFilter: RequestFilter, Sendable {
 }
 
 extension Request {
-    /// Returns a header's values as the client sent them. Access checks must not read `head`, because any `edit` drops
-    /// untrusted `X-Forwarded-*` headers from it. A client that triggers an edit could thus hide them from the check.
+    /// Returns a header's values as the client sent them, for access checks. Filters may edit `head`, and every edit
+    /// also removes untrusted `X-Forwarded-*` headers. If a check read `head`, a client could hide those headers from
+    /// it by making a filter edit the request.
     func receivedHeaders(_ name: String) -> [String] { (received ?? head).values(of: name) }
 }

@@ -11,7 +11,6 @@ public struct AccessPolicy: Hashable, Sendable {
 
     public init() {}
 
-    /// A one-line description for `RequestExplainer`.
     var summary: String {
         var parts = [credentials?.summary ?? "no credentials"]
         if let allow = addresses.allow { parts.append("only from \(allow)") }

@@ -34,8 +34,8 @@ struct CredentialCheck: Sendable {
                 (verifiers.isEmpty ? [] : ["a bearer token"]) + (keys.isEmpty ? [] : ["a key in \(rules.apiKeyHeader)"])
             throw unauthorized("This route needs \(ways.isEmpty ? "credentials" : ways.joined(separator: " or ")).")
         }
-        // The `Authorization` header, if present, has no parsable bearer token. Reject the request, because the service
-        // might find a token in that header and assume that the gateway has verified it.
+        // No bearer token was found above, but the request may still have an `Authorization` header. Reject it if so.
+        // The service might parse a token from that header, and wrongly assume that the gateway has verified it.
         guard verifiers.isEmpty || request.headers("authorization").isEmpty else {
             throw Self.invalidToken("the Authorization header has no bearer token")
         }

@@ -63,8 +63,10 @@ final class ForwardedClient {
         }
     }
 
-    /// Parses the `name=value` pairs of a `Forwarded` element. Quoting is ignored: valid values contain no separators,
-    /// and a client could otherwise send an unclosed quote that swallows the entry which a proxy appends.
+    /// Parses the `name=value` pairs of a `Forwarded` element.
+    ///
+    /// Quotes are simply dropped, which is safe because valid values contain no separators. If quotes were honored, a
+    /// client could leave one open. The entry that a proxy appends would then become part of the client's value.
     private static func parameters(_ element: String) -> [String: String] {
         var found: [String: String] = [:]
         for pair in element.utf8.filter({ !" \t\"".utf8.contains($0) }).split(separator: UInt8(ascii: ";")) {

@@ -33,12 +33,13 @@ struct ProxyTrust {
     /// Sets `request.forwarded` from a trusted proxy's headers. Call it before routing, and again once the route's
     /// `access` policy is known, since that policy may trust other proxies.
     func identifyClient(of request: Request, on access: AccessPolicy? = nil) {
-        // Skip this in a sidecar (`role` is set), where the mesh's policy decides which proxies are trusted. If the
-        // local service sends `X-Forwarded-*` headers, they describe a request that it received, not this one.
+        // `role` is set only in a sidecar. There, the mesh's policy decides which proxies are trusted. Also, a sidecar
+        // must ignore the local service's `X-Forwarded-*` headers: they describe an earlier request to that service.
         guard request.peer.role == nil else { return }
         let own = access?.addresses.trustedProxies ?? []
         let peer = IPAddress(request.peer.address)
-        // Even without `trustForwarded`, a route's own `trustedProxies` may supply the client's address.
+        // Accept the client's address from a trusted proxy, or from a peer in this route's `own` list of proxies. That
+        // list applies even if the gateway-wide `trustForwarded` setting is off.
         guard request.isFromTrustedProxy || peer.map({ peer in own.contains { $0.contains(peer) } }) == true else {
             return request.forwarded = nil
         }
@@ -46,8 +47,10 @@ struct ProxyTrust {
             request.head, peer: peer, proxies: own.isEmpty ? proxies : own, readsURL: request.isFromTrustedProxy)
     }
 
-    /// Warns about `allow` lists if `trustForwarded` is on without `trustedProxies`. Any peer could then forge the
-    /// client's address, so `allow` checks the connection's address instead. Behind a proxy, that is the proxy's own.
+    /// Returns a warning if an `allow` list of IP addresses may not work as intended.
+    ///
+    /// With `trustForwarded` on and no `trustedProxies`, any peer can forge a client address in `X-Forwarded-For`. So
+    /// `allow` checks the connection's address instead. Behind a proxy, it then sees the proxy and not the client.
     func warnings(for policies: [AccessPolicy]) -> [String] {
         guard isEnabled, proxies.isEmpty, policies.contains(where: { $0.addresses.allow != nil }) else { return [] }
         return [
@@ -56,8 +59,9 @@ struct ProxyTrust {
         ]
     }
 
-    /// Returns whether only a trusted proxy may send `name`, a header that `FieldKind` classifies as `.plain`.
-    /// Spellings such as `X_Real_IP` count too, because CGI-style servers read them as `X-Real-IP`.
+    /// Returns whether only a trusted proxy may send the header `name`. Spellings such as `X_Real_IP` count too,
+    /// because CGI-style servers read them as `X-Real-IP`.
+    /// The caller must check headers that the parser already recognizes (any `FieldKind` but `.plain`) separately.
     static func reserves(_ name: UnsafeRawBufferPointer) -> Bool {
         guard name.count >= 9,
             starts.contains(where: { start in

@@ -72,7 +72,7 @@ final class RequestCounter: Sendable {
             state.limit = limit
             guard let quota, state.sharing == nil else { return }
             let group = ServiceGroup(services: [quota], logger: logger)
-            // The task is detached so that it outlives this reload and keeps running during shutdown, until `retire`.
+            // The quota is shared until `retire` is called, even during a shutdown. So it runs in a detached task.
             state.sharing = (group, Task.detached { try await group.run() })
         }
     }

@@ -3,9 +3,10 @@ import ApusHTTP
 import ApusPatterns
 import ApusTraffic
 
-/// Builds the `GatewayRulesHeader` for the requests of one routing rule. The header lists the paths that the gateway
-/// hides or protects with other access rules. A non-REST call can reach an RPC method without using the method's REST
-/// path, and only the service knows that path. So the service checks such calls against the header.
+/// Builds the header that tells a service which paths the gateway hides or protects, for one routing rule's requests.
+///
+/// The gateway's access rules name REST paths. But a client can call the same method without its REST path, for example
+/// over gRPC. Only the service knows each method's REST path, so the service must check such calls against this header.
 final class RouteExposure {
     private struct Entry {
         let rule: GatewayRulesHeader.Rule
@@ -39,7 +40,8 @@ final class RouteExposure {
         let target = traffic.pathAtService(rule.match.path)
         own = table.guards[rule.route]
         isCatchAll = target?.isSpecific != true
-        /// Returns `path` and its form after this rule's rewrite, since the service can receive either.
+        /// Returns header entries for `path`. If this rule rewrites `path`, the service sees a different path than the
+        /// client sent, so the result has an entry for the rewritten path too.
         func spellings(_ path: TextMatch) -> [GatewayRulesHeader.Rule] {
             var spellings = [GatewayRulesHeader.Rule(path)]
             if traffic.pathRewrite != nil, let target, path.bytes.count > rule.match.path.bytes.count,
@@ -57,8 +59,8 @@ final class RouteExposure {
             let (route, isOpen) = (policy.routes[other.route].traffic, own.covers(table.guards[other.route]))
             let path = route.pathAtService(other.match.path) ?? other.match.path
             let isRewritten = route.pathRewrite != nil
-            // If `other` rewrites paths for a different service, its paths are usually unrelated to this service. Skip
-            // it then, unless it has stricter access rules and also rewrites to a specific path.
+            // A route that rewrites paths for a different service usually says nothing about this service, so skip it.
+            // Keep it only if it has additional access checks (`isOpen` is false) and rewrites to a specific path.
             if isRewritten, isOpen || !path.isSpecific, !route.clusters.contains(where: traffic.clusters.contains) {
                 continue
             }
@@ -87,8 +89,8 @@ final class RouteExposure {
         }
     }
 
-    /// Returns the header's value. Returns nil if the rule names a specific path and the method is not POST, because
-    /// such a request can reach neither an RPC method nor a built-in endpoint of the service.
+    /// Returns the header's value, or nil if `request` needs no header. Only two kinds of request need one. A POST may
+    /// be an RPC call. A request through a catch-all rule may reach one of the service's built-in endpoints.
     func header(for request: Request) -> String? {
         guard isCatchAll || request.head.method == .post else { return nil }
         return fixed

@@ -63,7 +63,6 @@ struct AllowedOrigin: Hashable, Sendable {
             && text.utf8.dropFirst().dropLast().allSatisfy { ASCII.hexValue($0) != nil || ":.".utf8.contains($0) }
     }
 
-    /// Returns whether the text consists of non-empty labels of letters, digits, hyphens and underscores.
     private static func isName(_ text: some Sequence<UInt8>) -> Bool {
         var previous = UInt8(ascii: ".")
         for byte in text {

@@ -50,8 +50,8 @@ extension CORSPolicy {
     private func consent(to head: RequestHead) -> LocalReply {
         var response = emptyReply
         for (name, asked, list) in [("methods", "method", methods), ("headers", "headers", headers)] {
-            // An Istio or Gateway API policy may allow both `*` and credentials. Browsers take `*` literally in a
-            // request with credentials, so echo the method or headers that the preflight asked for instead.
+            // A policy imported from Istio or the Gateway API may allow `*` together with credentials. But in a request
+            // with credentials, browsers do not treat `*` as a wildcard. So list what the preflight asked for.
             let value = isImported && list == "*" ? head.joinedValues(of: "access-control-request-" + asked) : list
             if let value, !value.isEmpty { response.headers.append(("access-control-allow-" + name, value)) }
         }

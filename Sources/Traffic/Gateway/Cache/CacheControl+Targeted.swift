@@ -27,7 +27,8 @@ extension CacheControl {
             guard name.first?.isLetter == true, name.utf8.allSatisfy(ASCII.isToken),
                 isString || !argument.contains(" "), !member.hasSuffix("=")
             else { return nil }
-            // `?0` means false, so that directive is dropped. Quotes are kept, so `max-age="60"` is later read as 0.
+            // In this syntax, `?0` means false, so drop that directive. A quoted argument is a string, not a number.
+            // Keep its quotes, so that `max-age="60"` fails to parse as a number later and counts as 0.
             control.directives[String(name)] = argument == "?0" ? nil : String(argument)
         }
         return control.directives.isEmpty ? nil : control

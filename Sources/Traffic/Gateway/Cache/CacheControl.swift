@@ -17,7 +17,6 @@ struct CacheControl: Sendable {
 
     var forbidsStoring: Bool { has("no-store") || has("private") }
 
-    /// Whether a request with these directives limits the age of the response that it accepts.
     var limitsAge: Bool { has("no-cache") || has("max-age") || has("min-fresh") }
 
     /// Returns a directive's argument in seconds: nil without the directive, and 0 if the argument is not a number.

@@ -13,8 +13,9 @@ struct CacheFilter: RequestFilter {
     /// Requests with these headers bypass the cache, because only the service can evaluate them.
     private static let bypassing = ["range", "if-match", "if-unmodified-since"]
     private static let conditions: [String] = ["if-none-match", "if-modified-since"]
-    /// The maximum number of times that a request waits for another request's fetch. The first response reveals the
-    /// URL's `Vary` headers, but may be another variant. The request then waits again, for its own variant.
+    /// The maximum number of times that a request waits for another request's fetch. One wait is not always enough:
+    /// the response may turn out to `Vary` by a header in which the two requests differ, such as `Accept-Language`.
+    /// The request then waits a second time, for a fetch with the same header value.
     private static let maxWaits: Int = 2
 
     func inspect(_ request: Request) -> Verdict {
@@ -62,8 +63,9 @@ struct CacheFilter: RequestFilter {
         guard request.head.method == .get, left > .zero, waits < Self.maxWaits, !control.has("no-cache"),
             control.seconds("max-age") != 0
         else { return forward(request, lookup) }
-        // A fetch that forwards the client's own conditional headers may get a 304, which has no body to cache. So
-        // other requests must not wait for such a fetch.
+        // Other requests will wait for this one's fetch, so its response must be useful to the cache. If the client's
+        // conditional headers are forwarded, the service may send a 304 with no body to store. Fetching is safe if
+        // the client sent none, or if the stored response has `conditions` of its own, which replace the client's.
         let mayFetch =
             lookup.stored?.conditions.isEmpty == false || Self.conditions.allSatisfy { request.header($0) == nil }
         let key = lookup.key

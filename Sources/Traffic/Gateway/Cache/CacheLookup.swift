@@ -132,7 +132,8 @@ final class CacheLookup: ExchangeObserver {
     private func giveUp(isUncacheable: Bool = true) {
         releaseBody()
         if isUncacheable { cache.endFill(of: key, isReusable: false) }
-        // A `DetachedRequest` runs only to fill the cache, so end it now. Otherwise it might stream forever.
+        // A detached request has no client, and runs only to fill the cache. Nothing will be stored now, so end it.
+        // Otherwise an endless response would keep it running forever.
         guard let detached = request.downstream as? DetachedRequest else { return }
         request.loop.assumeIsolated().execute { detached.end() }
     }
@@ -155,7 +156,8 @@ final class CacheLookup: ExchangeObserver {
         for name in response.varies { response.selectors.updateValue(head.joinedValues(of: name), forKey: name) }
         cache.store(response, as: url, version: version)
         let (none, now) = (CacheControl(nil), cache.now())
-        // If the response is already stale, each waiting request would have to revalidate it, so it is not reusable.
+        // Other requests for the same `key` may be waiting for this response, so wake them. A response that is already
+        // stale is of no use to them, unless the cache may serve it while revalidating it.
         cache.endFill(
             of: key,
             isReusable: response.isFresh(for: none, now: now) || response.servesWhileRevalidating(for: none, now: now))

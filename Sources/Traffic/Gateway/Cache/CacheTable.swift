@@ -8,7 +8,6 @@ struct CacheTable: Sendable {
         var newer: String?
     }
 
-    /// The maximum number of responses for one URL.
     static let maxVariants = 8
 
     private let maxBytes: Int

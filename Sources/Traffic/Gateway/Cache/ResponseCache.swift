@@ -8,8 +8,8 @@ public final class ResponseCache: Sendable {
         var fills: CacheFills = CacheFills()
         /// The total size of the response bodies that are still being received, and are not yet in `table`.
         var arrivingBytes = 0
-        /// The number of invalidations, indexed by a hash of the URL. A response is not stored if its URL's count
-        /// changed while it was being fetched, because it may predate the write that caused the invalidation.
+        /// The number of writes to each URL, indexed by the URL's hash. If a write happens while a response is being
+        /// fetched, that response may already be outdated. So it is stored only if its URL's count has not changed.
         var writes = [Int](repeating: 0, count: ResponseCache.writeCounters)
     }
 
@@ -79,7 +79,8 @@ public final class ResponseCache: Sendable {
         withFills { $0.remove(key, expected: fill) }?.end(outcome)
     }
 
-    /// Ends any request's fetch of `key` and wakes its waiters. Unless `isReusable`, later requests skip waiting.
+    /// Ends the running fetch of `key`, whichever request started it, and wakes the requests that wait for it. If the
+    /// response was not reusable, waiting was pointless, so for a while requests for `key` go straight to the service.
     func endFill(of key: String, isReusable: Bool) {
         let now = now()
         let fill = withFills { fills in

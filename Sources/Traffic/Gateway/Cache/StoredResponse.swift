@@ -26,8 +26,8 @@ struct StoredResponse: Sendable {
     var scope = ""
     /// The fields that `Vary` names, with their values in the original request.
     var selectors: [String: String?] = [:]
-    /// Whether the response may also be served to requests with credentials (RFC 9111, section 3.5). The RFC lets
-    /// `must-revalidate` allow this. This cache does not, because personalized pages use that directive too.
+    /// Whether the response may also be served to requests with credentials. That requires `public` or `s-maxage`.
+    /// RFC 9111, section 3.5, also accepts `must-revalidate`. This cache does not, because personalized pages use it.
     private(set) var isPublic: Bool = false
     /// The cache directives in force: from a header such as `CDN-Cache-Control` if present, else from `Cache-Control`.
     private var control = CacheControl(nil)
@@ -69,7 +69,8 @@ struct StoredResponse: Sendable {
             + selectors.reduce(0) { $0 + $1.key.utf8.count + ($1.value?.utf8.count ?? 0) + 64 }
     }
 
-    /// Whether RFC 9111, section 3, allows storing. The response must state its lifetime, and must not set a cookie.
+    /// Whether the response may be cached (RFC 9111, section 3). It must state a lifetime, and must not set a cookie.
+    /// A response that is stale from the start is stored only if it can be revalidated or served stale.
     var isStorable: Bool {
         guard let lifetime, Self.statuses.contains(status), !control.forbidsStoring else { return false }
         return self["set-cookie"] == nil && !varies.contains(where: Self.unseen.contains)
@@ -96,8 +97,10 @@ struct StoredResponse: Sendable {
         mayBeStale(for: request.seconds("stale-if-error") ?? control.seconds("stale-if-error"), now: now)
     }
 
-    /// Returns whether the response expired less than `seconds` ago and may be served stale. As in nginx, `s-maxage`
-    /// does not forbid this, or it would disable the `stale-while-revalidate` that frameworks send along with it.
+    /// Returns whether the response may be served stale, and expired less than `seconds` ago.
+    ///
+    /// RFC 9111 also forbids serving stale with `s-maxage`, but this cache allows it, as nginx does. Frameworks send
+    /// `s-maxage` together with `stale-while-revalidate`, which would otherwise never take effect.
     private func mayBeStale(for seconds: Int64?, now: Int64) -> Bool {
         guard let seconds, !["no-cache", "must-revalidate", "proxy-revalidate"].contains(where: control.has) else {
             return false
@@ -134,7 +137,8 @@ struct StoredResponse: Sendable {
         return modified <= since.unixSeconds
     }
 
-    /// Returns the header fields to send to a client: only the fields of a 304 response if `isKnown`, otherwise all.
+    /// Returns the header fields to send to a client. `isKnown` means that the client already has this response and
+    /// gets a 304, which includes only a few of the fields.
     func fields(isKnown: Bool, now: Int64) -> Fields {
         fields.filter { isKnown ? Self.repeated.contains($0.name) : $0.name != CacheControl.accelExpires } + [
             ("age", String(age(at: now)))

@@ -4,7 +4,7 @@ import ApusTraffic
 struct ShadowCheck {
     /// The budget for comparing rules pairwise. Once `work` reaches it, the remaining rules are assumed reachable.
     static let maxWork: Int = 20_000_000
-    /// The amount of `work` that a full comparison of two rules costs. One call of `CheckedRule.mayOverlap` costs 1.
+    /// The cost of comparing two rules in detail, counted toward `maxWork`. A quick check for overlap costs 1.
     private static let comparisonWork: Int = 100
 
     private let policy: GatewayPolicy

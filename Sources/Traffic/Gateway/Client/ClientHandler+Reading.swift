@@ -122,7 +122,8 @@ extension ClientHandler {
         (request ?? newRequest(at: .now())).reject(fault)
     }
 
-    /// Whether the rest of the request body is short enough to be read and discarded.
+    /// Whether the rest of the request body is short enough to be read and discarded. A body announced with
+    /// `Expect: 100-continue` does not qualify, because the client may never send it.
     var restIsShort: Bool {
         switch body {
         case .none: true

@@ -13,7 +13,8 @@ extension ClientHandler: Downstream {
         let isTunnel = request.isTunnel
         guard isTunnel || !isBareTunnel else { return abort() }
         let framing = isTunnel ? .close : head.framing(forHTTP10: request.head.isHTTP10)
-        // Close after the response unless `isInStep`: unread body bytes could be mistaken for the next request.
+        // Unread bytes of this request's body could be mistaken for the next request. So keep the connection only if
+        // the body was fully read, or if the gateway itself responds (`isOwn`) and can discard the short rest.
         let isInStep = isOwn ? !state.takesRequests && restIsShort : request.isComplete
         if !isInStep || framing == .close || request.endsConnection || request.head.method == .connect {
             state.closeAfterResponse()

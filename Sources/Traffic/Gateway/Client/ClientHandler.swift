@@ -48,7 +48,8 @@ final class ClientHandler: ChannelDuplexHandler, AlarmTarget, BatchReader {
     var output: Output?
     var writer: DirectSocket?
     var responseIsChunked = false
-    /// Whether the response body is delimited by closing the connection. If so, only a TCP reset can signal truncation.
+    /// Whether the response has no length, so that closing the connection marks its end. If such a response is cut
+    /// short, the connection must be reset. After a normal close, the client would take the body for complete.
     var responseEndsWithClose: Bool = false
     var outputIsShut = false
     var unsentWatch = UnsentWatch()
@@ -149,7 +150,8 @@ final class ClientHandler: ChannelDuplexHandler, AlarmTarget, BatchReader {
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
-        // Many clients close without TLS's `close_notify`. Ignore this error, so that their data reaches the service.
+        // Many clients end a TCP tunnel without sending TLS's `close_notify`, which is reported as `uncleanShutdown`.
+        // Do not abort in that case, or the last bytes that they sent might not reach the service.
         if peer.isTCP, isBareTunnel, error as? NIOSSLError == .uncleanShutdown { return }
         abort()
     }
@@ -176,7 +178,8 @@ final class ClientHandler: ChannelDuplexHandler, AlarmTarget, BatchReader {
         }
     }
 
-    /// Whether a `ReadBatch` may read this socket directly. It is false for HTTP/2, which has its own back-pressure.
+    /// Whether the gateway may read this socket now on its fast path (`ReadBatch`), which bypasses NIO. HTTP/2
+    /// connections never use that path, because they have their own back-pressure.
     var takesInput: Bool { http2 == nil && takesMore }
 
     func requestTakesMore() {

@@ -1,7 +1,6 @@
 import ApusHTTP
 import NIOCore
 
-/// The known properties of a client's connection.
 final class Peer {
     /// The client's IP address, taken from the PROXY protocol if that is used.
     var address = "unknown"

@@ -44,13 +44,11 @@ struct ClientState: Hashable {
     private(set) var phase = Phase.idle
     /// When `timerFired` must be called; nil if there is no timeout.
     private(set) var deadline: NIODeadline?
-    /// Whether the connection closes after the current exchange.
     private(set) var closesAfter = false
     var limits: Limits
     /// The time at which the response was written, and the phase became `discarding` or `lingering`.
     private var respondedAt: NIODeadline = .distantPast
 
-    /// Creates the state of a new connection, whose first request must arrive within the header timeout.
     init(limits: Limits, at now: NIODeadline) {
         self.limits = limits
         deadline = now + limits.header
@@ -124,7 +122,8 @@ struct ClientState: Hashable {
         }
     }
 
-    /// Extends the deadline while the client is sending. Some clients read the response only after sending everything.
+    /// Postpones closing when input arrives after the response was written. Some clients read the response only after
+    /// sending their whole request. Closing earlier would give them a broken pipe instead of the response.
     mutating func clientStillSends(at now: NIODeadline) {
         guard phase == .discarding || phase == .lingering, let deadline else { return }
         self.deadline = max(deadline, LingeringClose.deadline(afterInputAt: now, respondedAt: respondedAt))

@@ -72,7 +72,8 @@ final class HTTP2ClientStream: Downstream {
     }
 
     /// Returns whether the client is still reading the queued response, however slowly. If the stream's flow-control
-    /// window is open, the stream only waits behind other streams. Progress on any stream then counts as reading.
+    /// window is used up, only this stream's queue shows progress. Otherwise the stream is just waiting behind other
+    /// streams, so any bytes that the connection sends count as progress.
     private func outputMoves(at now: NIODeadline) -> Bool {
         guard request == nil || !isWritable else { return false }
         let limit = request?.stallTimeout ?? restTimeout ?? connection.worker.timeouts.stall
@@ -113,7 +114,8 @@ final class HTTP2ClientStream: Downstream {
         connection.willSend()
         guard connection.http2.sendData(chunk, on: id) == .full else { return }
         isWritable = false
-        // Record the current position in `unsentWatch`. Without it, the first check would always report progress.
+        // A timer later checks whether the client is reading, by comparing the output position with the previous
+        // sample. Take a first sample now, or that check would report progress even if the client had read nothing.
         _ = outputMoves(at: .now())
         connection.worker.noteBuffered(connection.channel, plus: connection.http2.queuedBytes)
     }

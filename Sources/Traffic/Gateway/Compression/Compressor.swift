@@ -19,7 +19,6 @@ final class Compressor: ExchangeObserver {
     private let settings: ResponseCompression
     private let acceptEncoding: String?
     private var encoder: GzipEncoder?
-    /// The remaining body bytes, if the length is known.
     private var bytesLeft: Int?
 
     init(_ settings: ResponseCompression, acceptEncoding: String?) {
@@ -28,11 +27,12 @@ final class Compressor: ExchangeObserver {
     }
 
     func responseBegan(_ response: inout Response) {
-        // A 304 has no content type for `isCovered` to check, so always handle it. Its `Vary` replaces the one that the
-        // client has cached, and must therefore list `Accept-Encoding` too.
+        // A 304 has no content type for `isCovered` to check, but its `Vary` header may still need the edit below.
         guard response.status == 304 || isCovered(response) else { return }
         var edits = HeadEdits()
         let varies = CacheControl.elements(of: response.header("vary")?.lowercased())
+        // A 304's `Vary` replaces the one that the client has cached, so it must list `Accept-Encoding` too. If a 304
+        // has no `Vary`, add none, so that the cached one stays.
         if !varies.contains("accept-encoding"), !varies.contains("*"), response.status != 304 || !varies.isEmpty {
             edits.add = [("vary", "Accept-Encoding")]
         }

@@ -11,7 +11,6 @@ struct Response {
 
     var status: Int { head.status }
 
-    /// The size of the body in bytes; nil if it is not known in advance.
     var length: Int? {
         switch head.body {
         case .none: 0

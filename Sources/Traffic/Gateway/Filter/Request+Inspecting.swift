@@ -10,7 +10,6 @@ extension Request {
     var path: String { head.path.count == 0 ? "/" : head.text(head.path) }
     var authority: String? { (head.authority ?? head.host).map(head.text) }
 
-    /// The query, without the question mark.
     var query: String? {
         head.path.end < head.target.end ? head.text(Span(Int(head.path.end) + 1, Int(head.target.end))) : nil
     }
@@ -48,8 +47,8 @@ extension Request {
         }
     }
 
-    /// Whether the `X-Forwarded-*` headers in `head` can be trusted and forwarded. This is always true once the head
-    /// has been edited (`received` is not nil), because `edit` removes these headers if the peer is untrusted.
+    /// Whether the `X-Forwarded-*` headers in `head` can be trusted and forwarded. The first `edit` removes those of an
+    /// untrusted peer, and sets `received`. So if `received` is set, any such headers that remain can be trusted.
     var trustsForwarded: Bool { received != nil || isFromTrustedProxy }
 
     private func rewritten(by edits: HeadEdits) -> ByteBuffer {

@@ -45,7 +45,8 @@ final class CertificateMonitor {
         if hasArrived { try await gateway.update(routing: nil, settings: nil) }
     }
 
-    /// Reloads changed TLS files, and returns whether the gateway must apply its configuration again.
+    /// Reloads changed certificates. Returns true if the gateway must also apply its configuration again: a closed
+    /// listener can now open, a listener's failed TLS setup now succeeds, or an upstream TLS file has changed.
     private static func reload(_ current: Gateway.Configuration, logger: Logger) -> Bool {
         for setup in current.setups { setup.tls?.reloadCertificates() }
         return current.closed.contains { $0.canOpen(under: current.routing.policy) }

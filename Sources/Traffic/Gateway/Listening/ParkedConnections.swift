@@ -112,8 +112,8 @@ final class ParkedConnections {
         forget(socket)
         var byte: UInt8 = 0
         let count = recv(socket, &byte, 1, CInt(MSG_PEEK))
-        // Close the socket on EOF or an error. EAGAIN only means that the event was stale: it belonged to an earlier
-        // socket with the same descriptor number.
+        // The socket was reported as readable. Close it on EOF or an error, but not on EAGAIN (no data yet). EAGAIN
+        // means that the report was meant for an earlier socket with the same descriptor number.
         guard count > 0 || count < 0 && errno == EAGAIN else {
             release(socket)
             return worker.core.connectionClosed(of: peer)

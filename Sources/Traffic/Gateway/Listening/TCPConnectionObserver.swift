@@ -14,7 +14,6 @@ final class TCPConnectionObserver: ExchangeObserver {
         result = forwarding == nil ? "unrouted" : "failed"
     }
 
-    /// Chooses the destination of a TCP connection, and counts the connection as opened.
     static func route(_ request: Request) -> Router.Decision {
         let forwarding = request.peer.tcpTarget.take()?.choose(for: request)
         let observer = TCPConnectionObserver(request, to: forwarding)

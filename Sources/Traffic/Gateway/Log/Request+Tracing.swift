@@ -16,7 +16,8 @@ extension Request {
     /// Ends the request's span, and returns it if it is recorded.
     func endSpan(took: TimeAmount) -> TraceContext? {
         guard TelemetryRecorder.isOn, let forwarding, var span = (exchange?.newTrace ?? makeSpan())?.context,
-            // Skip a stream that is neither sampled nor failed. Otherwise its long duration would get it kept as slow.
+            // A span is kept if it is sampled, failed or slow. A stream is long-lived and would count as slow, so
+            // record it only if it is sampled or has failed.
             !isStream || span.isSampled || callStatus >= 500
         else { return nil }
         span.origin = worker.core.origin

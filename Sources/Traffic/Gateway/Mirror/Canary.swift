@@ -70,7 +70,6 @@ final class Canary: Sendable {
     }
 }
 
-/// Reports the responses of the stable or the canary version to the `Canary`.
 struct CanaryFilter: RequestFilter {
     let canary: Canary
     let isStable: Bool

@@ -24,7 +24,6 @@ final class CanaryStorage: Sendable {
 
     func wake() { wakeups.continuation.yield() }
 
-    /// Synchronizes whenever a canary's state changes, and at every `pollInterval`, until the task is cancelled.
     func run(for gateway: Gateway) async {
         await withDiscardingTaskGroup { group in
             group.addTask {
@@ -74,9 +73,9 @@ final class CanaryStorage: Sendable {
                 if own.supersedes(stored) { try await write(JSONCoding.encode(own)) }
             } catch {
                 failure = "\(canary.id): \(error)"
-                // After a failed read, give the canary no traffic yet: the stored state may say that it was stopped.
-                // "Permission denied" is the exception, because this gateway cannot have saved any state in a store
-                // that it may not use.
+                // The stored state may say that the canary was stopped. So a failed read clears `isRead`, and a canary
+                // that is not loaded yet stays without traffic. "Permission denied" does not count as a failed read: a
+                // gateway without access to the store cannot have saved any state there.
                 if !hasRead, (error as? CoordinationError)?.code.rawValue != "permission denied" { isRead = false }
             }
         }

@@ -30,7 +30,6 @@ final class MirrorFilter: RequestFilter {
         forwarding.retries.resendsAfterIdleClose = true
     }
 
-    /// Returns whether this filter mirrors the requests of the destination with this index.
     func covers(_ destination: Int) -> Bool { record.rule.destination ?? destination == destination }
 
     func inspect(_ request: Request) -> Verdict {
@@ -48,8 +47,8 @@ final class MirrorFilter: RequestFilter {
 private final class MirroredExchange: ExchangeObserver {
     private let filter: MirrorFilter
     private let request: Request
-    /// The request's head as edited so far, and as received (nil if not edited). Both are saved when this filter runs,
-    /// because later filters may add credentials that are meant only for the real destination.
+    /// The request's head at the time this filter ran, and the client's original head (nil if nothing had edited it).
+    /// The copy is sent later, when other filters may have added credentials that only the real destination may see.
     private let heads: (current: RequestHead, received: RequestHead?)
     private let title: String
     private var body: ByteBuffer? = ByteBuffer()

@@ -33,7 +33,6 @@ public struct PartitionKeySource: Sendable, Hashable, CustomStringConvertible {
         return key?.isEmpty == false ? key : nil
     }
 
-    /// Returns the subject of the JWT in an `Authorization` header.
     private static func subject(of field: String) -> String? {
         let parts: [ArraySlice<UInt8>] = Array(field.utf8).split(separator: UInt8(ascii: "."), maxSplits: 2)
         guard parts.count == 3, let claims = Base64.url.decode(parts[1]) else { return nil }

@@ -9,15 +9,15 @@ final class Forwarding {
     /// The connections to the service; nil if a filter responds instead.
     let pool: UpstreamPool?
     let metrics: RouteMetrics
-    /// The service's name for a sidecar's metrics. A suffix that names a subset of instances, as in `/v1`, is removed.
+    /// The destination service's name in a sidecar's metrics for outbound calls. A subset suffix like `/v1` is omitted.
     var peer: String
     var filters: [any RequestFilter] = []
     /// The time limit for the response to begin. If it is nil, `streamIdleTimeout` applies.
     var timeout: TimeAmount?
     var limits: RouteLimits.Resolved
     var retries = RetryPlan()
-    /// Whether the route's service is missing from configuration files that define other services of its namespace. If
-    /// such a service has no endpoints, requests get 500 instead of 503.
+    /// Whether the route's service probably does not exist. The configuration files define other services in its
+    /// namespace, but not this one. If it also has no endpoints, requests get 500 instead of 503.
     var isUndefined: Bool = false
     var cors: CORSPolicy?
     var partitionKey: PartitionKeySource?

@@ -25,7 +25,8 @@ final class Request {
     /// The access filters of other routes, which run before the filters of the request's own route. They are needed if
     /// a service could interpret the request as matching those routes, for example because its path is ambiguous.
     var otherGuards: [any RequestFilter] = []
-    /// Builds the `GatewayRulesHeader`, which lists hidden and protected paths for the service; nil in a sidecar.
+    /// Builds a header that tells the service which paths the gateway hides or protects; nil in a sidecar. The service
+    /// needs it to check calls that reach a method without using its REST path, for example over gRPC.
     var exposure: RouteExposure?
     /// The OAuth scopes of the token or API key with which the request was authenticated.
     var scopes: [String] = []
@@ -37,7 +38,6 @@ final class Request {
     var routingKey: Bytes?
     /// Extra time for filters beyond `worker.timeouts.stall`, such as for an injected delay or external authorization.
     var injectedDelay = TimeAmount.zero
-    /// The CORS policy for the response; nil if the gateway adds no CORS headers.
     private(set) var cors: CORSPolicy?
     private(set) var forwarding: Forwarding?
     private(set) var isGRPC = false
@@ -47,8 +47,10 @@ final class Request {
     var downstream: (any Downstream)?
     var exchange: Exchange?
     var observers: [any ExchangeObserver] = []
-    /// The number of observers, at the end of `observers`, that no longer see the response. Observers see it from last
-    /// to first, and one that replaces it drops out with all those after it. In a tunnel, all observers drop out.
+    /// The number of observers at the end of `observers` that must be skipped for the rest of the response.
+    ///
+    /// A response passes through `observers` from last to first. If one replaces the response, only those before it in
+    /// the array see the replacement. In a tunnel, all observers are skipped.
     var passedObservers = 0
     var replacement: LocalReply?
     /// The status of the response; 0 until the response has begun.
@@ -204,7 +206,8 @@ final class Request {
         if let exchange { exchange.timerFired(at: now) } else { respond(.undecided) }
     }
 
-    /// Cancels the upstream exchange, unless an observer still needs the response.
+    /// Ends the request after its client has disconnected. The request continues (detached) if one of its `observers`
+    /// still needs the response, such as a cache fill that other requests are waiting for.
     func clientLeft() {
         guard downstream != nil, !continuesDetached() else { return }
         exchange?.abandon()

@@ -20,8 +20,9 @@ extension Request {
             guard peer.listener == GatewayPolicy.adminListener else { return nil }
             checksHost = true
         case nil:
-            // A gateway's routes are normally public, so other sites may call them. Check only writes and upgrades from
-            // a browser on this machine, because such a browser can also reach a gateway that is not public.
+            // A gateway's routes are normally public, so other sites may call them. But a gateway may listen only on
+            // localhost, and a malicious page could still reach it through a browser on this machine. So check the
+            // writes and upgrades that come directly from such a browser.
             let changes = head.wantsUpgrade || !isRead && head.method != .options
             guard changes, head.withValue(of: "origin", { $0 != nil }), isDirect else { return nil }
             checksHost = worker.router?.namesHost(of: self) != true
@@ -37,8 +38,9 @@ extension Request {
             authority: authority ?? "", isRead: isRead,
             checksHost: checksHost && !peer.isTLS && peer.loopbackPort != nil, header: header)
         guard let rejection else { return nil }
-        // Allow a request that a trusted proxy forwarded: it may look cross-site only because the proxy changed `Host`.
-        // A page on another site cannot fake this, as sending `X-Forwarded-*` needs a CORS preflight.
+        // A request looks cross-site if its `Origin` does not match its `Host`. A proxy that rewrites `Host` causes
+        // such a mismatch too, so allow requests that a trusted proxy forwarded. A page on another site cannot pose as
+        // a proxy, because browsers let it send `X-Forwarded-*` headers only after a successful CORS preflight.
         if rejection == .crossSite, forwarding != nil, isFromTrustedProxy, forwarded != nil { return nil }
         if rejection == .crossSite, let cors = forwarding?.cors,
             head.withValue(of: "origin", { $0.map(cors.allows) }) == true

@@ -45,7 +45,6 @@ extension Request {
         downstream.sendEnd(trailers)
     }
 
-    /// Aborts a response that cannot be completed.
     func truncate(_ code: HTTP2ErrorCode) {
         guard let downstream else { return }
         if status == 0 { status = 502 }

@@ -63,8 +63,9 @@ extension RouteTable {
                 paths($0)
             }
         }
-        // Some servers strip `;parameters`, so the stripped path was checked too, and normally must match a route. That
-        // is not required if the rule's own path contains `;`: a rule for `/a;v=1` needs no route for `/a`.
+        // `isUnrouted` means that some reading of the request matches no route, which normally rejects the request. One
+        // reading strips `;parameters`, as some servers do. That would block a rule for `/a;v=1` unless `/a` had a
+        // route too. So make an exception if the rule's own path contains `;`.
         if isUnrouted, own.match.path.bytes.contains(UInt8(ascii: ";")), overrides.isEmpty { isUnrouted = false }
         guard !isUnrouted, !others.contains(where: { guards[$0].rejectsAll }) else {
             return .reply(.forbiddenReading, route: own.route)
@@ -72,9 +73,9 @@ extension RouteTable {
         return others.isEmpty ? resolution : .ambiguous(rule: index, routes: others)
     }
 
-    /// Returns the rules that the request would match after the rule `own` has rewritten its path. Only rules for the
-    /// same service that have no rewrite themselves count. A rule is left out if it matches `/`, or if it matches the
-    /// rewrite's configured target, since that access is intended.
+    /// Returns the protected rules that match the path after the rule `own` has rewritten it. A rewrite must not let a
+    /// client bypass their access checks. Only rules for the same service that have no rewrite themselves count. Rules
+    /// that match `/` or the rewrite's configured target are left out, since that access is intended.
     private func rulesReached(byRewriting head: RequestHead, _ view: RequestView, of own: RuleTable.Rule) -> [Int] {
         guard let guardedRules, case let rewrites = traffic[own.route].pathRewrites, !rewrites.isEmpty else {
             return []

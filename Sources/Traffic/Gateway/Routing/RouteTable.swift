@@ -44,8 +44,8 @@ final class RouteTable: Sendable {
         defaultCORS = settings.cors
     }
 
-    /// Returns what a route's condition on `header` tests if the peer is not a trusted proxy and could forge the
-    /// header. For example, a condition on `X-Forwarded-Proto` tests the connection's real scheme instead.
+    /// Returns what routes match on in place of `header` when the peer is not a trusted proxy. Such a peer could forge
+    /// proxy headers. So a route that tests `X-Forwarded-Proto`, for example, tests the connection's real scheme.
     private static func asForwarded(_ header: String) -> RequestCondition.Subject {
         switch FieldKind(header) {
         case .forwardedProto: .scheme

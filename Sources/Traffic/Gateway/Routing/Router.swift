@@ -5,7 +5,6 @@ import ApusTraffic
 final class Router {
     enum Decision {
         case forward(Forwarding)
-        /// The gateway sends this reply itself, with the headers of the CORS policy `cors`.
         indirect case reply(LocalReply, cors: CORSPolicy?)
         /// A response that is computed off the event loop, such as `/readyz` or `/metrics`.
         case later(@Sendable () async -> LocalReply)
@@ -93,7 +92,8 @@ final class Router {
             return forward(request, by: rule, of: table, on: listener)
         case .rejected(let fault): throw fault
         case .reply(let response, let route):
-            // If the host has routes only for other ports, a sidecar forwards the request as if the host had no routes.
+            // No route forwards this request. In a sidecar, the host's routes may all be for other ports. They do not
+            // apply then, so use `outbound`, which handles destinations that have no configured route.
             if let outbound, peer.role != nil,
                 !table.hasPort(of: request.head, isTLS: request.isSecure, to: peer.destination)
             {

@@ -12,8 +12,9 @@ struct RoutingPath {
 
     /// The path as nginx matches it: decoded, with slashes merged and dot segments resolved.
     let bytes: [UInt8]
-    /// Two decoded forms of the path with slashes not merged, for routes that contain `//` or `%2F`. `%2F` becomes `/`
-    /// in the first form and `escapedSlash` in the second. The array is empty if the path has `.` or `..` segments.
+    /// The decoded path with repeated slashes kept, so that a route that contains `//` or `%2F` can still match.
+    /// There are two versions: the first has `/` for each `%2F`, and the second has `escapedSlash`.
+    /// The array is empty if the path has a `.` or `..` segment.
     let literal: [[UInt8]]
     /// Whether servers may split the path differently, because it has `%2F`, `//`, `..`, a backslash or the like.
     let isIrregular: Bool
@@ -50,7 +51,8 @@ struct RoutingPath {
         Self.merged(Self.matchable(reading)) == Self.merged(Self.withSlashes(bytes))
     }
 
-    /// Returns the path to rewrite: the path as it was sent if `match` accepts it, and otherwise the normalized path.
+    /// Returns the form of `path` that a rewrite or redirect should start from. This is normally `path` itself. But a
+    /// route may match only after normalization, as `/a/b` does for `/a//b`. Then the normalized path is returned.
     static func source(forRewriting path: String, matchedBy match: TextMatch) -> String {
         guard let routed = Array(path.utf8).withUnsafeBytes({ try? RoutingPath($0) }),
             !routed.literal.contains(where: { $0.withUnsafeBytes(match.matches) })
@@ -109,7 +111,6 @@ struct RoutingPath {
 }
 
 extension PathRewrite {
-    /// Rewrites the client's path as it was sent, or its normalized form if `match` accepts only that form.
     func apply(toSent path: String, matchedBy match: TextMatch) -> String? {
         apply(to: RoutingPath.source(forRewriting: path, matchedBy: match), matchedBy: match)
     }

@@ -13,7 +13,6 @@ extension ClientHandler {
     /// The Linux socket option `SO_ORIGINAL_DST`, which returns a connection's destination before it was redirected.
     private static let originalDestinationOption: CInt = 80
 
-    /// Adds mutual TLS to the pipeline of an inbound connection.
     func acceptMutualTLS(on channel: any Channel) throws {
         guard peer.role == .inbound || peer.role == .inboundTCP else { return }
         peer.mutual = try worker.settings.mutualTLS?.accept(channel)
@@ -51,7 +50,8 @@ extension ClientHandler {
         process()
     }
 
-    /// Accepts a CONNECT to an HTTP service without opening a tunnel, so that later requests are routed individually.
+    /// Handles a CONNECT whose destination is known to speak HTTP. A tunnel would hide the client's later requests from
+    /// the sidecar. So this responds with 200 but opens no tunnel, and each later request is routed individually.
     /// - Returns: whether `request` was such a CONNECT. If so, the connection's state is reset as if it were new.
     func takesOver(_ request: Request, at now: NIODeadline) -> Bool {
         guard peer.role == .proxy, peer.destination == nil, !state.closesAfter, let authority = request.authority,

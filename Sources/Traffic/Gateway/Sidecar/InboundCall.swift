@@ -11,8 +11,8 @@ package struct InboundCall: Sendable {
     package let destinationAddress: String
     /// Whether the call is an HTTP request. A TCP connection has no method, host, path or headers.
     package let isHTTP: Bool
-    /// Receives the result of an asynchronous (`.later`) authorization, including any custom denial response or changes
-    /// to the response headers. The authorizer writes it, and `InboundFilter` reads it.
+    /// The place where an asynchronous authorization check stores its full result. The gateway reads it afterwards, to
+    /// send a custom denial response or to change the response headers.
     package let verdict: Locked<MeshVerdict?>
     private let head: RequestHead
 
@@ -39,10 +39,10 @@ package enum InboundVerdict: Sendable {
     case later(@Sendable () async -> InboundVerdict)
 }
 
-/// Applies the sidecar's inbound policy to each request.
 final class InboundFilter: RequestFilter {
     private let admit: @Sendable (InboundCall) -> InboundVerdict
-    /// The storage for `InboundCall.verdict`, shared to save allocations. It is replaced after each `.later` verdict.
+    /// An empty box for the result of an asynchronous (`.later`) check. Most calls are decided immediately and never
+    /// write to it, so they share it to save an allocation. A `.later` call keeps the box, and a new one is made.
     private var spare: Locked<MeshVerdict?> = Locked(nil)
 
     init(admit: @escaping @Sendable (InboundCall) -> InboundVerdict) { self.admit = admit }

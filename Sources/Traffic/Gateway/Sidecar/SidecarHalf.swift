@@ -48,7 +48,8 @@ package enum SidecarRole: Hashable, Sendable {
     /// the ports in `httpPorts` are treated as HTTP, and all others as raw TCP.
     case redirected(httpPorts: Set<Int>)
 
-    /// The gateway handles a raw TCP connection as if it began with a CONNECT request to this placeholder address.
+    /// A placeholder address for raw TCP connections, which have no HTTP request to route by. The gateway makes up a
+    /// CONNECT request to this address, and then handles the connection like any other HTTP tunnel.
     static let tunnelAuthority = "sidecar:1"
 }
 

@@ -51,7 +51,6 @@ final class SidecarMetrics {
 }
 
 extension Request {
-    /// The HTTP status of the response, except that a non-zero `grpc-status` is mapped to a 4xx or 5xx status.
     var callStatus: Int {
         switch grpcStatus {
         case nil, 0: status

@@ -63,7 +63,6 @@ final class Endpoint {
         idle.append(connection)
     }
 
-    /// Removes an idle connection that the instance has closed.
     func forget(_ connection: UpstreamHandler) {
         idle.removeAll { $0 === connection }
     }

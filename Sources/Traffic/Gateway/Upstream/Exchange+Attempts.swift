@@ -56,7 +56,8 @@ extension Exchange {
     }
 
     func streamReset(_ code: HTTP2ErrorCode) {
-        // A gRPC client derives the call's status from the reset code, so forward the reset if no retry is possible.
+        // A reset is normally handled as a lost connection, which may lead to a retry. But if a gRPC call cannot be
+        // retried, forward the reset to the client, which derives the call's status from `code`.
         guard request.isGRPC, state.phase == .responding || !state.mayRetryElsewhere || !state.retriesResets else {
             return upstreamLost(.closedBeforeResponse)
         }

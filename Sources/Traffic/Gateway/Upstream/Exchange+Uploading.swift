@@ -24,8 +24,9 @@ extension Exchange {
         restartInstanceTimeouts(at: now)
     }
 
-    /// Restarts the timeout of the side that is only waiting for the other. That is the client if the instance is not
-    /// reading, and otherwise the instance. Returns true if an upload is in progress and no deadline is now overdue.
+    /// Restarts the timeout of the side that is not to blame for a stalled upload. If the instance is not reading
+    /// (`holdsRequest`), the client cannot send, so the client's timeout restarts. Otherwise the instance's timeouts
+    /// restart. Returns true if an upload is in progress and no deadline is now overdue.
     func excusesWaitingSide(at now: NIODeadline) -> Bool {
         guard isUploading else { return false }
         if holdsRequest { bodyDue = now + forwarding.limits.body } else { restartInstanceTimeouts(at: now) }

@@ -11,7 +11,8 @@ final class Exchange {
     let forwarding: Forwarding
     let pool: UpstreamPool
     private(set) var usesHTTP2: Bool
-    /// The gateway's trace span, shared by all attempts; nil if telemetry is off and the request has a `traceparent`.
+    /// The gateway's trace span, shared by all attempts. It is nil if the client sent its own trace (`traceparent`)
+    /// while telemetry is off, because the gateway then only passes that trace on.
     let newTrace: NewTrace?
     /// Whether the route's timeout applies. If false, the client asked for a shorter timeout, whose expiry does not
     /// count as a failure of the instance.
@@ -99,14 +100,14 @@ final class Exchange {
     }
 
     private func facts(at now: NIODeadline) -> ForwardedFacts {
-        // Do not add `apus-timeout-ms` to a gRPC call. The client's own `grpc-timeout` header covers the whole call.
+        // Services are told the `timeLeft` in a header. A gRPC call needs none, as it has the client's `grpc-timeout`.
         let hasDeadline = !request.isGRPC && (!deadlineIsOurs || forwarding.timeout != nil && !isLongUpload)
         return ForwardedFacts(
             clientAddress: request.peer.address, via: worker.settings.via, trustsForwarded: request.trustsForwarded,
             instanceAuthority: request.head.host == nil ? endpoint?.authority ?? "" : "",
             timeLeft: hasDeadline ? max(1, (min(deadline, attemptDue) - now).nanoseconds / 1_000_000) : nil,
-            // Send the gateway's span only while telemetry is recorded. With recording off, the span is marked as "not
-            // sampled", which would stop the services from recording the trace as well.
+            // Services follow the sampling decision in `traceparent`. With telemetry off, `newTrace` says "not
+            // sampled". Leave it out then, so that the services can still choose to sample the trace.
             traceparent: TelemetryRecorder.isOn ? newTrace : nil, isTLS: request.isSecure, isHTTP2: request.isHTTP2,
             certificate: request.peer.certificate,
             identity: request.peer.mutual == nil
@@ -128,7 +129,8 @@ final class Exchange {
         state.requestCompleted()
         uploadProgressed()
         bodyDue = .distantFuture
-        // A client that half-closed its tunnel may be gone, so use `stallTimeout` instead of the long idle timeout.
+        // In a tunnel, the end of the body means that the client has closed its sending side. It may be gone entirely,
+        // so wait only for the `stall` limit from now on, not for the tunnel's long idle timeout.
         if request.isTunnel, !request.peer.isTCP { expectProgress(within: forwarding.limits.stall, at: .now()) }
         upstream?.sendEnd(request.trailers)
     }
@@ -167,7 +169,8 @@ final class Exchange {
         replay = nil
         (bodyDue, attemptDue) = (.distantFuture, .distantFuture)
         let isStream = head.status == 101 || request.isStream
-        // Switch `timeout` to the idle timeout of the response body. A TCP route has used its idle timeout all along.
+        // The head has arrived, so from now on `timeout` limits the pauses in the response body. On a TCP route,
+        // `timeout` is already an idle timeout, so it stays the same.
         let limit = request.peer.isTCP ? timeout : isStream ? forwarding.limits.streamIdle : forwarding.limits.stall
         expectProgress(within: limit, at: now)
         if !request.responseBegan(head, isOwn: false), head.body != .none { responseEnded(nil, keep: nil) }

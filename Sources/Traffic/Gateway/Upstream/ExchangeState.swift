@@ -68,7 +68,8 @@ struct ExchangeState: Hashable {
     var retriesResets = true
     /// Whether the attempt uses HTTP/2, where the instance can reject a request unprocessed with REFUSED_STREAM.
     var mayBeRefused = false
-    /// Whether a resend is exempt from `maxAttempts` if it follows REFUSED_STREAM or the close of a reused connection.
+    /// Whether resends are exempt from `maxAttempts`. A resend is a retry on the same instance, after that instance has
+    /// closed a reused connection or sent REFUSED_STREAM.
     var resendsForFree: Bool = false
     private var wasRefused = false
     /// Whether a new connection is being made in place of one that the instance has closed.
@@ -125,7 +126,8 @@ struct ExchangeState: Hashable {
             phase = .finished
             return .truncate
         case (.connecting, _):
-            // The instance closed a pooled connection, and reconnecting failed too. Count both as one failed attempt.
+            // If `isReconnecting`, the instance closed a pooled connection, and now the new one has failed too. That
+            // used two attempts on one unreachable instance, so give one back. A free resend has done so already.
             if isReconnecting, !resendsForFree, attempts > 1 { attempts -= 1 }
             isReconnecting = false
             guard attempts < maxAttempts, retriesConnects else { return noInstanceAvailable() }

@@ -16,11 +16,9 @@ final class UpstreamHandler: ChannelDuplexHandler, UpstreamLink, BatchWriter, Ba
         case closed
     }
 
-    /// The maximum number of interim (1xx) responses before the final one.
     static let maxInterim = 16
 
     let endpoint: Endpoint
-    /// When the connection was last returned to the pool.
     var idleSince = NIODeadline.uptimeNanoseconds(0)
     private(set) var requests = 0
     private(set) var isWritable = true
@@ -122,7 +120,7 @@ final class UpstreamHandler: ChannelDuplexHandler, UpstreamLink, BatchWriter, Ba
         pool.connectionClosed()
     }
 
-    /// Closes once the client's last bytes have reached a slow instance, or after the stall timeout.
+    /// Closes the connection after the pending writes. If they take longer than the `stall` timeout, closes it anyway.
     private func closeAfterWrites() {
         guard let context else { return }
         let channel = context.channel
@@ -229,7 +227,8 @@ final class UpstreamHandler: ChannelDuplexHandler, UpstreamLink, BatchWriter, Ba
         let isStrict = !repair.hasBareLineFeed && parseHead(bytes)
         guard isStrict || repair.rewrite(bytes).map(parseHead) == true else { return failExchange() }
         scanner = HeadScanner()
-        // Accept a 101 only after the whole request is sent, or the rest of the body could pass as the new protocol.
+        // Status 101 switches the connection to another protocol, such as WebSocket. Accept it only if the whole
+        // request has been sent. Otherwise the instance could read the rest of the body as data of the new protocol.
         if head.status == 101, let exchange, exchange.state.requestComplete,
             exchange.request.head.acceptsSwitch(by: head)
         {

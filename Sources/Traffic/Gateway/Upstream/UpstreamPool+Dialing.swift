@@ -65,8 +65,8 @@ extension UpstreamPool {
         }
     }
 
-    /// Waits for the first DNS lookup of the endpoint's host, and connects to the first address. It polls instead of
-    /// using a callback, because a lookup cannot be cancelled and might finish after the event loop has shut down.
+    /// Polls until the endpoint's host name is resolved, and then connects to its first address. A DNS lookup cannot be
+    /// cancelled. If it reported its result by a callback, that could arrive after the event loop has shut down.
     private func dial(
         _ endpoint: Endpoint, afterLookupUntil deadline: NIODeadline, offersHTTP2: Bool,
         done: @escaping ((any Channel)?) -> Void

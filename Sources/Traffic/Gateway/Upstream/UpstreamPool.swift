@@ -33,7 +33,8 @@ final class UpstreamPool {
     convenience init(_ plan: UpstreamCluster, worker: Worker, seed: UInt64) {
         self.init(plan, worker: worker, seed: seed, partitions: PartitionPools(plan, worker: worker)) {
             [registered = worker.core.instances] _ in
-            // Skip partition owners, which belong in `partitions`. One can register before `partitions` has noticed it.
+            // An instance that owns a partition belongs in that partition's pool, so leave it out of this one.
+            // `partitions` is refreshed only periodically, so this pool may still be in use when an owner registers.
             plan.instances { registered($0).filter { $0.partition == nil } }
         }
     }
@@ -70,8 +71,8 @@ final class UpstreamPool {
         if !exchange.needsNewConnection, let kept = endpoint.takeIdle(notIdleSince: now - age) {
             return exchange.attach(kept, kept: true, at: now)
         }
-        // At the connection limit, close an idle connection to make room. This does not jump the `pending` queue,
-        // because `servePending` serves that queue as soon as a connection becomes idle.
+        // At the connection limit, close an idle connection to make room. No request in `pending` is waiting for that
+        // connection: a waiting request would have taken it as soon as it became idle.
         if !hasRoom { set.endpoints.first { $0.hasIdle }?.closeOldest() }
         if hasRoom { return connect(exchange, to: endpoint) }
         guard pending.count < plan.limits.maxPendingRequests ?? Self.maxPending else { return exchange.overflowed() }

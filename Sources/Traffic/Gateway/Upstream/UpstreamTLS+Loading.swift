@@ -5,7 +5,6 @@ import NIOSSL
 @_exported public import struct ApusTraffic.UpstreamTLS
 
 extension UpstreamTLS {
-    /// One TLS context for each protocol that ALPN can offer.
     struct Contexts: Sendable {
         let http1, http2: NIOSSLContext
     }

@@ -109,8 +109,8 @@ final class DirectSocket: ChannelOutboundHandler, BatchWriter {
     ///
     /// - Returns: whether there is something to `deliver`.
     func receive() -> Bool {
-        // `awaitsDelivery` prevents a second read from overwriting `input`. epoll can report one descriptor twice, if
-        // an earlier socket with the same number is still registered because a duplicate of it is open.
+        // epoll can report the same descriptor number twice in one batch: once for this socket, and once for a closed
+        // socket that a duplicate keeps registered. Check `awaitsDelivery`, or a second read would overwrite `input`.
         guard !awaitsDelivery, channel.isActive, reader?.takesInput == true else { return false }
         let size = mayHaveMoreInput ? min(2 * input.capacity, Self.inputBytes.upperBound) : input.capacity
         input.moveWriterIndex(to: 0)

@@ -51,7 +51,6 @@ struct HeadWriter: ~Copyable {
         rest.withUTF8 { writeLine(start, UnsafeRawBufferPointer($0)) }
     }
 
-    /// Moves the collected bytes to the underlying buffer, and calls `body` with that buffer.
     mutating func withBuffer(_ body: (inout ByteBuffer) -> Void) {
         spill()
         body(&buffer.pointee)

@@ -1,9 +1,10 @@
 import ApusObservability
 import ApusPrimitives
 
-/// The IDs of the span that the gateway creates for a request. The span is sent to services only if telemetry is on. If
-/// telemetry is off, only a request without `traceparent` gets a span, whose trace ID links an error response to its
-/// log line.
+/// The IDs of the span that the gateway creates for a request.
+///
+/// With telemetry on, the IDs are sent to the service in `traceparent`. With telemetry off, they are not sent, but a
+/// request that arrives without `traceparent` still gets them. The trace ID links an error response to its log line.
 struct NewTrace {
     private let high, low, span: UInt64
     /// The parent span's ID; 0 for none.

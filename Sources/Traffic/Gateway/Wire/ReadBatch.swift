@@ -54,8 +54,8 @@
 
         /// Reads the sockets that have new input, without waiting, and passes that input to their pipelines.
         ///
-        /// - Returns: the number of sockets that had input. If any socket may have more to read, it returns 0 instead,
-        ///   so that the caller yields to NIO's selector, which reads the rest.
+        /// - Returns: the number of sockets that had input, or 0 to make the caller stop calling `read`. It is also 0
+        ///   if a socket filled its buffer and may have more input. NIO's selector then runs and reads the rest.
         func read() -> Int {
             for index in 0..<max(0, Int(epoll_wait(epoll, events, CInt(Self.maxSockets), 0))) {
                 let descriptor = Int(apus_epoll_socket(events + index))

@@ -21,7 +21,8 @@ struct ForwardedFacts {
     var identity: String?
     /// Whether the gateway is a sidecar and the client is its local service. If so, no `X-Forwarded-*` header is added.
     var isLocal = false
-    /// The value of `apus-gateway-rules`, which tells the service which paths this request may not reach.
+    /// The value of `apus-gateway-rules`: the paths that the gateway denies to this request. A service can offer one
+    /// method under several paths, such as by REST and by gRPC, so it needs this list to block them all.
     var rules: String?
     /// The complete value of `X-Forwarded-For`. If nil, `clientAddress` is appended to a trusted proxy's values.
     var forwardedFor: String?

@@ -12,8 +12,8 @@ struct ResponseRepair {
     /// The number of bytes that `headLength` has already searched for the blank line that ends the current head.
     private var scanned: Int = 0
 
-    /// Whether the current head has a line that ends with LF alone. When proxying, `headLength` runs only for such a
-    /// head, so `scanned` is zero for any other.
+    /// Whether the current head has a line that ends with LF instead of CR LF. The proxy calls `headLength` only after
+    /// it has found such a line, and only that call raises `scanned` above zero.
     var hasBareLineFeed: Bool { scanned > 0 }
 
     /// Returns the length of the head in `input`, whose lines may end with LF or CR LF; nil if it is incomplete.

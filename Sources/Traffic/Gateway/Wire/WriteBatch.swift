@@ -4,13 +4,14 @@ protocol BatchWriter: AnyObject {
     func writeBatch()
 }
 
-/// Defers writes until the event loop has read all ready sockets. One task then performs all the writes, so a peer is
-/// woken once for many messages. While the loop is busy, that task keeps alternating between reads and writes.
+/// Collects an event loop's socket writes, and performs them together after the loop has read all ready sockets.
+/// A peer process then gets many messages at the same time, and wakes up once instead of once for each message.
 final class WriteBatch {
     /// The buffer's size, shared by all `DirectSocket`s. Bytes that do not fit are written through NIO's channels.
     static let capacity: Int = 256 << 10
 
-    /// The loop counts as busy when an iteration has at least this many writers. `run` then reads the sockets too.
+    /// The number of waiting writers from which the event loop counts as busy. On a busy loop, the batch also reads
+    /// the sockets itself after writing, because that is cheaper than reading through NIO.
     static let busyWriters: Int = 4
     /// The number of reads after which the batch's task yields, so that the event loop can serve timers and sockets.
     static let maxReads: Int = 256
@@ -29,8 +30,10 @@ final class WriteBatch {
 
     deinit { storage.deallocate() }
 
-    /// Stores `bytes` directly after the writer's `earlier` bytes. If other bytes already follow those, the earlier
-    /// bytes are first copied to the end of the storage. Stored bytes stay valid until all writers have run.
+    /// Appends `bytes` to a writer's pending output, which is the range `earlier` in the shared storage.
+    ///
+    /// A writer's output must be contiguous. If another writer has stored bytes behind `earlier`, the output is first
+    /// copied to the free space at the end. Stored bytes stay valid until all writers have run.
     ///
     /// - Returns: the range in the storage of the earlier and the new bytes together; nil if there is no room.
     func store(_ bytes: UnsafeRawBufferPointer, after earlier: Range<Int>) -> Range<Int>? {
@@ -61,7 +64,7 @@ final class WriteBatch {
         write()
         var total = 0
         while isBusy, total < Self.maxReads, let count = reads?.read() {
-            // Write even if `count` is 0: `read` also returns 0 when it has delivered input but more may remain.
+            // A `count` of 0 means "stop reading", not "nothing was read". So write before checking it.
             write()
             guard count > 0 else { break }
             total += count

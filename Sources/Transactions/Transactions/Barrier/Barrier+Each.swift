@@ -4,7 +4,8 @@ public import ApusSQL
 public enum BarrierOutcome: Hashable, Sendable {
     /// The call is recorded, and this transaction must do its work.
     case accepted
-    /// The call was carried out before, or is a compensation or cancel with nothing to undo. Respond with success.
+    /// The call needs no work, so respond with success. Either it repeats an earlier call, or it would undo an action
+    /// or a TCC try that never ran.
     case skipped
     /// `accept` returned false. Nothing is recorded, so a later compensation or cancel is skipped.
     case declined
@@ -32,8 +33,9 @@ extension SQLConnection {
         try barrier(each: calls, prepare: { _ in }, accept: accept)
     }
 
-    /// - Parameter prepare: gets the indices of all calls whose work must be done, before `accept` is first called.
-    ///   Each call is checked against the stored rows alone, so the indices may be wrong if two calls share a branch.
+    /// - Parameter prepare: runs before the first `accept`, and gets the indices of the calls that are expected to need
+    ///   work. This forecast ignores the effect of earlier calls in the batch, so it may be wrong if two calls belong
+    ///   to the same branch.
     package func barrier(
         each calls: [BranchCall], prepare: ([Int]) throws -> Void, accept: (Int) throws -> Bool
     ) throws -> [BarrierOutcome] {

@@ -7,7 +7,8 @@ public struct BranchCall: Codable, Hashable, Sendable, CustomStringConvertible {
 
     /// The ID of the saga or the TCC.
     public var transactionID: String
-    /// The name of the step or branch. To guard two SQL transactions in one call, use a different `branch` for each.
+    /// The name of the step or branch. If one call runs two SQL transactions, give each its own `branch`. Otherwise the
+    /// barrier would treat the second as a duplicate of the first.
     public var branch: String
     public var operation: SagaOperation
     /// The caller's `SagaContext.fencingToken`, or 0 if it has none. The barrier does not need it.

@@ -38,8 +38,8 @@ extension SagaCoordinator {
         }
     }
 
-    /// Advances `clock` to the time stored in the database that a resharding moves sagas from. `connection` belongs to
-    /// that database. This is needed because the moved sagas' due times were computed from that database's clock.
+    /// Advances `clock` to the time stored in the database of `connection`. A resharding moves sagas here from that
+    /// database. Their due times were set by its clock, so they would run late if this clock were behind.
     package func followClock(of connection: any SQLConnection, tables: some Sequence<String>) throws {
         if tables.contains(SagaStore.clockTable) { try clock.synchronize(in: connection, isNeeded: false) }
     }

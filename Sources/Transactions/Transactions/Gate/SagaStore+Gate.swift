@@ -8,8 +8,8 @@ extension SagaStore {
         var skipped: [String: String?] = [:]
     }
 
-    /// The minimum interval between `claim` calls during a resharding. Most due rows may then be copies of another
-    /// partition's sagas, which cannot be claimed.
+    /// The minimum wait for the next due saga during a resharding. The table then holds copies of another partition's
+    /// sagas, which cannot be claimed. Without a minimum, the coordinator would wake up for each copy that becomes due.
     static let movingIntervalMilliseconds: Int64 = 50
 
     var gate: (any SagaGate)? { gating.withLock { $0.gate } }
@@ -71,7 +71,8 @@ extension SagaStore {
 }
 
 extension SagaGate {
-    /// Returns a saga's partition key. An unreadable state counts as empty, so one bad row cannot fail a whole claim.
+    /// Returns the partition key of the saga in `row`. A `state` that cannot be decoded is treated as empty. Sagas are
+    /// claimed in batches, so throwing for one damaged row would fail the whole batch.
     func key(of row: SQLRow) throws -> String? {
         let state: String = (try? row.decode("state", as: String.self)) ?? ""
         return key(of: try row.decode("id"), state: Array(state.utf8))

@@ -25,7 +25,7 @@ package enum RunAPI {
     package static let detailPath: String = "/internal/apus/runs/detail"
     /// Takes a `RunRequest` and returns no content.
     package static let actionPath: String = "/internal/apus/runs/action"
-    /// The header for the operator's token. In `Authorization`, the host would mistake the token for a user's token.
+    /// The header for the operator's token. It is not `Authorization`, because the host expects a user's token there.
     package static let tokenHeader: String = "apus-operator-token"
     /// The control-plane key of a component's operator token is this prefix followed by the component's name.
     package static let componentPrefix: String = "apus/runs/components/"

@@ -11,10 +11,11 @@ package struct RunListing: Sendable, Codable {
 }
 
 extension RunListing {
-    /// Merges one page from each of several databases. The merged page stops at the newest of their `next` cursors.
-    /// Older runs wait for a later page, because that cursor's database may have unread runs that sort before them.
+    /// Merges one page from each of several databases, newest runs first.
     package init(merging pages: [RunListing], for query: RunQuery) {
         self.init(names: Set(pages.flatMap(\.names)).sorted(), exactMatches: pages.flatMap(\.exactMatches))
+        // Each database has been read only as far back as its `next` cursor. Stop at the newest of these cursors.
+        // Going further back could skip runs that one of the databases has not returned yet.
         let end: RunPosition? = pages.compactMap(\.next).max()
         let all: [RunSummary] = pages.flatMap(\.runs).filter { run in end.map { run.position >= $0 } ?? true }
             .sorted { $0.position > $1.position }

@@ -71,9 +71,9 @@ package struct RunRequest: Sendable, Codable {
 
 /// The record of an operator's action.
 ///
-/// It is stored as a row in the signals table, under a name for which no step waits, so it needs no schema migration.
-/// Like any signal, the row is purged with its run, and moves with the run to another partition. The instance that
-/// executes the run never overwrites the row.
+/// It is stored in the signals table, which avoids a schema migration. Its name begins with `keyPrefix`, so no step
+/// mistakes it for a signal. Like any signal, the row is purged with its run, and moves with it to another partition.
+/// The instance that executes the run never overwrites the row.
 package struct RunIntervention: Hashable, Sendable, Codable {
     static let keyPrefix: String = "apus.intervention/"
     /// The maximum number of records for each run. Beyond it, the oldest is deleted.

@@ -16,7 +16,6 @@ package struct RunSummary: Hashable, Sendable, Codable {
     package var position: RunPosition { RunPosition(startedAt: startedAt, id: reference.id) }
 }
 
-/// The status of a run or of a step.
 package enum RunStatus: String, Sendable, Codable, CaseIterable {
     case running, waiting, retrying, compensating, overdue, stuck
     case succeeded, compensated, failed, cancelled

@@ -41,7 +41,8 @@ extension SagaCoordinator: RunEngine {
             else { return nil }
             var detail: RunDetail = try detail(of: row, known: Set(names))
             let recorded: [RunIntervention] = try Self.interventions(in: id, connection).map(\.record)
-            // Interventions made through the Swift API or the command line are stored only in the step records.
+            // `recorded` lacks the interventions that were made through the Swift API or the command line. Those are
+            // stored only with their steps, and are already in `detail`. Merge both lists, without duplicates.
             let others: [RunIntervention] = detail.interventions.filter { other in
                 !recorded.contains { $0.at == other.at && $0.by == other.by }
             }
@@ -100,12 +101,13 @@ extension SagaCoordinator: RunEngine {
         case .cancel:
             if let obstacle = definition?.obstacle(for: record) { throw record.needsOtherVersion(obstacle) }
             if definition == nil {
-                // Without a definition, `record.apply` has accepted the cancel only if no step needs undoing. So no
-                // compensation has to run, and the saga can end now.
+                // This process has no definition of the saga, so it cannot undo any step. If a step needed undoing,
+                // the cancel would already have been rejected above. So the saga can end now.
                 record.phase = .compensated
                 record.endedAt = clock.wall()
             }
-            // A claimed saga may have an attempt in flight, so its compensation is due only when the claim expires.
+            // If the saga has an `owner`, that coordinator may be running a step right now. Its claim on the saga
+            // expires at `due_at_ms`. Delay the compensation until then, so that it does not overtake the step.
             let expiry: Int64? = try connection.queryValue(
                 "SELECT due_at_ms FROM apus_sagas WHERE id = \(id) AND owner IS NOT NULL")
             try SagaStore.forceSave(record, at: expiry ?? intervention.at, in: connection)
@@ -137,7 +139,8 @@ extension SagaCoordinator: RunEngine {
         return all.sorted { $0.record.at < $1.record.at }
     }
 
-    /// Returns whether `row` is a copy made by a resharding in progress, while another partition owns the saga.
+    /// Returns whether `row` is only a copy of a saga that this database may not run. Resharding copies sagas between
+    /// databases while it moves them. The gate gives no pass for a saga that belongs elsewhere or is being moved.
     private func isCopy(_ row: SQLRow) throws -> Bool {
         guard let gate = store.gate, gate.isMoving else { return false }
         let pass: (any SagaPass)? = gate.enter(try gate.key(of: row))

@@ -14,8 +14,8 @@ extension SagaRecord {
         case .retry where phase == .stuck:
             try requireResumption()
         case .retry where isSkipped:
-            // A process could not run this saga and set a `SkipMark` on it. The retry is accepted even if no step is
-            // waiting, because saving the record removes the mark, and every process then examines the saga again.
+            // A process could not run this saga, and marked it as skipped. Saving the record clears that mark, so all
+            // processes try the saga again. The retry is thus useful even if no step is waiting, so ignore that error.
             try? retryWaitingSteps(.init(kind: .retried, by: request.by, reason: request.reason, at: request.at))
         case .retry:
             try retryWaitingSteps(.init(kind: .retried, by: request.by, reason: request.reason, at: request.at))
@@ -75,12 +75,12 @@ extension SagaRecord {
             }
         }
         for index in open where steps[index].phase == .running || steps[index].hasCompensation {
-            // Mark the step as possibly done, so that it is compensated. The exception is a pending step that this
-            // program version does not define.
+            // `isUncertain` means that the step may have taken effect, so it will be compensated. Leave it false for a
+            // pending step that is missing from `plans`, because this program version has no code to compensate it.
             steps[index].isUncertain = steps[index].phase != .pending || plans[steps[index].name] != nil
             steps[index].end(.failed, at: now)
-            // Record the cancellation as the step's error. If the saga was not executing (`mayBeInFlight` is false),
-            // keep an existing error instead: `readCrashes` needs it to recognize a saga that was stopped for crashing.
+            // A saga that keeps crashing its process is stopped, and its step's error says so. That error is needed
+            // later to reset the crash count. So if the saga was not executing, do not overwrite an existing error.
             if mayBeInFlight || steps[index].error == nil { steps[index].error = Self.cancellation }
         }
         phase = .compensating
@@ -110,7 +110,7 @@ extension SagaStepRecord {
         if mustEnd, overdueAt != nil { return .overdue }
         switch phase {
         case .pending: return .pending
-        // A step that throws `SagaWait` has its `attempts` reset to 0, and the reason for the wait in `error`.
+        // A step can ask to wait and run again later, which resets its `attempts` to 0.
         case .running where attempts == 0: return .waiting
         case .running: return error != nil && (retryAt != nil || attempts > 1) ? .retrying : .running
         case .succeeded: return .succeeded
@@ -138,7 +138,7 @@ extension RunDetail.Step {
             name: step.name, role: step.role?.rawValue, status: status, attempts: step.attempts,
             compensationAttempts: step.compensationAttempts, startedAt: step.startedAt,
             endedAt: status.isUnfinished ? nil : step.endedAt,
-            // Hide the `retryAt` of a step that awaits a signal, because it is set even if the wait has no timeout.
+            // A step that awaits a signal has a `retryAt` even if it can wait forever. Do not show that as a due time.
             dueAt: step.awaitsSignal ? nil : step.retryAt,
             error: [.running, .waiting].contains(status) ? nil : step.error, failedAttempts: step.failedAttempts ?? [])
     }

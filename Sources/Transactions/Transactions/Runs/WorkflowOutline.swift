@@ -4,7 +4,6 @@ import ApusPrimitives
 package struct WorkflowOutline {
     package let name: String
     package let input: (any Decodable.Type)?
-    /// The type of the workflow's result; nil if it has none.
     package let output: (any Decodable.Type)?
 }
 

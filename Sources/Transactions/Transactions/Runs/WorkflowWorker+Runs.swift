@@ -3,7 +3,6 @@ import ApusSQL
 import Logging
 
 extension WorkflowWorker: RunEngine {
-    /// The maximum number of history events that `run(withID:)` returns.
     static let maxShownEvents: Int = 200
 
     package var runKind: RunKind { .workflow }

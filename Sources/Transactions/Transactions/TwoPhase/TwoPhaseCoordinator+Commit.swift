@@ -122,8 +122,9 @@ extension TwoPhaseCoordinator {
                 if let isLive = try? await self.log.commit(decisions, in: run) {
                     if isLive { return true }
                     self.giveUp(run)
-                    // The run was evicted. A decision that is missing from the log proves nothing: the first write may
-                    // have succeeded, and recovery may then have committed the branches and deleted the decision.
+                    // The log rejects writes from this run, because it was evicted. The first write may still have
+                    // succeeded, so look for the decision. If it is missing, the outcome is unknown: recovery may have
+                    // committed the branches already and then deleted the decision.
                     return try await !self.log.view(of: decisions.map(\.branch)).decided.isEmpty
                 }
                 try await self.time.sleep(for: Self.decisionRetryInterval)

@@ -30,7 +30,7 @@ extension TwoPhaseCoordinator {
     /// - Returns: the `status` after the search.
     @discardableResult
     public func recover() async -> [TwoPhaseStatus] {
-        // A program may call this method instead of `run`, so do not report the coordinator as never started.
+        // `monitor` reports a mistake if the program never calls `run`. Calling this method instead is also valid.
         monitor.markStarted()
         await withDiscardingTaskGroup { group in
             for participant in participants { group.addTask { await self.recover(participant) } }
@@ -52,7 +52,6 @@ extension TwoPhaseCoordinator {
         }
     }
 
-    /// Recovers one database, and returns whether that succeeded.
     @discardableResult
     private func recover(_ participant: TwoPhaseParticipant) async -> Bool {
         var failure: String?
@@ -80,8 +79,9 @@ extension TwoPhaseCoordinator {
 
     private func settle(_ participant: TwoPhaseParticipant) async throws {
         let run = try await currentRun()
-        // Read the decisions before listing the prepared branches. In this order, every decided branch was prepared
-        // before the listing. So if it is not in the list, it has committed, and its decision can be deleted.
+        // `forget` below assumes that a branch has committed if it has a commit decision but is no longer prepared.
+        // That is only safe if the decisions are read first. Otherwise a branch could be prepared and decided between
+        // the two reads, and its decision would be deleted before it has committed.
         var decided: Result<[TwoPhaseLog.Decision], any Error>
         do {
             let identity = participant.lastIdentity
@@ -100,17 +100,18 @@ extension TwoPhaseCoordinator {
             suspect((try? decided.get()) ?? [], in: participant)
             throw error
         }
-        // `active` must be read after the branches are listed, or a transaction that began in between would look
-        // abandoned. A listed branch whose transaction is not in `active` is in doubt.
+        // `active` holds the transactions that this coordinator is still running. Any other prepared branch is in
+        // doubt. Read `active` after listing the branches, or a transaction that began in between would look abandoned.
         let (own, active) = state.withLock { ($0.run, $0.active) }
         let now = time.now()
         var doubtful: [(name: String, run: TwoPhaseRun)] = []
-        // `watched` branches appear in `status`, but are not recovered. They were either prepared in another database
-        // of the same name, or belong to a transaction that this coordinator is still running past `timeout`.
+        // `watched` branches are shown in `status`, but are not recovered. The first kind was prepared in a different
+        // database (`identity`) that had this participant's name.
         var watched = ((try? decided.get()) ?? []).filter { $0.identity != found.identity }.map(\.branch)
         for name in found.branches {
             guard let id = TwoPhaseID(branch: name, besides: run) else { continue }
             if let began = active[id] {
+                // The second kind of `watched` branch is still in use, but has exceeded the timeout.
                 if now - began > settings.timeout { watched.append(name) }
             } else {
                 doubtful.append((name, id.run))

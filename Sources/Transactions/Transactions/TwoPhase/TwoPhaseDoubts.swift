@@ -5,7 +5,7 @@ struct TwoPhaseDoubts {
     enum Step: Equatable {
         /// The branch's coordinator may still be working on it.
         case wait
-        /// The branch's coordinator seems to be gone: remove its registration from `TwoPhaseLog`, and read that again.
+        /// The branch's coordinator seems to be gone. Unregister it in `TwoPhaseLog`, reread the log, and decide again.
         case evict
         case commit
         case rollBack
@@ -39,10 +39,12 @@ struct TwoPhaseDoubts {
 
     mutating func ended(_ branch: String) { doubts[branch] = nil }
 
-    /// Returns what recovery must do next with an in-doubt branch. `run` is the registration of the branch's
-    /// coordinator. No `transaction` call of this coordinator may have been handling the branch when `view` was read.
+    /// Returns what recovery must do next with an in-doubt branch. Do not pass a branch whose transaction was still
+    /// running in the local coordinator when `view` was read from the log.
     ///
-    /// - Parameter isOwn: whether `run` was this coordinator's registration then. If so, no commit decision can come.
+    /// - Parameters:
+    ///   - run: identifies the coordinator that created the branch.
+    ///   - isOwn: whether that is the local coordinator. If so, the transaction is over, and its decision is final.
     mutating func step(
         for branch: String, of run: Int64, isOwn: Bool, view: TwoPhaseLog.View, takeOverAfter: Duration,
         at now: MonotonicTime

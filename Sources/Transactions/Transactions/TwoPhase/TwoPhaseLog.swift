@@ -7,11 +7,12 @@ struct TwoPhaseLog: Sendable {
     struct Decision: Sendable {
         let branch: String
         let database: String
-        /// The database's `preparingIdentity`. A mismatch tells recovery that `database` now names another database.
+        /// The ID that the database reports for itself. The name `database` may later be given to a different database,
+        /// and recovery detects that by comparing this ID.
         let identity: String
     }
 
-    /// A consistent snapshot of the registered runs, and of which branches passed to `view(of:)` have a decision.
+    /// The runs that are not evicted, and the branches that have a commit decision, read in one consistent snapshot.
     struct View: Sendable {
         var liveRuns: Set<Int64> = []
         var decided: Set<String> = []

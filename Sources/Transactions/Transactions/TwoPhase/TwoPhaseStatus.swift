@@ -7,7 +7,8 @@ public struct TwoPhaseStatus: Hashable, Sendable {
         case rollBack = "rollback"
     }
 
-    /// A prepared transaction, which holds its locks. If its database is unavailable, it may have ended unnoticed.
+    /// A prepared transaction, which holds its locks until it is committed or rolled back. While its database is
+    /// unavailable, recovery cannot check on it, so it stays listed even if it has already ended.
     public struct Branch: Hashable, Sendable {
         /// The transaction's `gid` in PostgreSQL's `pg_prepared_xacts`.
         public let name: String

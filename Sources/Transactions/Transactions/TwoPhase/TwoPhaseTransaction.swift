@@ -52,8 +52,8 @@ public final class TwoPhaseTransaction: Sendable {
             var failure = error
             var phase = Branch.Phase.failed
             if var named = error as? SQLError {
-                // Only this branch's outcome is unknown. Any error rolls back the whole transaction, so the caller gets
-                // `unavailable` instead of `outcomeUnknown`.
+                // `outcomeUnknown` means that this branch may or may not be prepared. The outcome of the transaction is
+                // known, though: any error rolls it back. So report `unavailable` to the caller instead.
                 if named.code == .outcomeUnknown { (named.code, phase) = (.unavailable, .unknown) }
                 named.message = "\(database): \(named.message)"
                 failure = named

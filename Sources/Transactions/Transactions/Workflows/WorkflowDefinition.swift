@@ -2,7 +2,6 @@ import ApusPrimitives
 
 /// A type-erased `Workflow`, whose input and output are JSON texts.
 struct WorkflowDefinition: Sendable {
-    /// The way in which one execution of the workflow's body ends.
     enum Ending: Sendable {
         case completed(output: String)
         case failed(String)
@@ -12,8 +11,8 @@ struct WorkflowDefinition: Sendable {
         /// The worker is stopping, and another worker may continue the run immediately.
         case yields
         case stuck(String)
-        /// The body catches every error in an endless loop. To stop the loop, the body's task is suspended forever,
-        /// which leaks its memory.
+        /// The worker interrupts a body by throwing an error from its steps, but this body keeps catching the error and
+        /// calling more steps. To end that loop, its task is suspended forever, which leaks the task's memory.
         case runaway
         /// A save failed or the task was cancelled, so the run has to be replayed from what the database holds.
         case abandoned(any Error)
@@ -43,7 +42,7 @@ struct WorkflowDefinition: Sendable {
 
     /// Replays `history`, and continues from its end.
     ///
-    /// - Parameter execution: if nil, the code is only checked against `history`: it stops at its end and runs no step.
+    /// - Parameter execution: nil to only check the code against `history`. No step runs, and nothing is continued.
     func play(_ history: WorkflowHistory, in execution: WorkflowExecution?) async -> Pass {
         let task = Locked<Task<Void, Never>?>(nil)
         return await withTaskCancellationHandler {

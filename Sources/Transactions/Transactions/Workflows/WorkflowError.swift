@@ -28,7 +28,8 @@ public struct WorkflowError: Error, Hashable, Sendable, CustomStringConvertible 
     }
 
     public let code: Code
-    /// A readable explanation. A step's error is reduced to this text, so that a replay can throw an equal error.
+    /// A readable explanation. If a step threw an error, the workflow gets only its text, not the original error.
+    /// The run's history stores only the text, and the workflow must see the same error when it is replayed.
     public let message: String
 
     init(_ code: Code, _ message: String) {

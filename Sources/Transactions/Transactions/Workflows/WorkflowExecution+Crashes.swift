@@ -25,7 +25,6 @@ extension WorkflowExecution {
         }
     }
 
-    /// Runs the body of a step in a crash scope, so that a trap is attributed to that step.
     func attributingTraps<Value>(to step: String, _ body: () async throws -> Value) async rethrows -> Value {
         let isSuspect: Bool = CrashScope.current?.isSuspect == true
         return try await CrashScope.within(crashScope(in: "the step \(step)", isSuspect: isSuspect), body)

@@ -5,7 +5,8 @@ import ApusSQL
 import Logging
 import Metrics
 
-/// Executes one claimed run: replays it, and continues until it waits, ends or loses its claim.
+/// Executes a workflow run that this worker has claimed (locked for itself). It first replays the steps that are
+/// already stored. Then it runs new steps until the run waits, ends or loses the claim.
 struct WorkflowExecution: Sendable {
     /// Transient errors after which `SQLDatabase` has certainly committed nothing.
     private static let transientCodes: Set<SQLError.Code> = [
@@ -139,7 +140,8 @@ struct WorkflowExecution: Sendable {
         case .stuck(let reason):
             try await markStuck(pass, reason, until: retry)
         case .runaway:
-            // Do not use `write`, which needs the claim. The run may have released its claim when it began to wait.
+            // The workflow's code catches every error in an endless loop. It may have begun a wait, which releases the
+            // claim. `write` would then fail, so mark the run as stuck directly in the store.
             logger.error("the workflow is stuck", metadata: ["error": "\(Self.runaway)"])
             try await worker.store.markStuck(claim, because: Self.runaway)
         case .abandoned(let error):

@@ -112,8 +112,10 @@ struct WorkflowRow {
         return (last ?? 0) + 1
     }
 
-    /// Consumes the oldest signal of this name that was sent by `until`; later ones stay for another wait. If there is
-    /// none, it suspends the run, or returns an event without a value once `until` has passed.
+    /// Consumes the oldest signal called `name`. Signals sent after the deadline `until` are left for a later wait.
+    ///
+    /// If there is no signal, the run is suspended. Once the deadline has passed, the result is instead an event
+    /// without a value, which means that the wait timed out.
     func takeSignal(_ name: String, until: Int64) throws -> Transition {
         let oldest = try connection.queryOne(
             """
@@ -124,7 +126,8 @@ struct WorkflowRow {
             return until <= now
                 ? .continues(Event(kind: .signal, name: name)) : try park(until: until, awaiting: "signal \(name)")
         }
-        // Only the idempotency key of a consumed signal is kept, to detect duplicates.
+        // Delete the consumed signal's row, unless it has an idempotency key. In that case keep the row without its
+        // payload, so that a resent signal is still recognized as a duplicate.
         let taken: SQLQuery = "run = \(id) AND number = \(oldest["number"])"
         try connection.execute("DELETE FROM apus_workflow_signals WHERE \(taken) AND idempotency_key IS NULL")
         try connection.execute("UPDATE apus_workflow_signals SET payload = NULL, taken_at_ms = \(now) WHERE \(taken)")

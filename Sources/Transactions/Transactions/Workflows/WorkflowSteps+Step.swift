@@ -10,8 +10,9 @@ extension WorkflowSteps {
     ///
     /// - Parameters:
     ///   - name: stored in the history; several steps may share a name.
-    ///   - retry: the maximum number of attempts, and the backoff, during which no worker is occupied. Interrupted
-    ///     attempts do not count, nor do attempts whose call could not be sent in the first 60 s of an outage.
+    ///   - retry: the maximum number of attempts, and the backoff between them. No worker is occupied during a backoff.
+    ///     An interrupted attempt does not count toward the maximum. If `body` fails because its call could not be
+    ///     sent at all, attempts start to count only after this has gone on for 60 s.
     ///   - timeout: the time limit of each attempt, which `body` sees as `Deadline.current`.
     /// - Returns: the result of `body`, encoded as JSON and decoded again, so that it is the same as in a replay.
     /// - Throws: `WorkflowError`: `stepAborted`, `stepFailed`.
@@ -88,8 +89,8 @@ extension WorkflowSteps {
         return try outcome(of: event, by: coding)
     }
 
-    /// Saves the attempt as pending before it is made. After a crash, a replay then knows that this step may have taken
-    /// effect, even if the workflow's code has changed in the meantime.
+    /// Saves the attempt as pending before the step runs. The process may crash during the step, and restart with new
+    /// workflow code that omits the step. The pending record then shows that the step may already have taken effect.
     private func beginAttempt(of name: String, key: String, in execution: WorkflowExecution) async throws
         -> WorkflowStepContext
     {
@@ -125,7 +126,8 @@ extension WorkflowSteps {
         return delay
     }
 
-    /// Suspends the run for `delay`, or until an operator acts if `delay` is nil. It always throws, to unwind the body.
+    /// Suspends the run for `delay`, or until an operator acts if `delay` is nil. It always throws, in order to exit
+    /// the workflow's code. The run later resumes by replaying that code from the start.
     private func postpone(by delay: Duration?, after error: any Error, in execution: WorkflowExecution) async throws {
         let due: Int64? = delay.map(execution.worker.moment)
         progress.pending?.since = execution.worker.clock.now()
@@ -134,7 +136,8 @@ extension WorkflowSteps {
         progress.pending?.error = message
         let attempt: Int = progress.pending?.attempts ?? 1
         let event: Int = progress.position + progress.events.count + 1
-        // Workers do not retry a stuck run whose error begins with "parked after" (see `CrashLog.isParkingReason`).
+        // With no attempt left, the run is marked as `.stuck` below. Workers retry stuck runs when they start up,
+        // unless the error begins with "parked after". Keep that prefix, so that this run waits for an operator.
         let reason: String = "parked after \(attempt) attempt\(attempt == 1 ? "" : "s"): \(message)"
         if due == nil { execution.logger.error("the job has no attempt left", metadata: ["error": "\(message)"]) }
         try await commit(in: execution) { row in

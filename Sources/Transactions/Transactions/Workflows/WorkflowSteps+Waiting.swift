@@ -4,7 +4,8 @@ extension WorkflowSteps {
     /// The number of leading bytes that are kept when a child's ID is too long and is shortened with a hash.
     private static let keptIDBytes = 200
 
-    /// Waits for `duration`, counted from when the run first got here, even if the clock is set back.
+    /// Waits for `duration`, counted from when the run first reached this call. If the system clock is set back
+    /// meanwhile, the wait still ends on time, to within about a second.
     public func sleep(_ name: String, for duration: Duration) async throws {
         _ = try await nextEvent(.timer, name) { execution in
             let due = beginWait(.timer, name, for: duration, in: execution) ?? WorkflowStore.never
@@ -64,8 +65,8 @@ extension WorkflowSteps {
     }
 
     /// Restarts the workflow with `input` and an empty history. Use it for loops that never end. The run keeps its ID
-    /// and its unconsumed signals. If another version of the program stored JSON fields in the old input that `Input`
-    /// lacks, those fields are carried over to the new input.
+    /// and its unconsumed signals. The old input may have been stored by another version of the program, with JSON
+    /// fields that `Input` does not have. Those fields are copied to the new input.
     ///
     /// - Parameter input: must have the workflow's input type, or the run becomes stuck.
     public func startOver<Input: Codable & Sendable>(with input: Input) async throws -> Never {
@@ -120,7 +121,8 @@ extension WorkflowSteps {
         return event
     }
 
-    /// Encodes `value` as JSON, or makes the run stuck. The size is checked only if `execution` is given.
+    /// Encodes `value` as JSON. If that fails, marks the run as stuck. If `execution` is given, JSON that exceeds the
+    /// worker's size limit also counts as a failure.
     private func stored(_ value: some Codable & Sendable, as role: String, in execution: WorkflowExecution?) throws
         -> String
     {

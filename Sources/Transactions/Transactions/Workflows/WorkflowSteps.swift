@@ -53,10 +53,10 @@ public final class WorkflowSteps {
 
     /// Returns whether this run takes a newly added code path: `if step.changed("fraud-check") { … } else { … }`.
     ///
-    /// The call and its `else` branch can be removed once every run for which it returned false has ended.
+    /// A replay must repeat the run's earlier steps. So a run that passed this point under the old code gets false, and
+    /// all other runs get true. A run always gets the same result for the same name.
     ///
-    /// - Returns: false for a run that passed this point before the call was added to the code, and otherwise true. A
-    ///   run gets the same result at every replay, and from every call with this name.
+    /// Once all runs that got false have ended, you can remove the call and its `else` branch.
     public func changed(_ name: String) -> Bool {
         let name = SagaState.message(name)
         if let known = changes[name] { return known }
@@ -161,7 +161,7 @@ public final class WorkflowSteps {
     /// Reports the outcome of this execution, once the workflow's body has returned or thrown.
     func finish(_ ending: WorkflowDefinition.Ending) {
         var ending = interruption ?? verified(ending)
-        // The body's error may be due to the task's cancellation, so the run is replayed later instead of failing.
+        // Cancelling the task can make the body throw. That must not fail the run, so abandon it for a later replay.
         if case .failed = ending, Task.isCancelled { ending = .abandoned(CancellationError()) }
         end(WorkflowDefinition.Pass(ending: ending, unsaved: progress))
     }

@@ -11,8 +11,10 @@ struct WorkflowClaim: Sendable {
     var pass: (any SagaPass)?
 }
 
-/// Stores workflow runs. The column `due_at_ms` is the time from which any worker may claim a run: now, the time of its
-/// timer or next attempt, the expiry of its claim, or `never`.
+/// Stores workflow runs.
+///
+/// Any worker may claim a run once the time in its `due_at_ms` column has come. For a waiting run, that is the time of
+/// its timer or next attempt, or `never`. For a claimed run, it is the time at which the claim expires.
 struct WorkflowStore: Sendable {
     /// Another worker has claimed the run in the meantime, or the run was cancelled.
     struct ClaimLost: Error {}
@@ -26,7 +28,8 @@ struct WorkflowStore: Sendable {
     let owner: String
     /// The clock for due times. `takeOver` and `claim` synchronize it with the time stored in the database.
     var clock: SteadyClock?
-    /// The name of this worker in a `SkipMark`. Unlike `owner`, it changes at a restart, which may bring new code.
+    /// The ID under which this worker is recorded when it skips a run that its code cannot continue. Unlike `owner`,
+    /// the ID changes at each restart. The restarted worker may have new code, so it should try such runs again.
     let process: String = UUID().uuidString
 
     /// The prefixes of the errors that another version of the code may fix. Keep the LIKE patterns in `claim` in sync.
@@ -90,8 +93,10 @@ struct WorkflowStore: Sendable {
     /// on `due_at_ms`, where it would have to scan all ended and delayed runs.
     static func isClaimed(after time: Int64) -> SQLQuery { "owner IS NOT NULL AND due_at_ms + 0 > \(time)" }
 
-    /// Claims up to `limit` due runs of the workflows in `names`, oldest first. It also claims runs that are stuck with
-    /// one of the `versionErrors`, since this worker's code may match them, unless this worker has already tried them.
+    /// Claims up to `limit` due runs of the workflows in `names`, oldest first.
+    ///
+    /// A run can be stuck because another worker's code did not match its history. This worker may have a different
+    /// version of the code, so it also claims each such run that it has not tried yet.
     ///
     /// - Parameters:
     ///   - active: runs that this worker is still executing. They are not claimed, even if a clock jump made them due.
@@ -116,7 +121,8 @@ struct WorkflowStore: Sendable {
             LIMIT \(limit)
             """
         }
-        // A run that was replaced or cancelled has no claim, but this worker may still be executing it.
+        // `isRunning` selects the runs that count toward concurrency limits: the claimed ones and the `active` ones.
+        // A run loses its claim when it is cancelled or replaced, but it stays `active` while this worker executes it.
         let isRunning: SQLQuery = """
             id IN (SELECT id FROM apus_workflows WHERE \(Self.isClaimed(after: now))
                 UNION SELECT id FROM apus_workflows WHERE id IN (\(list: active)))
@@ -188,8 +194,9 @@ struct WorkflowStore: Sendable {
             """)
     }
 
-    /// Marks the run as stuck, and schedules no retry. `takeOver` makes the run due again when a worker starts. Marking
-    /// works even after the claim was released, but does nothing if the run has been claimed again or has ended.
+    /// Marks the run as stuck, with no scheduled retry. The run becomes due again when a worker starts.
+    ///
+    /// The claim may already be released. Nothing happens if the run has since been claimed again or has ended.
     func markStuck(_ claim: WorkflowClaim, because reason: String) async throws {
         try await database.execute(
             """
@@ -198,7 +205,8 @@ struct WorkflowStore: Sendable {
             """)
     }
 
-    /// Releases the claims that this owner had before its restart, and makes stuck runs due: the code may have changed.
+    /// Releases the claims that this worker (`owner`) left behind before its restart. It also makes stuck runs due
+    /// immediately, because the restart may have deployed code that can continue them.
     func takeOver(_ names: [String], at now: Int64) async throws {
         try await database.transaction { connection in
             try clock?.synchronize(in: connection, isNeeded: false)
@@ -230,9 +238,10 @@ struct WorkflowStore: Sendable {
         }
     }
 
-    /// Counts the stuck runs and the overdue ones, which are unclaimed although they were due before `time`. `limited`
-    /// names the workflows with a concurrency limit. A run of such a workflow is not overdue while another run of that
-    /// workflow is claimed, because it may be waiting for a free slot.
+    /// Counts the stuck runs and the overdue runs. A run is overdue if it was due before `time` and is still unclaimed.
+    ///
+    /// - Parameter limited: the workflows with a concurrency limit. While such a workflow has a claimed run, its other
+    ///   runs may just be waiting for a free slot. They do not count as overdue.
     func countStuckAndOverdue(dueBefore time: Int64, limited: [String]) async throws -> (stuck: Int, overdue: Int) {
         try await database.read { connection in
             let stuck: Int? = try connection.queryValue("SELECT COUNT(*) FROM apus_workflows WHERE phase = 'stuck'")

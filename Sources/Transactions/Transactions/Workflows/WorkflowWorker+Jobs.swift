@@ -43,8 +43,8 @@ extension WorkflowWorker {
                 "UPDATE apus_workflows SET token = token + 1, pending = NULL, ended_at_ms = NULL WHERE id = \(id)")
         }
         if delay > .zero { _ = try row.park(until: moment(after: delay)) }
-        // The worker is woken before the caller commits. The worker's query normally waits for that commit. If the
-        // query runs first and misses the run, the next poll finds it.
+        // Make the worker check for due runs now, although the caller's transaction has not committed yet. The check
+        // normally blocks until that commit. If it does not, it misses this run, and the next regular poll finds it.
         wake()
     }
 

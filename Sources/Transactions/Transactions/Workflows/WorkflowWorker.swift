@@ -22,8 +22,10 @@ public final class WorkflowWorker: Service {
         public var pollInterval: Duration = .seconds(1)
         /// How long running steps have to finish at a graceful shutdown.
         public var shutdownTimeout: Duration = .seconds(10)
-        /// How long a run whose history does not match this worker's code is left to other workers before it is marked
-        /// as stuck. It is also the interval at which a stuck run is replayed again.
+        /// The interval at which a stuck run is retried.
+        ///
+        /// It is also the grace period for a run whose history does not match this worker's code. Other workers get
+        /// this long to take the run over. After that, this worker marks it as stuck.
         public var stuckRetryInterval: Duration = .seconds(60)
         /// How long ended runs, and the idempotency keys of consumed signals, are kept.
         public var retention: Duration = .seconds(7 * 86_400)
@@ -55,7 +57,6 @@ public final class WorkflowWorker: Service {
 
     struct State {
         var definitions: [String: WorkflowDefinition] = [:]
-        /// The IDs of the runs that this worker is executing.
         var active: Set<String> = []
         var isStopping = false
         var hasTakenOver: Bool = false

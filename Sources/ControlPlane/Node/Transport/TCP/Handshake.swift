@@ -73,7 +73,6 @@ struct Hello: Equatable {
 
 /// The response to a `Hello`.
 struct Welcome: Equatable {
-    /// The reason for rejecting the connection, or nil if it is accepted.
     let rejection: String?
     /// Whether the connecting node was removed from the cluster.
     let isRemoved: Bool

@@ -65,7 +65,6 @@ final class PeerLink {
         return false
     }
 
-    /// Sends `call` immediately. Returns false if the connection is not open, or its send queue is full.
     func send(_ call: PeerCall) -> Bool {
         guard case .open = state, addToOpen(call.encoded()) else { return false }
         flush()

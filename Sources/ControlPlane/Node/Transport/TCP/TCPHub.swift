@@ -107,7 +107,6 @@ final class TCPHub {
         return true
     }
 
-    /// Logs, with a rate limit, that a connection is closed because of invalid input.
     func rejected(_ peer: String, _ reason: String) {
         guard let suppressed = logLimit.admit() else { return }
         var metadata: Logger.Metadata = ["node": "\(id)", "peer": "\(peer)", "reason": "\(reason)"]

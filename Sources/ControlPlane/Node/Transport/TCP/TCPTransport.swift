@@ -80,7 +80,6 @@ public final class TCPTransport: NodeTransport {
         }
     }
 
-    /// Listens on every address. If one cannot be bound, closes the listeners already opened and throws.
     private func listen(
         on eventLoop: any EventLoop, _ hub: NIOLoopBound<TCPHub>, _ tls: TCPTransportTLS.Contexts?
     ) async throws -> [any NIOCore.Channel] {

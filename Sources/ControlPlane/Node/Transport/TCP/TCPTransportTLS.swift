@@ -51,7 +51,6 @@ public struct TCPTransportTLS: Sendable {
             client = try NIOSSLContext(configuration: other)
         }
 
-        /// Throws `NodeError` `.wrongPeer` if the application's `accepts` closure rejects the peer's certificate.
         func check(_ context: ChannelHandlerContext) throws {
             guard let accepts else { return }
             let tls = try? context.pipeline.syncOperations.handler(type: NIOSSLHandler.self)

@@ -7,8 +7,8 @@ enum LegacyMessage {
     struct Identity: Codable {
         var site: String
         var index: Int
-        /// Whether the endpoint supports TLS; nil in older releases. If true, the caller rejects the legacy connection,
-        /// so an attacker cannot force a downgrade by blocking TLS.
+        /// Whether the endpoint supports TLS; nil in older releases. A caller uses the legacy protocol only after TLS
+        /// has failed. If this is true, an attacker may be blocking TLS, so the caller rejects the connection.
         var speaksTLS: Bool?
     }
 

@@ -8,7 +8,6 @@ import Foundation
 /// cannot be replayed, nor decrypted with a `SiteKey` that is stolen later. Each call has a number, which is the nonce
 /// of both its request and its response. This ties the response to the request.
 struct LinkCipher: Sendable {
-    /// One side's part of the X25519 key exchange.
     struct Handshake {
         private static let version: UInt8 = 1
         private static let keyBytes = 32

@@ -60,14 +60,15 @@ struct ExternalAuthorizationFilter: RequestFilter {
             }.map { ExternalCheck.Header(name: head.text($0.name).lowercased(), value: head.text($0.value)) }
         }
         var headers = fields(of: request.head, trustsForwarded: request.trustsForwarded)
-        // If the client sent a header that the authorization service sets, `ForgedIdentityFilter` has removed it. The
-        // service may need the client's value as input, so include that value in the authorization request only.
+        // Some headers are reserved for the authorization service to set, so an earlier filter removed them from the
+        // client's request. The authorization service may still need the client's values to make its decision. Copy
+        // them from the head as it was `received`.
         if let received = request.received {
             headers += fields(of: received, trustsForwarded: false).filter {
                 check.reserves($0.name) && request.header($0.name) == nil
             }
         }
-        // Report the host that was used for routing, not `X-Forwarded-Host`, which a client may have forged.
+        // `MeshRequest` takes the host that was used for routing. It ignores `X-Forwarded-Host`, which may be forged.
         var described = MeshRequest(request)
         described.sourceAddress = request.provenClientAddress
         return ExternalCheck.Subject(described, scheme: request.isSecure ? "https" : "http", headers: headers)

@@ -11,7 +11,6 @@ package struct ListenerPolicies: Sendable {
 
     package init() {}
 
-    /// Returns a filter for each `CUSTOM` provider, followed by one filter for the `DENY` and `ALLOW` policies.
     func filters(on worker: Worker) -> [any RequestFilter] {
         guard !authorizers.isEmpty else { return [] }
         let custom: [PolicyFilter] = providers.sorted { $0.key < $1.key }.map {
@@ -24,8 +23,8 @@ package struct ListenerPolicies: Sendable {
     /// Returns the names of the policies that apply to a listener, as `apus gateway explain` prints them.
     func summary(of listener: String) -> String? {
         guard let authorizer = authorizers[listener] else { return nil }
-        // The parser moves each policy to the root namespace and renames it to `namespace/name`. Strip the root
-        // namespace here, so that the policy is shown as the user wrote it.
+        // Gateway policies are stored under Istio's root namespace, so a name reads `root/namespace/name` here. Remove
+        // the first part, so that the policy is shown as the user wrote it.
         return Set(authorizer.rules.map(\.policy) + authorizer.allowPolicies).sorted().joined(separator: ", ")
             .replacing(" \(MeshWorkload.rootNamespace)/", with: " ")
     }

@@ -45,7 +45,8 @@ final class PendingCheck: ExchangeObserver {
         timer.take()?.cancel()
         guard request.downstream != nil else { return }
         if !isComplete { body = nil }
-        // Resume asynchronously, because this can run before `ExternalAuthorizationFilter.inspect` has returned.
+        // A check can fail immediately, while the filter that started it is still running. The client's request is not
+        // paused until that filter returns, so resume it in a later event loop task.
         request.loop.assumeIsolated().execute { self.request.resume(self.verdict()) }
     }
 
@@ -91,13 +92,13 @@ final class PendingCheck: ExchangeObserver {
             "status": "\(sent.status)", "route": "\(request.forwarding?.label ?? "none")",
             "upstream": "\(sent.forwarding?.peer ?? "none")",
         ])
-        // If the gateway itself rejected the check with a 4xx, the client is at fault, so `failsOpen` does not apply.
+        // `failsOpen` lets requests pass while the authorization service is failing. A 4xx from the gateway itself
+        // (`isOwn`) is the client's fault, not the service's. Letting it pass would let a client bypass authorization.
         let isRejected = response.map { $0.isOwn && (400..<500).contains($0.status) } == true
         return check.failsOpen && !isRejected ? .pass : .reply(reply)
     }
 }
 
-/// Applies an authorization service's header changes to the response that goes to the client.
 private final class ClientHeaderEditor: ExchangeObserver {
     private let changes: [ExternalHeaderChange]
 

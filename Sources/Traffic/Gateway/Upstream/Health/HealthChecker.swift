@@ -30,9 +30,11 @@ final class HealthChecker: AlarmTarget {
     /// Switches to the pools of a new configuration. Endpoints that remain keep their health and their schedule.
     func follow(_ pools: [UpstreamPool]) {
         self.pools = pools
-        // Leave obsolete monitors running until the next `sync`, because other event loops may still use the old pools.
+        // Start monitors for new endpoints, but do not stop those of removed endpoints yet. Other event loops may still
+        // be using the old pools, which need those monitors. The next periodic `sync` stops them.
         _ = startMonitors()
-        // A new monitor inherits its endpoint's health from the old health check. Reload, so that the pools see it.
+        // If an endpoint was already being checked, its new monitor has just published the last known health. Reload
+        // the endpoint sets, so that they pick up that health immediately.
         for set in pools.flatMap(\.allSets) { set.reload(at: .now()) }
         schedule()
     }
