@@ -31,8 +31,10 @@ public struct Message: Hashable, Sendable {
         /// `previousIndex`. The logs cannot match beyond `hintIndex`, where the follower's entry has `hintTerm`. The
         /// hint lets the leader backtrack many entries at a time (Raft, end of section 5.3).
         case appendRejected(rejectedIndex: LogIndex, hintIndex: LogIndex, hintTerm: Term)
-        /// Asserts leadership. `commitIndex` never exceeds the last index that the follower is known to have. The
-        /// follower echoes `round` to confirm that it still accepted this leader in that round (for ReadIndex).
+        /// Asserts leadership. `commitIndex` never exceeds the last index that the follower is known to have.
+        ///
+        /// Before it serves a linearizable read, a leader must check that it still leads (ReadIndex). It sends
+        /// heartbeats with a new `round` number, and waits until a majority has echoed that number.
         case heartbeat(commitIndex: LogIndex, round: UInt64)
         case heartbeatAnswer(round: UInt64)
         /// A chunk of the leader's snapshot. The case is boxed so that it does not enlarge every message.

@@ -65,7 +65,7 @@ public struct Raft: Sendable {
     // The pending linearizable reads. See Raft+Reads.swift.
     var reads: ReadQueue
 
-    // Output for the next `Ready`.
+    // The pending work for the owner of this node. `takeReady()` hands it over.
     var messages: [Message] = []
     var readyReads: [Ready.Read] = []
     var rejectedReads: [ReadID] = []
@@ -91,7 +91,7 @@ public struct Raft: Sendable {
         log = RaftLog(after: state.snapshot)
         log.append(state.entries)
         writes = WriteQueue(durableIndex: log.lastIndex)
-        // Applied entries are committed, even if the stored commit index is lower.
+        // The stored commit index may be out of date. Only committed entries are applied, so `applied` counts too.
         let known = max(state.hardState.commitIndex, applied)
         commitIndex = max(log.compactedIndex, min(known, log.lastIndex))
         writtenCommit = state.hardState.commitIndex
@@ -99,9 +99,9 @@ public struct Raft: Sendable {
         handedIndex = appliedIndex
         if applied < log.compactedIndex { pendingRestore = state.snapshot }
         incoming = state.partialSnapshot.map(IncomingSnapshot.init)
-        // With a read lease, the leader serves reads locally. It relies on followers not voting for `electionTicks`
-        // after a heartbeat. This node may have received a heartbeat just before it restarted, so `ticksSinceLeader`
-        // starts at 0, as if one had just arrived. A sole voter has no other leader, and need not wait.
+        // A leader with a read lease assumes that its followers do not vote for `electionTicks` after a heartbeat.
+        // This node may have received a heartbeat just before it restarted, so act as if one had just arrived.
+        // That is unnecessary if this node is the only voter, or has never seen a leader (term 0).
         let isAlone =
             log.configuration.voters == [id] && !log.configuration.isJoint && log.configurationIndex <= commitIndex
         ticksSinceLeader = term > .zero && !isAlone ? 0 : self.options.electionTicks

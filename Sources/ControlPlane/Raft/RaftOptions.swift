@@ -30,9 +30,9 @@ public struct RaftOptions: Hashable, Sendable {
     public var maximumLogBytes = 512 << 20
     /// The number of entries kept before a snapshot's index, so that slow followers can catch up from the log.
     public var trailingEntries = 5_000
-    /// The bytes of applied entries to keep in memory for slow followers. Older entries are dropped from memory once
-    /// the log exceeds twice this size. Only a leader also keeps the entries that a member still lacks. So a newly
-    /// elected leader may have dropped entries that a member needs, and then sends it a snapshot.
+    /// The bytes of applied entries to keep in memory for slow followers. Older entries are dropped once the log in
+    /// memory exceeds twice this size. A leader does not drop entries that a member still lacks, but a follower does.
+    /// If that follower later becomes the leader, it has to send such a member a snapshot.
     public var trailingBytes = 4 << 20
     /// The maximum number of linearizable reads that wait for confirmation.
     public var maximumPendingReads = 65_536

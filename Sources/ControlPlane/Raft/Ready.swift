@@ -1,9 +1,9 @@
 /// The work that `Raft.takeReady()` returns for the caller to perform. The fields may be processed in any order, but
 /// the elements of each field must be processed in order.
 ///
-/// `Raft` holds back votes and acknowledgements, and does not count its own entries towards a majority, until
-/// `Raft.persisted(through:)` reports them on disk. So `messages` are always safe to send immediately, and a leader
-/// replicates entries in parallel with its own disk write (dissertation, section 10.2.1).
+/// It is safe to send `messages` before `write` is on disk. `Raft` itself waits for `Raft.persisted(through:)` before
+/// it emits a vote or an acknowledgement, or counts its own copy of an entry towards a majority. A leader can therefore
+/// replicate entries while it is still writing them (dissertation, section 10.2.1).
 public struct Ready: Hashable, Sendable {
     /// The messages to send. Losing or reordering them is safe, but those to the same node should be sent in order.
     public var messages: [Message] = []

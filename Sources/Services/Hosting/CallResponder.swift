@@ -126,10 +126,10 @@ final class CallResponder: MethodMiddleware {
         let timeout = ownTimeout ?? settings.requestTimeout
         let left = Deadline.current?.remaining(at: start)
         let isHurried = left.map { $0 < min(ServiceResponder.minFairTimeout, timeout) } ?? false
-        // `policy.run` already enforces the caller's deadline. A second deadline is needed in two cases:
+        // `policy.run` enforces the caller's deadline, and counts a miss as overload. Add our own deadline if:
         // - The caller has no deadline, or the host's `timeout` ends before it.
-        // - The caller's deadline is very short (`isHurried`). Missing it is no sign of overload, so the `run` below
-        //   turns the miss into a `Problem`, which `policy` does not count as overload.
+        // - The caller's deadline is unfairly short (`isHurried`). A miss then does not mean overload. The inner `run`
+        //   rethrows it as an ordinary error, so that `policy` does not count it.
         let needsDeadline = isHurried || left.map { $0 > timeout } ?? true
         return try await policy.run { _ in
             metrics.inFlight.increment()

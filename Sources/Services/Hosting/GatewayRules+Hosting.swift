@@ -5,8 +5,8 @@ import HTTPTypes
 import Hummingbird
 
 extension GatewayRules {
-    /// Hides gRPC reflection from clients that came through a gateway's catch-all route (one that may match any path).
-    /// To expose reflection, the gateway needs a route that names it.
+    /// Keeps a gateway from exposing gRPC reflection by accident. A catch-all route can forward any path, so reflection
+    /// calls that came through one are rejected. To expose reflection, give the gateway a route that names it.
     struct ReflectionGuard: GRPCServerMiddleware {
         func began(_ head: inout GRPCRequestHead) throws {
             guard head.path.utf8.starts(with: "grpc.reflection.".utf8), GatewayRules(head)?.isCatchAll == true else {

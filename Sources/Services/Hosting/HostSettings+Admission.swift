@@ -4,8 +4,8 @@ public import ApusResilience
 extension HostSettings {
     /// The initial configuration of `ServiceHost.policy`, which decides whether a request is served or rejected.
     ///
-    /// The policy lowers its concurrency limit when the latency rises, but never below `minConcurrentRequests`. A mix
-    /// of fast and slow requests makes the latency vary even without overload, so it must double before that happens.
+    /// The policy lowers its concurrency limit once the latency has doubled, but never below `minConcurrentRequests`.
+    /// It tolerates a smaller rise, which a mix of fast and slow requests can cause without any overload.
     ///
     /// If `maxWaitingRequests` is set, the host's queues limit the concurrency, and the policy only limits the rate.
     public var admission: ResiliencePolicy.Configuration {
@@ -32,10 +32,8 @@ extension HostSettings {
         return settings
     }
 
-    /// The default of `maxConcurrentRequests` in an `App`.
-    ///
-    /// An in-process call is part of a request that was already admitted, so it normally skips the admission queue.
-    /// It has to queue only if `maxConcurrentRequests` is set below this value.
+    /// The default of `maxConcurrentRequests` in an `App`. It is also a threshold: with a lower setting, in-process
+    /// calls must pass the admission queue. Otherwise they skip it, being part of a request that was already admitted.
     package static let applicationConcurrency: Int = 1_024
     static let waitingRequests: ClosedRange<Int> = 0...1_000_000
     static let connections = 1...1_000_000

@@ -73,7 +73,7 @@ extension HostSettings {
         reader.read("deregistrationDelaySeconds", into: &deregistrationDelay)
         reader.read("drainTimeoutSeconds", into: &drainTimeout)
         reader.read("leaseTTLSeconds", in: Self.leaseSeconds, into: &leaseTTLSeconds)
-        // The variable APUS_LEASE_TTL_SECONDS is found only under the spelling `leaseTtlSeconds`, so read that too.
+        // A key maps to a variable by splitting it into words. Only this spelling gives APUS_LEASE_TTL_SECONDS.
         reader.read("leaseTtlSeconds", in: Self.leaseSeconds, into: &leaseTTLSeconds)
         if let text = reader.text("logLevel") {
             if let level = Logger.Level(rawValue: text.lowercased()) {
@@ -110,7 +110,8 @@ extension HostSettings {
             return ServiceLinks.removed(from: [HostSettings.variable(key): text]).isEmpty ? nil : text
         }
 
-        /// Reads the TLS settings. Any one `tls…` key enables TLS, so that an incomplete setup fails at startup.
+        /// Reads the TLS settings, or returns nil if none is set. Any one of them is enough to enable TLS. If the
+        /// certificate is missing, the host then fails at startup instead of serving plaintext.
         func tls() -> ServerTLS? {
             let (chain, key, authorities) = (text("tlsCertFile"), text("tlsKeyFile"), text("tlsClientCaFile"))
             guard chain != nil || key != nil || authorities != nil else { return nil }

@@ -66,11 +66,12 @@ public struct HostSettings: Sendable {
     /// The lowest value to which the host lowers its concurrency limit, from 1 to `maxConcurrentRequests`. Set the two
     /// to the same value for a fixed limit.
     public var minConcurrentRequests = 64
-    /// How many requests may queue when the concurrency limit is reached, 0 to 1,000,000. With 0, none are queued.
+    /// How many requests may queue when the concurrency limit is reached, 0 to 1,000,000. A request waits as long as
+    /// its deadline allows. With 0, none are queued.
     ///
-    /// Any other value also splits the limit: reads, writes, uploads and each method of `rpcPort` get their own limit
-    /// and queue. A limit grows while its requests take less than 250 ms. Each queue serves its clients round-robin,
-    /// and a request waits as long as its deadline allows.
+    /// With queueing on, requests are divided into groups: reads, writes, uploads, and one group for each method of
+    /// `rpcPort`. Each group has its own queue, which serves clients round-robin. Each also has its own concurrency
+    /// limit, which grows while the group's requests take less than 250 ms.
     public var maxWaitingRequests: Int = 0
     /// The rate limit, above which requests get 429 with Retry-After; nil for no limit.
     public var rateLimit: RateLimiter.Configuration?
@@ -111,8 +112,7 @@ public struct HostSettings: Sendable {
     /// The response to `GET /openapi.json`; nil to generate it from the host's RPC services.
     package var openAPIDocument: [UInt8]?
 
-    /// A service registry that all hosts of a process share; whoever sets it must run it. If this host registers a
-    /// loopback address there, it tags the entry with its network, so that other machines know they cannot reach it.
+    /// A service registry that all hosts of a process share; whoever sets it must run it.
     package var sharedRegistry: ServiceRegistry?
 
     /// Returns the CORS headers for an origin. An empty result denies the origin, and nil lets the middleware decide.

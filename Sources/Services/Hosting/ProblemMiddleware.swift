@@ -1,8 +1,10 @@
 package import Hummingbird
 
-/// The first middleware of every router. Hummingbird would turn some errors into responses itself, but they must become
-/// `Problem` responses. So this middleware hides each error from Hummingbird by wrapping it in a `Thrown`. It also
-/// percent-decodes path parameters, which saves the cost of a second middleware.
+/// The first middleware of every router.
+///
+/// The host turns every error into a `Problem` response, but Hummingbird's router would respond to some error types
+/// first. So this middleware wraps each error in a `Thrown`, which the router lets through. It also percent-decodes
+/// path parameters, which saves the cost of a second middleware.
 package struct ProblemMiddleware: RouterMiddleware {
     package typealias Context = ServiceContext
 

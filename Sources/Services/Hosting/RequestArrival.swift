@@ -9,8 +9,8 @@ struct RequestArrival: Sendable {
     let deadline: Deadline
     /// Whether the caller set a very short timeout. If so, missing the deadline does not count as a sign of overload.
     let isHurried: Bool
-    /// Whether the connection's channel handler (`RequestGate`) runs the request itself, instead of passing it to
-    /// Hummingbird. If so, that channel handler also cancels the request's task at the deadline.
+    /// Whether the request takes the fast path, which bypasses the Hummingbird framework's request loop. On that path,
+    /// the connection itself cancels the request's task at the deadline.
     let isDirect: Bool
     let priority: RequestPriority
     var trace: TraceContext

@@ -53,8 +53,9 @@ package struct RequestRules: RouterMiddleware, RPCMiddleware {
     }
 
     private func run<T>(for peer: SocketAddress?, _ fields: [String], _ body: () async throws -> T) async throws -> T {
-        // `fields` are the `X-Forwarded-For` values, to which each proxy appends its peer's address. Only the last
-        // `trustedProxies` entries cannot be forged. The first of these trusted entries is the client's address.
+        // Each proxy appends the address that it got the request from to `X-Forwarded-For` (`fields`). A client can
+        // forge the start of that list. So keep only the entries that our own proxies added, the last `trustedProxies`.
+        // The first of them is the client's address.
         let hops: [Substring] = fields.flatMap { $0.split { $0 == "," || $0 == " " } }.suffix(settings.trustedProxies)
         let hop: String = hops.count == settings.trustedProxies ? String(hops.first ?? "") : ""
         let host: String = HostPort(hop)?.host ?? peer?.ipAddress ?? ""

@@ -11,8 +11,8 @@ public struct ServiceContext: RequestContext, RemoteAddressRequestContext {
     public internal(set) var deadline: Deadline?
     /// The span of this request. It is also available as `TraceContext.current`.
     public internal(set) var trace: TraceContext
-    /// The authenticated caller, set by `HostSettings.authenticate` or by a middleware. If a middleware sets it, RPC
-    /// handlers get it as `Caller.current`, unless the host has already authenticated the request.
+    /// The authenticated caller, set by `HostSettings.authenticate` or by a middleware. RPC handlers get it as
+    /// `Caller.current`. If both identify a caller, RPC handlers get the one from `authenticate`.
     public var identity: Identity?
     public let remoteAddress: SocketAddress?
     public let maxUploadSize: Int

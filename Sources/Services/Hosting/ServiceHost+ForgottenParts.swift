@@ -2,8 +2,8 @@ import ApusObservability
 import ApusRuntime
 
 extension ServiceHost {
-    /// Fails the readiness check while the program has created a component, such as a saga coordinator, but has not run
-    /// it or has not migrated its database. Each such component has a `PartMonitor` that detects this.
+    /// Adds a readiness check for a setup mistake. A program can create a component, such as a saga coordinator, and
+    /// then forget to run it or to migrate its database. The host is not ready while that is the case.
     ///
     /// This checks every component in the process, so call it only if the process has no other host.
     func watchForgottenParts() {

@@ -37,8 +37,9 @@ extension ServiceHost {
             router.on(RouterPath(method.path), method: verb) { request, context in
                 let path = method.pathNames.map { context.parameters.get($0) ?? "" }
                 let body = try await method.hasBody ? json(of: request, context) : ByteBuffer()
-                // A gateway sends a header that lists the paths that it hides or protects. Enforce those rules only if
-                // the request came through a catch-all route. A more specific route has already allowed this path.
+                // A gateway sends its rules for allowing and denying paths in a header. If the request matched a
+                // specific gateway route, that route has already allowed this path. So check the rules only after a
+                // catch-all route.
                 let rules = GatewayRules(request).flatMap { $0.isCatchAll ? $0 : nil }
                 return try await GatewayRules.applying(rules) {
                     try await context.runningCalls {

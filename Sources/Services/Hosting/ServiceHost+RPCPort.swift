@@ -40,8 +40,8 @@ extension ServiceHost {
 
         var limits = NetRPCSettings()
         limits.maxMessageBytes = settings.maxBodyBytes
-        // A connection that reaches `maxCalls` makes further calls wait, whereas the host rejects calls above its
-        // concurrency limit. Keep `maxCalls` below that limit, so that one client's burst waits instead of failing.
+        // The host rejects calls above its concurrency limit, which can fall as low as `minConcurrentRequests`. Calls
+        // above a connection's `maxCalls` only wait. So keep `maxCalls` lower, and one client's burst will not fail.
         limits.maxCalls = max(1, settings.minConcurrentRequests * 3 / 4)
         limits.stalledOutputTimeout = settings.readTimeout
         limits.handlersOnEventLoop = settings.callsOnEventLoop
@@ -143,7 +143,6 @@ extension ServiceHost {
     }
 }
 
-/// Runs the server of the RPC port, and reports its bound address.
 struct RPCPort: Service {
     let server: GRPCServer
     let local: LocalEndpoint

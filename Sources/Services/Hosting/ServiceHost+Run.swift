@@ -138,8 +138,8 @@ extension ServiceHost {
         let channel = ServiceChannel(
             responder: responder, tls: tls, directBodies: directBodies, directRoutes: directRoutes,
             connections: connections, logger: logger)
-        // A gateway in this process can connect in memory instead of through a socket. This requires plaintext (no TLS
-        // or mesh) and the setting `requestsOnEventLoop`, under which there are `directBodies` but no `directRoutes`.
+        // A gateway in this process can connect in memory instead of through a socket. That requires plaintext, and
+        // that requests for all routes may bypass the request loop. A non-nil `directRoutes` would allow only some.
         let inProcess =
             directBodies != nil && directRoutes == nil && tls == nil && settings.mesh == nil
             ? InProcessListener(channel, all: connections, logger: logger) : nil
@@ -206,8 +206,8 @@ private struct OwnedService: Service, CustomStringConvertible {
 }
 
 extension HealthReport {
-    /// Returns the report as a response. The individual checks can name internal addresses, so they are omitted if the
-    /// request came through a gateway's catch-all route.
+    /// Returns the report as a response. A gateway route that matches every path can expose this endpoint by accident.
+    /// Requests through such a route get only the overall status, because the checks can name internal addresses.
     fileprivate func response(to request: Request) -> Response {
         let json =
             GatewayRules(request)?.isCatchAll == true ? #"{"status":"\#(isUp ? "up" : "down")","checks":[]}"# : json

@@ -193,8 +193,8 @@ final class ServiceResponder: Sendable {
     private func handled(_ request: Request, _ context: ServiceContext, _ terms: Terms) async throws -> Response {
         let (control, deadline) = (terms.control, terms.deadline)
         if terms.isDirect {
-            // Register this task with `control` before the deadline check. In the opposite order, a deadline timer that
-            // fires between the two steps would find no task to cancel.
+            // When the deadline passes, a timer cancels the task that is registered with `control`. Register this task
+            // before `runInCurrentTask` checks the deadline. Otherwise the timer could fire in between and miss it.
             control.beginHandler(until: deadline)
             defer { control.endHandler() }
             return try await deadline.runInCurrentTask(on: time) {
@@ -267,8 +267,8 @@ final class ServiceResponder: Sendable {
     private func response(_ problem: Problem, to request: Request, context: ServiceContext) -> Response {
         var problem = problem
         if problem.instance == nil { problem.instance = "urn:trace:\(context.trace.traceID)" }
-        // A trace span has the status but not `problem.detail`. So if a sampled trace ends in a 5xx, log the detail at
-        // notice level, where it is visible by default.
+        // Someone who finds a 5xx in a recorded trace needs `problem.detail`, which the trace does not contain.
+        // So log such a request at notice level, which is visible by default.
         context.logger.log(
             level: problem.status >= 500 && context.trace.isSampled && TelemetryRecorder.isOn ? .notice : .debug,
             "rejected",

@@ -14,7 +14,7 @@ struct SettingsFollower: Service {
     func run() async throws {
         await cancelWhenGracefulShutdown {
             var (seen, valid) = (Texts(), Texts())
-            // Apply the settings from the config center's local snapshot, without waiting for the store.
+            // The first fetch may take a while. Start with the settings already known, such as those saved on disk.
             follow(&seen, &valid)
             try? await host.config.waitForFirstAttempt()
             for await _ in host.config.changes() {

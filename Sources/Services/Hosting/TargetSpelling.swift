@@ -46,8 +46,10 @@ struct TargetSpelling: Sendable {
         return target.withUTF8 { $0.contains { $0 == UInt8(ascii: "%") || $0 == UInt8(ascii: "+") } }
     }
 
-    /// Normalizes a query. `+` becomes `%20`, because Hummingbird does not always read `+` as a space. Parameter names
-    /// are decoded, because Hummingbird decodes only values. A stray `%` is literal, since browsers send `?off=10%`.
+    /// Normalizes a query, so that Hummingbird parses it correctly:
+    /// - `+` becomes `%20`, because Hummingbird does not always read `+` as a space.
+    /// - Parameter names are percent-decoded, because Hummingbird decodes only values.
+    /// - A `%` that begins no escape becomes `%25`, because browsers send queries such as `?off=10%`.
     private func respelled(query: Substring) throws -> String {
         let pairs = try query.utf8.split(separator: UInt8(ascii: "&"), omittingEmptySubsequences: false).map { pair in
             let end = pair.firstIndex(of: UInt8(ascii: "=")) ?? pair.endIndex
@@ -102,7 +104,6 @@ struct TargetSpelling: Sendable {
 }
 
 enum ParameterDecoding {
-    /// Returns the decoded parameters, or nil if nothing is escaped.
     static func decoded(_ parameters: Parameters) -> Parameters? {
         guard parameters.contains(where: { $0.value.utf8.contains(UInt8(ascii: "%")) }) else { return nil }
         return Parameters(

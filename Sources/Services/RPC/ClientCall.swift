@@ -15,7 +15,6 @@ final class ClientCall: @unchecked Sendable {
     typealias Exchange = @Sendable (ClientEndpoints.Lease) async throws -> Reply
 
     struct Routing {
-        /// See `ServiceRequest.routingKey`.
         var key: String?
         /// Whether only the instance that `key` hashes to may get the call, even while that instance is failing.
         var isForOwner = false

@@ -3,7 +3,6 @@ import ApusPlacement
 import ApusPrimitives
 import ApusResilience
 
-/// A client's endpoint tables, one for each service that it calls.
 struct ClientEndpoints {
     /// A service instance. If it runs in this process, `local` reaches it without the network.
     final class Target: Sendable {
@@ -135,9 +134,10 @@ struct ClientEndpoints {
         return service
     }
 
-    /// Returns the indices of the in-process targets, which calls should prefer. Returns none if a preference would
-    /// override the configured balancing: a strategy other than `leastRequest`, or unequal weights (a canary rollout).
+    /// Returns the indices of the targets that run in this process, so that calls can prefer them to remote ones.
     private func preferred(among targets: [Target]) -> [Int] {
+        // Another balancing strategy or unequal weights (as in a canary rollout) ask for a specific distribution of
+        // calls. Preferring local targets would distort it, so prefer none.
         let weight = targets[0].instance.weight
         guard configuration.balancing == .leastRequest, targets.allSatisfy({ $0.instance.weight == weight }) else {
             return []

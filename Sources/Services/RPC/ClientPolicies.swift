@@ -24,15 +24,15 @@ struct ClientPolicies {
         return callee
     }
 
-    /// Replaces the default configuration, and returns the `Callee`s that use the default. The caller must update them
-    /// after it releases the lock on `ServiceClient.policies`.
+    /// Replaces the default configuration. Returns the per-service policies (`Callee`s) that still use the old default.
+    /// The caller must update them after it releases the lock on `ServiceClient.policies`.
     mutating func update(_ configuration: ResiliencePolicy.Configuration) -> [Callee] {
         self.configuration = configuration
         return callees.values.filter { !$0.isDedicated } + (others.map { [$0] } ?? [])
     }
 
-    /// Creates a dedicated `Callee` for `service` with `configuration`, and returns nil. If the service already has a
-    /// dedicated `Callee`, returns that one unchanged, and the caller must update it after releasing the lock.
+    /// Gives `service` its own `configuration` instead of the default. The first time, this creates its policy and
+    /// returns nil. After that, it only returns the existing policy, which the caller must update outside the lock.
     mutating func dedicate(
         _ configuration: ResiliencePolicy.Configuration, to service: String, on time: TimeSource, _ logger: Logger
     ) -> Callee? {

@@ -10,7 +10,6 @@ import NIOCore
 import NIOHTTP1
 import NIOPosix
 
-/// The outcome of sending a call to one instance.
 enum Attempt {
     final class Failure: Error {
         /// The instance's error response, if any. `result` returns it, or throws `problem` if there is no response.
@@ -123,7 +122,6 @@ extension ServiceClient {
         return .failure(Attempt.Failure(response: nil, problem: problem, reason: "\(error)", isSafe: isSafe))
     }
 
-    /// The HTTP timeout for a call without a deadline.
     private static let defaultTimeout = Duration.seconds(86_400)
 
     func exchange(_ request: ServiceRequest, on lease: ClientEndpoints.Lease) async throws -> ServiceResponse {

@@ -4,7 +4,6 @@ import ApusPrimitives
 import ApusResilience
 
 extension ServiceClient {
-    /// Runs the attempts of a call under the service's policy, on different instances where possible.
     func attempts(
         _ call: ClientCall, _ callee: Callee, _ exchange: ClientCall.Exchange
     ) async throws -> ClientCall.Reply {
@@ -82,8 +81,9 @@ extension ServiceClient {
 
     /// Decides whether a failed attempt counts against the circuit breaker of the whole service.
     ///
-    /// Every attempt that times out counts. Other failures count at most once per call. They are ignored if the handler
-    /// never ran (`isBeforeWork`), if the response was too long, or if the call will be retried on another instance.
+    /// An attempt that exceeds the policy's attempt timeout always counts. An `Attempt.Failure` counts at most once per
+    /// call. It does not count if the service's handler never ran, or if the call will be retried on another instance.
+    /// All other errors, such as a response that is too long, are ignored.
     private func outcome(of error: any Error, of call: ClientCall, _ callee: Callee) -> CircuitBreaker.Outcome {
         guard let failure = error as? Attempt.Failure else { return Self.isTimeout(error) ? .failure : .ignored }
         if failure.problem.isBeforeWork { return .ignored }

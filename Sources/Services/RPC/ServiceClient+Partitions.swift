@@ -22,8 +22,9 @@ extension ServiceClient {
 
     /// Returns the name to blame in the `apus-failed-service` header when a call to another partition has failed.
     ///
-    /// An instance may forward a call to another partition of its own service. If that fails, the instance itself is
-    /// still healthy. Callers would count the failure against it unless the header has a name other than `service`.
+    /// Callers count a 5xx against the responding instance, unless that header blames a different service. But an
+    /// instance may only have forwarded the call to another partition of its own `service`. Giving that partition a
+    /// different name keeps the healthy instance from being blamed.
     package static func otherPartition(of service: String) -> String { "\(service)-partition" }
 
     /// Sets `call.partition` and returns the `Callee` for that partition. Waits while no instance serves the partition.

@@ -35,9 +35,10 @@ public struct ServiceClientSettings: Sendable {
     public var blameAfter = Duration.milliseconds(500)
     /// The partition that this client belongs to, if any.
     ///
-    /// By default, calls to a partitioned service go to this partition, or to partition 1 if this is nil.
-    /// `PartitionRoute.current` overrides that default. A partition gets a higher `epoch` each time its owner changes.
-    /// Calls to the client's own partition go only to instances of the client's epoch, never to another owner.
+    /// A call to a partitioned service goes to the partition that `PartitionRoute.current` selects. Without a route it
+    /// goes to this partition, or to partition 1 if this is nil.
+    ///
+    /// Another process may take this partition over. The client never sends the partition's calls to that new owner.
     public var partition: PartitionAnnouncement?
     /// The mutual TLS settings for calls to instances in the mesh.
     package var mutualTLS: MutualTLS?

@@ -7,12 +7,14 @@ public struct ServiceResponse: Sendable {
     public let body: [UInt8]
     /// The ID of the instance that responded.
     public let instance: String
-    /// Whether a 5xx `status` says nothing about the instance's health, and so must not count as its failure.
+    /// Whether a 5xx `status` must not count as a failure of the instance. For example, a 501 from an RPC only means
+    /// that the instance lacks the method. And net/rpc has no statuses, so the client has to make one up.
     var isInconclusive = false
 
     /// The header that marks a 503 as safe to retry, because the instance has not started the request.
-    /// The mark is not in the `Problem` body, because the calling service may pass that body on to its own caller.
-    /// That service has started its own request, so its 503 must not look safe to retry.
+    ///
+    /// If A calls B and B calls C, B may pass C's error body on to A. B did start its request, so A must not see C's
+    /// mark. That is why the mark is a header, and not part of the body.
     public static let unprocessedHeader = Problem.unprocessedHeader
 
     /// The header that names the downstream service that caused a 5xx. If A calls B, and B fails because C did, B's
@@ -45,7 +47,6 @@ public struct ServiceResponse: Sendable {
         throw problem
     }
 
-    /// Whether the host rejected the request before starting it.
     var isUnprocessed: Bool { header(Self.unprocessedHeader) != nil }
 
     /// The error that the response reports, or nil if its status is below 400.

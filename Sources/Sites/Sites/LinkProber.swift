@@ -54,9 +54,10 @@ struct LinkProber: Sendable {
         return due
     }
 
-    /// Returns whether the endpoint is usable for calls, and closes `link` when the endpoint stops being usable. An
-    /// endpoint is usable if it responds to probes on time. A late endpoint is also usable, provided that it still
-    /// counts as reachable and no other endpoint of its site responds on time.
+    /// Returns whether the endpoint is usable for calls, and closes `link` when it stops being usable.
+    ///
+    /// An endpoint that responds to probes on time is usable. If no endpoint of a site responds on time, all that are
+    /// still reachable count as usable.
     private func updateCallConnection(wasUsable: Bool) async -> Bool {
         let siblings = network.links.map(\.endpoint).filter { $0.site == link.endpoint.site }
         let (isPrompt, isUsable) = network.state.withLock { state in
@@ -89,8 +90,9 @@ struct LinkProber: Sendable {
                 return wasSilent
             }
             if endsSilence || pulse.hasChange != false { network.activity.wake() }
-            // If a new probe connection got the first response after an outage, older connections are probably still
-            // stalled by TCP's retransmission backoff. So replace the connection that carries calls.
+            // During an outage, TCP waits longer and longer between retransmissions, so an old connection can stay
+            // stalled after the network recovers. That is likely here, because the first response came over a new probe
+            // connection. So replace the connection that carries calls too.
             if endsSilence, connection.responses == 1 { link.renew() }
         } catch {
             let isCurrent = state.withLock { state in

@@ -95,7 +95,8 @@ public final class SiteEndpoint: Service {
                 for prefix in watchedPrefixes { group.addTask { [self] in await watch(prefix) } }
                 group.addTask { [self] in await network.repeating("checking the site's health", refreshReport) }
                 let interval: Duration = network.settings.interval / 2
-                // The heartbeat has its own loop, so that it reports the site as not ready if the health check hangs.
+                // `announce` reports the site as not ready once the last health check is too old. It runs in its own
+                // task, so that it still does so when the health check hangs.
                 group.addTask { [self] in await network.repeating("updating the heartbeat", every: interval, announce) }
                 group.addTask { [self] in
                     await network.repeatingWhileActive("reading the drill", every: interval) {

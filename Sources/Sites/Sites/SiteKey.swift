@@ -8,8 +8,9 @@ import Foundation
 public struct SiteKey: Sendable, Equatable {
     private static let byteCount = 32
     /// The bytes that begin every new key (`apus+tls` in Base64). The other 208 bits are random.
-    /// Older releases connected sites without TLS, and made fully random keys. The prefix shows that a key is not from
-    /// such a release. A key with the prefix still works in those releases.
+    ///
+    /// Older releases connected sites with a legacy handshake instead of TLS, and their keys have no prefix. So by
+    /// default, that handshake is allowed only if the key lacks the prefix. Older releases accept new keys too.
     private static let prefix: [UInt8] = [0x6A, 0x9B, 0xAC, 0xFA, 0xD9, 0x6C]
 
     let secret: SymmetricKey
@@ -36,10 +37,11 @@ public struct SiteKey: Sendable, Equatable {
         secret = SymmetricKey(data: bytes)
     }
 
-    /// Whether the key lacks `prefix`, and so may come from a release that connected sites without TLS.
+    /// Whether the key may come from an older release that connected sites without TLS. Newer keys begin with `prefix`.
     var predatesTLS: Bool { !secret.withUnsafeBytes { $0.starts(with: Self.prefix) } }
 
-    /// The pre-shared key for TLS. It is derived from `secret`, so that it differs from the legacy handshake's key.
+    /// The pre-shared key for TLS. The older, non-TLS protocol between sites uses `secret` too, so TLS gets a separate
+    /// key that is derived from it.
     var tlsKey: [UInt8] {
         HKDF<SHA256>.deriveKey(
             inputKeyMaterial: secret, info: Array("apus site link tls".utf8), outputByteCount: Self.byteCount

@@ -18,8 +18,9 @@ public final class SiteNetwork: Service {
     struct State {
         var health: SiteHealth
         var drill: SiteDrill?
-        /// The time at which the probe that reported `drill` was sent. Only a later probe may replace `drill`. If an
-        /// endpoint in this process sets `drill` directly, this time is the distant future, so no probe is later.
+        /// When the probe that reported `drill` (a failover exercise) was sent. Responses can arrive out of order, so
+        /// those to earlier probes must not change `drill`. If this process has an endpoint, that endpoint sets `drill`
+        /// itself. This time is then the distant future, so that no probe overrides it.
         var drillAsked = MonotonicTime(nanoseconds: .min)
         /// The error of each endpoint whose last probe failed.
         var failures: [DoorID: String] = [:]

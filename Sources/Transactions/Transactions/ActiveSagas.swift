@@ -9,7 +9,6 @@ struct ActiveSagas: Sendable {
     var stoppingSince: MonotonicTime?
     /// When the next stored saga is due, according to the last query.
     var nextDue: MonotonicTime?
-    /// Whether the database should be queried for due sagas.
     var needsPoll = false
     /// Whether due sagas may be waiting in the database for a free slot. A new saga must then queue behind them.
     var hasBacklog = true
@@ -17,10 +16,11 @@ struct ActiveSagas: Sendable {
     private var claiming = 0
     /// New sagas that this coordinator claimed in the commit that created them, and that are not running yet.
     private var ready: [ClaimedSaga] = []
-    /// A counter that goes up each time the coordinator starts or stops running. It is odd while the coordinator runs.
+    /// A counter that goes up each time the coordinator starts or stops, so it is odd while the coordinator runs.
+    /// Comparing it with an earlier value shows whether the coordinator has stopped in between.
     private var session = 0
-    /// The number of slots promised to callers of `SagaCoordinator.withCapacity`, which waits for a free slot.
-    /// Only further `withCapacity` calls treat these slots as taken. Any saga may still start in one.
+    /// The number of `SagaCoordinator.withCapacity` calls that have finished waiting and are about to start a saga.
+    /// Later such calls wait until there are more free slots than this. Sagas that start in other ways ignore it.
     private var reservations = 0
     private var waiters = Deque<Waiter<Void>>()
 
@@ -33,7 +33,6 @@ struct ActiveSagas: Sendable {
     var isStopping: Bool { stoppingSince != nil }
     var hasRun: Bool { session > 0 }
 
-    /// Returns whether no saga runs, and none becomes due before `end`.
     func isIdle(until end: MonotonicTime) -> Bool { sagas.isEmpty && !needsPoll && nextDue ?? end >= end }
 
     mutating func beginSession() {

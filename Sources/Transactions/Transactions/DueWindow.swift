@@ -1,9 +1,10 @@
-/// Chooses the range of due times in which to search for sagas to run during a backlog, when searches are frequent.
+/// Speeds up the search for due sagas during a backlog, by limiting the range of due times that it covers.
 ///
 /// Each saga that ends leaves a dead entry in the index of due times. PostgreSQL cannot remove these entries while
-/// another session holds a snapshot, and they slow down a search of all times. So most searches start shortly before
-/// the oldest due time that the last search found. That misses a saga that is committed later with an even older due
-/// time. To find such sagas, one search per second covers all times.
+/// another session holds a snapshot. A search of all times has to scan them, which is slow.
+///
+/// So most searches start shortly before the oldest due time that the previous search found. But a saga may be
+/// committed later with an even older due time. To find such sagas, one search per second still covers all times.
 struct DueWindow: Sendable {
     static let all: ClosedRange<Int64> = Int64.min...(SagaStore.never - 1)
     /// The interval between searches of all due times, and also the margin added to each end of a narrowed range.

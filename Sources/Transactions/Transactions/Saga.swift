@@ -54,9 +54,10 @@ public struct SagaCheckpoints: Hashable, Sendable {
     /// Saves the progress before each attempt of a step begins.
     public static let everyStep = SagaCheckpoints(name: "everyStep")
 
-    /// Lets one save cover several steps. A crash then leaves no record of which of them ran, so the save marks them
-    /// all in advance as "may have run". It marks the coming steps up to, but not including, the first one that cannot
-    /// be undone: a TCC confirm, or a step without a compensation.
+    /// Saves less often, so that several steps can run between two saves.
+    ///
+    /// A crash leaves no record of which of them ran. So each save marks the coming steps as "may have run". The marks
+    /// stop before the first step that cannot be undone: a TCC confirm, or a step without a compensation.
     ///
     /// The saga saves again before a step that cannot be undone, after a failure or a wait, after a step that calls
     /// `SagaContext.atCommit`, at its end, and when it is slow (`SagaCoordinator.Settings.maxUnsavedTime`). After a
@@ -94,11 +95,15 @@ public struct SagaStep<State: Codable & Sendable>: Sendable {
     var checkSignal: (@Sendable ([UInt8]) throws -> Void)?
     var signalType: (any (Codable & Sendable).Type)?
 
+    /// Creates a step.
+    ///
+    /// During an outage, the action's call may not be sent at all (no instance, connection refused, open breaker). Such
+    /// a call is retried until `deadline`, without using up attempts. If `deadline` is nil, attempts count again once
+    /// the outage has lasted 60 s. `classify` can still end the retries by returning `.stop`.
+    ///
     /// - Parameters:
     ///   - retry: the maximum number of attempts of the action (three by default), and the backoff. An attempt that a
-    ///     restart interrupts does not count. Nor does an attempt whose call could not be sent (no instance, connection
-    ///     refused, open breaker), unless `classify` returns `.stop` for its error. Unsent calls are retried until
-    ///     `deadline`. If `deadline` is nil, they start to count as attempts once the outage has lasted 60 s.
+    ///     restart interrupts does not count.
     ///   - timeout: the time limit for each attempt of the action or the compensation; it sets `Deadline.current`.
     ///   - deadline: how long after its first attempt the action may still be retried; nil for no limit. If a retry
     ///     would be due later, the saga is compensated instead. A retry that was scheduled in time still runs, even if
@@ -135,8 +140,9 @@ extension RetryPolicy {
 public struct SagaAbort: Error, Hashable, Sendable, CustomStringConvertible {
     /// A human-readable explanation, which is stored in the saga's status.
     public let reason: String
-    /// Whether the rejection is permanent. If it is not, a delayed duplicate of the call could still succeed, so the
-    /// saga compensates the aborted step too. Nil means false for the try of a TCC branch, and true for other steps.
+    /// Whether the service would also reject a delayed duplicate of the call. If false, such a duplicate could still
+    /// take effect, so the saga also compensates the step that aborted.
+    /// The default (nil) is true, except for the try of a TCC (try-confirm-cancel) branch.
     public let isFinal: Bool?
 
     public init(_ reason: String) {

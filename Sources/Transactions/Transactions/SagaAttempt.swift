@@ -5,7 +5,8 @@ import Logging
 
 /// One attempt at a step or at its compensation.
 ///
-/// To keep the stack frames of its async methods small, it is a class, and its synchronous methods are not inlined.
+/// Large values enlarge the frames that async calls allocate. To keep those frames small, this type is a class, and its
+/// synchronous methods are not inlined.
 final class SagaAttempt: Sendable {
     let work: SagaMachine.Work
     let context: SagaContext
@@ -38,8 +39,8 @@ final class SagaAttempt: Sendable {
             fencingToken: saga.fencingToken)
         context.writes = SagaWrite.Collector(list: execution.writes, ticket: work.ticket)
         if role == .timer || role == .signal {
-            // A signal step times out if it finds no signal and `now` is past its timeout. So read `now` here, before
-            // the signal is looked up. A time read after the lookup could expire a step whose signal came just in time.
+            // A signal step later looks up its signal, and times out if there is none and `now` is past the timeout.
+            // Read `now` before that lookup. A missing signal then proves that none arrived in time.
             context.waiting = .init(since: step.startedAt ?? 0, now: coordinator.clock.now())
             context.waiting.lead = coordinator.clock.lead
         }
@@ -60,8 +61,8 @@ final class SagaAttempt: Sendable {
         self.context = context
     }
 
-    /// Whether this process created the saga and has kept it in memory since. If not, another version of the program
-    /// may have added fields to the state, and a step must preserve those unknown fields.
+    /// Whether this process created the saga and has kept it in memory since. If false, another version of the program
+    /// may have written the state. A step must then preserve the JSON fields that this version does not know.
     var hasOwnState: Bool { saga.begun != nil }
 
     func state<State: Decodable>() throws(SagaState.Unreadable) -> State {
@@ -132,8 +133,6 @@ final class SagaAttempt: Sendable {
         try await CrashScope.within(crashScope) { try await operation.body(self) }
     }
 
-    /// Runs a step that waits for a signal. If the wait times out, `store.close` makes later sends of the signal fail.
-    /// If the signal turns out to have arrived just before the close, the step runs again to receive it.
     @inline(never)
     private func receiveSignal() async throws -> SagaMachine.Outcome {
         do {
@@ -144,6 +143,8 @@ final class SagaAttempt: Sendable {
             switch outcome {
             case .waits, .unreadable, .failed(_, .retry), .notSent: return outcome
             case .succeeded, .aborted, .failed:
+                // The wait has timed out, so close the signal, which rejects later sends. Closing fails if the signal
+                // has arrived since the lookup above. The step then runs again immediately to receive it.
                 let isClosed = try await coordinator.store.close(signal: step, for: context.sagaID)
                 return isClosed ? outcome : .waits(reason: "the signal has just come", pause: .zero)
             }

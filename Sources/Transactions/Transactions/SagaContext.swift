@@ -13,8 +13,8 @@ public struct SagaContext: Sendable, Hashable {
     struct Waiting: Sendable, Hashable {
         var since: Int64 = 0
         var now: Int64 = 0
-        /// The milliseconds by which `now` is ahead of the wall clock. When the wall clock is set back, `now` does not
-        /// follow it, which creates this gap.
+        /// How far `now` is ahead of the wall clock, in milliseconds; normally 0. If the wall clock is set back, `now`
+        /// keeps counting from where it was, and so ends up ahead.
         var lead: Int64 = 0
         /// The JSON payload, if the signal was sent.
         var signal: [UInt8]?
@@ -30,8 +30,8 @@ public struct SagaContext: Sendable, Hashable {
     /// The key that identifies this call in all its attempts. It is `<sagaID>/<step>` for an action or a try; the other
     /// operations append `/compensate`, `/confirm` or `/cancel`.
     public let idempotencyKey: String
-    /// The number of this attempt, from 1. It can exceed `RetryPolicy.maxAttempts`, because that limit does not count
-    /// attempts that a restart interrupted, or that could not be sent during an outage.
+    /// The number of this attempt, from 1. It can exceed `RetryPolicy.maxAttempts`, because some attempts do not count
+    /// toward that limit: those that a restart interrupted, and those that could not reach the service in an outage.
     public let attempt: Int
     /// Increases each time another coordinator takes the saga over, so that a service can reject outdated calls.
     public let fencingToken: Int64

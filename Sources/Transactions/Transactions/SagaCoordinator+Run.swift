@@ -17,8 +17,8 @@ extension SagaCoordinator {
         monitor.markStarted()
         defer { metrics.stopped() }
         await withGracefulShutdownHandler {
-            // A coordinator is paused by cancelling `run`, and resumed by calling it again. If a shutdown began during
-            // the pause, run one last `session()`, so that the remaining sagas still get a chance to finish.
+            // A coordinator is paused by cancelling `run`, and resumed by calling it again. If it is resumed during a
+            // shutdown, run one last `session()`, so that the remaining sagas still get a chance to finish.
             var wasPaused: Bool = active.withLock { $0.isStopping && $0.hasRun }
             while exchange(&wasPaused, with: false) || !isStopping, !Task.isCancelled {
                 do {
@@ -47,8 +47,9 @@ extension SagaCoordinator {
 
     /// The time at which a graceful shutdown stops trying to finish sagas; nil if no shutdown has begun.
     ///
-    /// By default, a third of `shutdownTimeout` is long enough for a step's retries. A much longer period
-    /// would let the claims of other coordinators expire, and this one would then take on their sagas too.
+    /// The period is a third of `shutdownTimeout`. By default, that is long enough for a step's retries. It is kept
+    /// short because another coordinator may have just died. Once that coordinator's claims expire, this one would take
+    /// over its sagas and have even more to finish.
     private var finishingEnd: MonotonicTime? {
         active.withLock { $0.stoppingSince }.map { $0 + settings.shutdownTimeout / 3 }
     }

@@ -39,8 +39,8 @@ extension SagaCoordinator {
 
     /// Runs `body` and creates a saga in one transaction.
     ///
-    /// A queued saga needs two more commits to start: one assigns it to a coordinator, and one marks its first step as
-    /// begun. If this coordinator can run the saga immediately, this transaction includes both of those writes.
+    /// If this coordinator can run the saga immediately, the transaction also claims the saga and marks its first step
+    /// as begun. A saga that has to wait in the queue needs two more commits for that.
     ///
     /// - Parameter body: the caller's own writes. If it returns a reason, they are committed but no saga is created.
     /// - Returns: what `body` returned.
@@ -58,8 +58,10 @@ extension SagaCoordinator {
         }
     }
 
-    /// Creates a saga, but leaves the database write to `commit`. Calling `insertion` gives it the INSERT statement.
-    /// `commit` returns nil once it has committed that statement. If it does not create the saga, it returns a reason.
+    /// Creates a saga, but lets the caller write it to the database.
+    ///
+    /// - Parameter commit: calls `insertion` to get the INSERT statement, commits that statement, and returns nil.
+    ///   It may instead return a reason for not creating the saga.
     package func start<State, Reason>(
         _ saga: Saga<State>, id: String, state: State,
         committing commit: (_ insertion: @escaping @Sendable () -> SQLQuery) async throws -> Reason?
@@ -125,8 +127,8 @@ extension SagaCoordinator {
             state: try saga.encodeFixedState?(state) ?? SagaState.encode(state), createdAt: clock.wall())
     }
 
-    /// Prepares a new saga in memory, so that this coordinator can run it without going through the queue. Returns nil
-    /// if the saga must be queued: its definition is not registered here, or `store.gate` does not let it run here.
+    /// Prepares a new saga in memory, so that this coordinator can run it immediately. Returns nil if it must be queued
+    /// instead. That happens if its definition is not registered here, or if it belongs or moves to another partition.
     private func begin(_ record: SagaRecord, fixedState: (any Sendable)?, trace: TraceContext?) -> ClaimedSaga? {
         guard let definition = definitions.withLock({ $0[record.name] }) else { return nil }
         var machine = machine(for: record, of: definition)

@@ -38,8 +38,9 @@ public final class SagaCoordinator: Service {
         /// Each successful attempt earns `share` retries. While a service is down, nothing is earned. Its step is then
         /// retried only `floorPerSecond` times a second in total, however many sagas wait.
         public var retryBudget: RetryBudget.Configuration? = RetryBudget.Configuration(share: 2, floorPerSecond: 10)
-        /// How long after its first attempt an unfinished compensation, cancel or confirm becomes overdue. It is then
-        /// reported, and listed for an operator. The retries continue.
+        /// How long a compensation may keep failing, from its first attempt, before it is reported as overdue and
+        /// listed for an operator. The retries continue. It also applies to the confirm and cancel of
+        /// try-confirm-cancel.
         public var overdueAfter: Duration = .seconds(60)
         /// How long a saga's progress may stay unsaved before the next poll saves it. A saga can choose not to save
         /// after every step (`Saga.checkpoints`). Without this limit, its stored status would lag while a step is slow.
@@ -195,7 +196,6 @@ public final class SagaCoordinator: Service {
         try await store.recent(limit: limit, known: Set(names), at: clock.now())
     }
 
-    /// The names of the registered sagas, sorted so that the order is deterministic.
     var names: [String] { definitions.withLock { $0.keys.sorted() } }
 }
 

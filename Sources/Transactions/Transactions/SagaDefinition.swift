@@ -8,7 +8,6 @@ final class SagaDefinition: Sendable {
     /// - Throws: what the step throws, or `SagaState.Unreadable`.
     typealias Body = @Sendable (SagaAttempt) async throws -> [UInt8]
 
-    /// The action of a step, or its compensation.
     final class Operation: Sendable {
         /// The name passed as `SagaContext.step`: the step's own name or, for a TCC confirm, the name of its try step.
         let branch: String
@@ -64,8 +63,8 @@ final class SagaDefinition: Sendable {
             let hasCompensation: Bool = step.compensation != nil
             simulator.declare(part)
             return Operation(step, of: saga.name) { attempt in
-                // In a simulation, `simulator` may cancel the saga to test its rollback. A step without a compensation
-                // cannot be rolled back once it has been tried, so it is cancellable only before its first attempt.
+                // The simulator tests rollbacks by cancelling sagas. If a step has no compensation, nothing can undo an
+                // earlier attempt of it. So such a step is cancellable only before its first attempt.
                 let isCancellable: Bool = canCancel && (hasCompensation || attempt.work.attempt == 1)
                 let role: PartRole = isCancellable ? .cancellableStep(hasCompensation: hasCompensation) : .work
                 return try await simulator.run(part, as: role, for: attempt.context.sagaID) { try await coded(attempt) }
@@ -89,15 +88,16 @@ final class SagaDefinition: Sendable {
             try checkState(record.state)
             return nil
         } catch {
-            // This version cannot decode the state. Reporting that leaves the saga to another version. Doing so is
-            // pointless if the state is not even JSON, or if no remaining step needs the state.
+            // This version cannot decode the state, so leave the saga to a version that can. There are two exceptions:
+            // no version can decode invalid JSON, and the state is not needed if no step is left to run.
             guard SagaState.isJSON(record.state), !record.neededSteps.isEmpty else { return nil }
             return SagaState.unreadableState(record.state, of: name, error: error)
         }
     }
 
-    /// Returns whether a rollback can still start at `step`. It can if the step may give up, at a deadline or an
-    /// attempt limit. Otherwise an operator must cancel the saga, which is possible only before a point of no return.
+    /// Returns whether the saga can still be rolled back when it is at `step`. A rollback starts in one of two ways.
+    /// The step may give up, if it has a deadline or an attempt limit. Or an operator may cancel the saga, unless it
+    /// has reached a step that must complete (`isPointOfNoReturn`).
     private static func canCompensate<State>(
         at step: SagaStep<State>, of saga: Saga<State>, plans: [String: SagaMachine.Plan]
     ) -> Bool {
@@ -119,9 +119,9 @@ final class SagaDefinition: Sendable {
     {
         { attempt in
             var state: State = try attempt.state()
-            // A parallel step or another program version may also write the state. Then only this step's changes are
-            // saved, and they are found by comparing `before` with `changed`. Encode `before` afresh, because the
-            // stored JSON may list a `Set` in another order, which would look like a change.
+            // The step's result normally replaces the whole state. That would lose what a parallel step (`merges`) or
+            // another program version wrote. In those cases, save only the difference between `before` and `changed`.
+            // The stored JSON cannot serve as `before`: it may order a `Set` differently, which looks like a change.
             let before = merges || !attempt.hasOwnState ? try SagaState.encode(state) : nil
             try await body(&state, attempt.context)
             let changed = try SagaState.encode(state)

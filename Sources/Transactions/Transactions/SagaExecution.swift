@@ -6,8 +6,8 @@ import Logging
 
 /// Runs one claimed saga: performs the actions of its state machine, and feeds the results back to it.
 ///
-/// Only one task uses it at a time. A Swift task allocates extra memory once the frames of its async functions exceed a
-/// kilobyte. To keep those frames small, the logic is in synchronous functions marked `@inline(never)`.
+/// Only one task uses it at a time. Most of the logic is in synchronous `@inline(never)` functions, which keeps the
+/// async stack frames small. Above a kilobyte of such frames, Swift would allocate extra memory for the task.
 final class SagaExecution {
     /// The result of a child task: an attempt has finished, or the timer for a parallel step's retry has fired.
     private enum Report: Sendable {
@@ -51,8 +51,8 @@ final class SagaExecution {
     private var storedState: [UInt8]
     private var wakes = Set<Int64>()
     private var writing: Writing?
-    /// The result of an attempt that timed out. The timeout cancels the task that runs `drive`, so the result is kept
-    /// here until `drive` is called again in a new task.
+    /// The result of an attempt that timed out. A timeout cancels the task that is running the saga. The saga then
+    /// continues in a new task, which picks up the result from here.
     private var pendingReport: Report?
     /// Nil while this execution runs. Afterwards, true if the saga ended, and false if it is still unfinished.
     private var hasEnded: Bool?
@@ -96,7 +96,7 @@ final class SagaExecution {
     }
 
     private func supervise() async -> Bool {
-        // Safe: this task is suspended while the `DeadlineTask` uses the execution.
+        // Safe: `drive` runs in another task, but this task only waits for it. The two never use `self` concurrently.
         nonisolated(unsafe) let execution = self
         while true {
             await DeadlineTask.run { await execution.drive(in: $0) }
@@ -178,8 +178,8 @@ final class SagaExecution {
         let now = checkTime()
         switch report {
         case .finished(let attempt, let outcome):
-            // A service can reject a call because that call has crashed it repeatedly. `isParkingReason` recognizes
-            // this error, and the `parked` event marks the saga as stuck.
+            // The called service may report that this call has crashed it repeatedly. Do not retry such a call.
+            // Park the saga instead, which marks it as stuck until an operator resumes it.
             if case .failed(let reason, _) = outcome, CrashLog.isParkingReason(reason) {
                 return try step(.parked(reason: reason), at: now, in: &group)
             }
@@ -254,8 +254,8 @@ final class SagaExecution {
     private func makeSave(_ claim: SagaMachine.Claim) throws -> SagaStore.Save {
         saga.progress.beginSave()
         var record = machine.recordToSave
-        // If the wall clock was set back, `coordinator.clock` runs ahead of it by `lead`. That keeps timers on
-        // schedule. `endedAt` is not a timer, so convert it back to wall-clock time.
+        // `endedAt` comes from `coordinator.clock`, which never goes backwards. If the wall clock was set back, that
+        // clock is `lead` milliseconds ahead of it. Subtract `lead` to store the wall-clock time.
         record.endedAt = record.endedAt.map { $0 - coordinator.clock.lead }
         return try SagaStore.Save(
             record, token: saga.fencingToken, claim: claim, writesState: record.state != storedState,

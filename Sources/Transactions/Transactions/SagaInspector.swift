@@ -2,7 +2,7 @@ public import ApusSQL
 
 /// Reads and retries the sagas of a database without running them, for tools that do not have their definitions.
 ///
-/// An inspector does not report a saga as stuck just because its definition is missing, as `SagaCoordinator` does.
+/// A `SagaCoordinator` eventually reports a saga as stuck if it lacks the saga's definition. An inspector does not.
 public struct SagaInspector: Sendable {
     private let store: SagaStore
     private var known: Set<String>?

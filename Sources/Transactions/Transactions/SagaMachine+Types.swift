@@ -12,10 +12,10 @@ extension SagaMachine {
         /// The name of the step that confirms this one; nil unless this step is the try of a TCC branch.
         var confirmStep: String?
 
-        /// Returns whether this plan can run `step`, which an older version of the saga's code may have stored.
-        /// The roles must match, except that a step stored without a role may now be a `.try` or a `.confirm`.
-        /// If the plan has a `confirmStep`, `record` must contain that step too.
+        /// Returns whether this plan can run the stored `step`. The saga's code may have changed since it was stored. A
+        /// step must keep its role, with one exception: a plain step (no role) may become a `.try` or a `.confirm`.
         func fits(_ step: SagaStepRecord, of record: SagaRecord) -> Bool {
+            // A `.try` can be completed only if the stored saga also has the step that confirms it.
             if let confirmStep, !record.steps.contains(where: { $0.name == confirmStep }) { return false }
             return step.role == role || step.role == nil && (role == .try || role == .confirm)
         }
@@ -47,8 +47,8 @@ extension SagaMachine {
         /// The coordinator has claimed the saga. `postponed` holds the steps that are due for a retry but have no retry
         /// budget left. It maps the index of each such step to the minimum time that the step must wait.
         case claimed(postponed: [Int: Duration] = [:])
-        /// Mark the saga as stuck, because it keeps crashing a process. If that is known when the saga is claimed, this
-        /// event is sent instead of `claimed`. If a step's error reports it, the event is sent instead of `finished`.
+        /// The saga keeps crashing a process, so it must be marked as stuck. The coordinator detects this either when
+        /// it claims the saga or from a step's error. It then sends this event instead of `claimed` or `finished`.
         case parked(reason: String)
         /// The time that an `Action.wake` asked for has come.
         case woke(postponed: [Int: Duration] = [:])
@@ -57,7 +57,7 @@ extension SagaMachine {
         case finished(ticket: Int, Outcome)
         /// The coordinator is shutting down: begin no further attempt, and stop once the progress is saved.
         case stopRequested
-        /// Save the outcome of the next attempt, even if `Skipping` would allow omitting that save.
+        /// Forces a save when the next attempt finishes. Otherwise, the save after a successful step may be skipped.
         case saveRequested
         /// Another coordinator has taken over the saga.
         case claimLost
@@ -91,8 +91,8 @@ extension SagaMachine {
     /// Determines when the save after a successful step is skipped. Skipping a save requires `Saga.hasFixedState`.
     enum Skipping: Sendable {
         case nothing
-        /// Skips the save when a parallel step succeeds while other steps of its stage are still running. No new step
-        /// begins at that point.
+        /// Skips the save when a step succeeds while the steps in parallel with it are still running. A save is needed
+        /// before a new step begins, but none begins until those steps have finished too.
         case branches
         /// Like `branches`, and also skips the save if an earlier save has marked the next steps as "may have run".
         case steps

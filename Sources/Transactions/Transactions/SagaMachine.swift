@@ -3,25 +3,24 @@ import ApusResilience
 
 /// The state machine of a saga: a value that turns events into actions.
 ///
-/// A step must be on record before it runs, so that it can be compensated after a crash. The machine either saves the
-/// step as begun, or saves it in advance as "may have run". This holds for any order of events.
-///
-/// Only one group of parallel steps runs its actions at a time, and no compensation runs while an action does. A late,
-/// duplicate or outdated event changes nothing.
+/// It guarantees the following, in whatever order the events arrive:
+/// - Before a step runs, it is saved as begun or as "may have run". It can thus be compensated after a crash.
+/// - Only one group of parallel steps runs its actions at a time, and no compensation runs while an action does.
+/// - A late, duplicate or outdated event changes nothing.
 struct SagaMachine: Sendable {
     private enum Stage: Hashable, Sendable {
         /// The initial stage. The event `claimed` leads to `saving`, or to `left` if the saga has ended or is stuck.
         case idle
         /// The record is being saved. The actions in `next` wait until that save has finished.
         case saving(revision: Int, next: [Action])
-        /// Attempts are running. The events `woke` and `finished` lead to `saving`, unless the save is skipped.
+        /// Steps are running. When one finishes or a retry is due, the machine normally moves on to `saving`.
         case working
         case left
     }
 
     private(set) var record: SagaRecord
-    /// The number of leading steps that can begin without another save. To avoid a save before each step, one save can
-    /// store several pending steps as "may have run". After a crash, they are all treated as if they had begun.
+    /// The number of steps, counted from the first, that the last save has covered. To avoid a save before each step, a
+    /// save can mark upcoming steps as "may have run". Those steps can then begin without another save.
     private(set) var markedSteps = 0
     private(set) var hasUnsavedProgress = false
     private let skipping: Skipping
@@ -45,7 +44,8 @@ struct SagaMachine: Sendable {
     }
 
     /// The record to store. In this copy, pending steps among the first `markedSteps` are marked as "may have run".
-    /// The marks are only for recovery after a crash. `record` has none, because this process knows which steps began.
+    /// After a crash, marked steps are treated as begun. `record` itself has no marks, so that this process does not
+    /// compensate steps that it knows never began.
     var recordToSave: SagaRecord { record.marking(first: markedSteps) }
 
     /// - Parameter now: milliseconds since 1970.
@@ -103,15 +103,16 @@ struct SagaMachine: Sendable {
         }
         if let mismatch = record.mismatch(with: plans) { return markStuck(mismatch) }
         for index in record.steps.indices where record.steps[index].phase == .running {
-            // A running step with no `retryAt` was interrupted in mid-attempt. That attempt may have taken effect.
+            // `retryAt` is set only between attempts. If it is nil, the previous execution stopped during an attempt,
+            // and that attempt may have taken effect.
             if record.steps[index].retryAt == nil { record.steps[index].isUncertain = true }
         }
         return nil
     }
 
-    /// Begins the attempts that are due, except for the steps in `postponed`, for which the retry budget had no room.
-    /// Each of those is rescheduled after its given delay, without using up an attempt. Random jitter is added to the
-    /// delay, so that sagas do not all retry together.
+    /// Begins the attempts that are due.
+    /// - Parameter postponed: the steps that must wait because their retry budget is empty, each with its delay.
+    ///   Waiting does not count as an attempt. The delay gets random jitter, so that sagas do not all retry together.
     private mutating func retry(
         unless postponed: [Int: Duration], at now: Int64, using random: inout some RandomNumberGenerator
     ) -> [Action] {
@@ -146,7 +147,7 @@ struct SagaMachine: Sendable {
     }
 
     /// Decides which steps run next, and saves the record before they begin.
-    /// - Parameter maySkip: whether to skip that save if an earlier save already covers all of those steps.
+    /// - Parameter maySkip: allows skipping the save if all of those steps are already saved as "may have run".
     private mutating func advance(retrying: [Int] = [], maySkip: Bool = false, at now: Int64) -> [Action] {
         for index in record.steps.indices where record.steps[index].role == .try && !isRunning(index) {
             if record.phase == .running, isTooLate(now, for: index) {
@@ -236,8 +237,9 @@ struct SagaMachine: Sendable {
         case .aborted(let reason, _) where record.steps[index].mustEnd:
             backOff(work, because: reason, decision: .retry, at: now, using: &random)
         case .aborted(let reason, let isFinal):
-            // After a rejection that is not final, a delayed duplicate of the call could still succeed. `isUncertain`
-            // then makes the saga compensate this step too. By default, a rejection is final unless the step is a try.
+            // The step was rejected. Unless the rejection is final, a delayed duplicate of the call could still
+            // succeed. So set `isUncertain`, which makes the saga compensate this step too. If `isFinal` is nil, the
+            // rejection counts as final, except in the try phase of a try-confirm-cancel transaction.
             if !(isFinal ?? (record.steps[index].role != .try)) { record.steps[index].isUncertain = true }
             fail(index, because: reason, at: now)
         case .failed(let message, let decision):
@@ -336,8 +338,8 @@ struct SagaMachine: Sendable {
         for index in record.steps.indices where record.steps[index].isUnderWay {
             if record.steps[index].phase == .running { record.steps[index].isUncertain = true }
             record.steps[index].error = reason
-            // An unfinished step with no `retryAt` is taken as a sign that the process crashed. Set it, so that this
-            // crash is not seen again when an operator resumes the saga.
+            // Crash detection looks for unfinished steps that have no `retryAt`. Set it now. Otherwise the saga would
+            // seem to have just crashed again when an operator resumes it.
             record.steps[index].retryAt = now
         }
         return markStuck(reason)

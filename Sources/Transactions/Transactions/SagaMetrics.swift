@@ -7,7 +7,6 @@ struct SagaMetrics: Sendable {
         let phase: SagaPhase
     }
 
-    /// Records the duration and outcome of each attempt of one step's action or compensation.
     final class Step: Sendable {
         private let saga: String
         private let step: String
@@ -87,7 +86,7 @@ struct SagaMetrics: Sendable {
         gaugeLabels.withLock { $0 = [("partition", String(partition))] }
     }
 
-    /// Subtracts this coordinator's counts from the gauges, because another coordinator reports its sagas from now on.
+    /// Subtracts this coordinator's counts from the gauges, so that its sagas are not counted again with a successor's.
     func stopped() {
         counted(overdue: 0)
         counted(stuck: 0)

@@ -45,7 +45,7 @@ struct SagaProgress: Sendable {
         }
     }
 
-    /// Returns the progress if it has been unsaved since `time` or earlier. Later calls return nil until it changes.
+    /// Returns progress that has been unsaved since `time` or earlier. The same progress is never returned twice.
     func takeUnsaved(since time: Int64) -> Unsaved? {
         state.withLock { [shared = state] state in
             guard let since = state.unsavedSince, since <= time, let record = state.record else { return nil }

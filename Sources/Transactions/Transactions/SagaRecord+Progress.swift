@@ -6,8 +6,8 @@ extension SagaRecord {
             return stage(of: first).filter { steps[$0].phase != .succeeded }
         }
         guard phase == .compensating, let last = steps.lastIndex(where: \.needsCompensation) else { return [] }
-        // A step may depend on earlier ones, so undo only the last stage (group of parallel steps) for now. The `.try`
-        // of a try-confirm-cancel step need not wait for its stage. It only reserves, so no step depends on it.
+        // A step may depend on earlier ones, so the stages (groups of parallel steps) are undone from last to first. No
+        // step can depend on the `.try` of a try-confirm-cancel branch, so every `.try` is undone immediately.
         let stage = stage(of: last)
         return steps.indices.filter { steps[$0].needsCompensation && (stage.contains($0) || steps[$0].role == .try) }
     }
@@ -93,18 +93,18 @@ extension SagaStepRecord {
     /// Whether the step is being compensated, cancelled or confirmed, and so is retried until it succeeds.
     var mustEnd: Bool { phase == .compensating || phase == .running && role == .confirm }
 
-    /// Whether the step is marked as "may have run". After a crash, recovery must know which steps may have begun.
-    /// To avoid a save before each step, a saga can store this mark on several steps in advance.
+    /// Whether the step is marked as "may have run". After a crash, recovery must know which steps may have begun. To
+    /// avoid a save before each step, a saga can store this mark on several steps in advance.
     ///
-    /// A marked step is stored as `.failed` with no attempts. Older releases do not know the mark, but still do the
-    /// right thing with a failed step: they run it in order, and compensate it if the saga fails.
+    /// A marked step is stored as `.failed`, with `isUncertain` set and no attempts. Older releases do not know the
+    /// mark, but still handle such a step correctly: they run it in order, and compensate it if the saga fails.
     var isMarked: Bool { phase == .failed && attempts == 0 && startedAt == nil }
 
     /// Whether the step has checked for its signal and found none.
     var awaitsSignal: Bool { role == .signal && phase == .running && retryAt != nil && attempts == 0 }
 
-    /// Whether the next attempt is charged to the retry budget. A first attempt, an attempt after a `SagaWait`, and a
-    /// retry that an operator has requested are free.
+    /// Whether the next attempt is charged to the retry budget. A first attempt is free, and so is a retry that an
+    /// operator requested (`intervention`). A step that asks to wait has its count reset, so its next attempt is free.
     var needsBudget: Bool {
         (phase == .compensating ? compensationAttempts : attempts) > 0 && intervention?.at != retryAt
     }

@@ -37,11 +37,9 @@ struct SagaStepRecord: Hashable, Sendable, Codable {
     /// The time of the next attempt. It is set only while the step waits for that attempt.
     var retryAt: Int64?
     var role: SagaStepRole?
-    /// True if this step runs in parallel with the previous step.
     var isParallel: Bool?
     /// The time of the first attempt of the step's compensation, cancel or confirm.
     var mustEndSince: Int64?
-    /// When the compensation, cancel or confirm was found to be overdue.
     var overdueAt: Int64?
     /// The latest retry or resolution of this step by an operator.
     var intervention: Intervention?

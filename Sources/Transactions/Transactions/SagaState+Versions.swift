@@ -15,9 +15,9 @@ extension SagaState {
     {
         if stored == before { return after }
         let merged: [UInt8] = applying(after, from: before, to: stored)
-        // An old field in `merged` can override the change, say if the decoder still reads a property's former name.
-        // So check that `merged` decodes to the same value as `after`. Equal `Set`s can be encoded in different orders,
-        // so `value` sorts the bytes.
+        // Keeping unknown fields can do harm. Say a property was renamed, and the decoder still reads the old name. The
+        // old field would then override the new value. So use `merged` only if it decodes to the same value as `after`.
+        // `value` sorts the bytes for that comparison, because equal `Set`s can be encoded in different orders.
         func value(of json: [UInt8]) -> [UInt8]? { try? encode(decode(json) as State).sorted() }
         return merged == after || value(of: merged) == value(of: after) ? merged : after
     }
@@ -47,9 +47,9 @@ extension SagaCoordinator {
             let completed: String = SagaStore.text(SagaState.applying(json, from: known, to: record.state))
             if isOriginal(completed.replacing("\\/", with: "/")) { return true }
         }
-        // `state` may have fields that the stored state lacks. If the same program version started the saga, those
-        // fields were nil then, so the states really differ. Another version may not have had the fields at all.
-        // So ignore the extra fields only if the step names differ, which proves that it was another version.
+        // The saga may have been started by a version whose `State` had fewer fields. So compare once more, using only
+        // the fields that were stored. Do this only if different step names prove that it was another version. Within
+        // one version, a field that was not stored was nil, and ignoring it would hide a real difference.
         guard record.steps.map(\.name) != saga.records.map(\.name) else { return false }
         let stored = JSONFragment(accepted: record.state[...])
         return isOriginal(JSONFragment(accepted: json[...]).restricted(toMembersOf: stored).source)
@@ -77,8 +77,10 @@ extension JSONFragment {
         return .object(sorted.map { (name: $0.key, value: $0.value) })
     }
 
-    /// Returns `after`, with each unchanged element replaced by its original from this stored array. `before` is this
-    /// array after decoding and encoding again. That drops unknown fields, so only the originals still have them.
+    /// Returns the array `after`, with the unknown fields of its unchanged elements restored.
+    ///
+    /// `self` is the stored array, and `before` is the same array without the fields that this version does not know.
+    /// An element of `after` that is also in `before` has not changed, so its stored original is used.
     private func changedArray(from before: JSONFragment, to after: JSONFragment) -> JSONFragment {
         var originals: [ArraySlice<UInt8>: ArraySlice<JSONFragment>] = [:]
         // Pair the elements by position. Encoding can reorder a `Set`, so check that both are really the same element.

@@ -26,9 +26,10 @@ enum SagaState {
     /// Returns the prefix of the error message for a saga that is stuck because the signal `name` does not decode.
     static func unreadableSignal(_ name: String) -> String { "cannot decode the signal \(name):" }
 
-    /// Returns the error message for a state that does not decode. The wording matters: a stuck saga is resumed
-    /// automatically if its error begins with "cannot decode the stored state of the saga" (see `isStuckByVersion`).
-    /// Only valid JSON gets that wording, because only then might another program version decode the state.
+    /// Returns the error message for a state that does not decode.
+    ///
+    /// If the state is valid JSON, another version of the program may be able to decode it. `isStuckByVersion` finds
+    /// such sagas by the wording of this message, so that they are resumed. Invalid JSON needs a different wording.
     static func unreadableState(_ state: [UInt8], of saga: String, error: any Error) -> String {
         "cannot decode the stored state\(isJSON(state) ? " of the saga \(saga)" : ", which is not JSON"): \(message(of: error))"
     }

@@ -49,7 +49,8 @@ extension SagaStep {
                 return try receive(&state, payload)
             }
             let end = timeout.map { waiting.since + $0.milliseconds } ?? .max
-            // Keep waiting only if `waiting.signal` is nil. An empty value means that an earlier attempt timed out.
+            // When a wait times out, an empty payload is stored to reject late senders. If this attempt finds that
+            // payload, the wait is already over. So pause only if nothing is stored.
             if waiting.signal == nil, waiting.now < end { throw pause("waiting for the signal", until: end, waiting) }
             guard let onTimeout else { throw SagaAbort("the signal did not come in time") }
             try onTimeout(&state)
@@ -64,9 +65,11 @@ extension SagaStep {
     {
         waiting(name, as: .timer) { state, waiting in
             let end = end(state, waiting)
-            // Usually `waiting.lead` is 0, and the saga sleeps until `end`. After the wall clock is set back, `lead` is
-            // the size of that jump. The clock may jump forward again, which makes a timer for a date due `lead`
-            // earlier. So wake up at `end - lead`, and check every `recheckMilliseconds` from then on.
+            // Normally `lead` is 0, and `next` is simply `end`.
+            //
+            // If the wall clock is set back, `waiting.now` does not follow it, and is then ahead by `lead`. A timer for
+            // a date follows the wall clock, so its `end` includes `lead`. The wall clock may be corrected while the
+            // saga sleeps, which moves `end` earlier. To notice that, wake at `end - lead` and poll from then on.
             let next = min(end, max(end - waiting.lead, waiting.now + recheckMilliseconds))
             if waiting.now < end { throw pause("waiting for the timer", until: next, waiting) }
         }

@@ -19,8 +19,8 @@ extension SagaStore {
             """)
     }
 
-    /// Stores a signal, and makes the saga due now if it is waiting for that signal. If a process has currently claimed
-    /// the saga, that process makes it due when it releases the claim.
+    /// Stores a signal, and wakes a saga that is waiting for it by setting its due time to `now`. A saga that a process
+    /// is running is left alone, because that process checks for signals when it releases the saga.
     ///
     /// - Returns: false for a duplicate, which is ignored. The exception is a saga that is stuck because it cannot
     ///   decode the first payload. Then the new payload replaces the first, and the result is true.

@@ -112,8 +112,10 @@ extension SagaStore {
                 in: self))
     }
 
-    /// Writes one batch of saves, and returns false for each save whose claim was lost. Batches run one at a time, so
-    /// no later batch can store newer progress between a save's `isOutdated` check and its UPDATE.
+    /// Writes one batch of saves. The result is false for a save whose saga is no longer claimed by this coordinator.
+    ///
+    /// A save may first check that no newer save exists (`isOutdated`). Batches run one at a time, so a later batch
+    /// cannot write between that check and the UPDATE.
     static func write(_ calls: [Save.Call], in connection: any SQLConnection) throws -> [Result<Bool, any Error>] {
         let fallible: [Bool] = calls.map { $0.save.timer != nil }
         let shared = connection as? any SQLSavepoints
@@ -126,9 +128,9 @@ extension SagaStore {
             try write(Array(calls.indices))
             return results
         }
-        // The `fallible` saves run application code, which may throw. First try all saves together. If that fails,
-        // retry each fallible save in its own savepoint, so that an error affects only that save. Rethrowing would be
-        // slower: the caller, `SQLBatch`, finds a failing save by halving the batch, which takes many commits.
+        // The `fallible` saves run application code, which may throw. First try all saves together. If that fails, give
+        // each fallible save its own savepoint, so that an error affects only that save.
+        // If we threw instead, the caller would keep halving the batch to find the bad save, which takes many commits.
         if try savepoints.inSavepoint({ try write(Array(calls.indices)) }) == nil { return results }
         try write(calls.indices.filter { !fallible[$0] })
         for index in calls.indices where fallible[index] {
@@ -161,9 +163,8 @@ extension SagaStore {
         return stored == save.steps
     }
 
-    /// Returns the UPDATE for a save. To avoid index writes, it sets only the columns that can have changed. In
-    /// particular, it does not extend the claim; `renew` does that. The last two cases are the common ones. Each is a
-    /// single literal, so its SQL is not assembled for every save.
+    /// Returns the UPDATE for a save. It sets only the columns that can have changed, to avoid needless index writes.
+    /// So a save does not extend the coordinator's claim on the saga; `renew` does that.
     private func update(
         _ record: SagaRecord, token: Int64, claim: SagaMachine.Claim, shape: Shape, state: String?, steps: String
     ) -> SQLQuery {
@@ -179,6 +180,7 @@ extension SagaStore {
                     ended_at_ms = \(record.endedAt), overdue_at_ms = \(record.overdueAt)\(release)
                 WHERE id = \(record.id) AND token = \(token) AND run = \(run)
                 """
+        // These two cases are the common ones. Each is one literal, so that its SQL is not assembled for every save.
         case (_, .kept):
             return """
                 UPDATE apus_sagas SET phase = \(record.phase.rawValue), state = COALESCE(\(state), state),

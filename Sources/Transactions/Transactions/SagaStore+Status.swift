@@ -32,8 +32,8 @@ extension SagaStore {
         try await database.query("SELECT COUNT(*) FROM apus_sagas WHERE overdue_at_ms IS NOT NULL")[0].decode(at: 0)
     }
 
-    /// Counts the sagas in the `stuck` phase, plus those that have long been due but cannot be run. A saga cannot be
-    /// run if its name is not registered (`known`), or if a process has marked it as incompatible (`SkipMark`).
+    /// Counts the stuck sagas. Besides those in the `stuck` phase, this includes a saga that has long been due if its
+    /// name is not among the registered names in `known`, or if a process has skipped it for being unable to run it.
     func countStuck(known: [String], at now: Int64) async throws -> Int {
         try await database.read { connection in
             try connection.queryValue(

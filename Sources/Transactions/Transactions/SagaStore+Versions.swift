@@ -5,8 +5,8 @@ extension SagaStore {
     /// A saga that no process can run is shown as stuck once it has been due for this long.
     static let stuckAfterMilliseconds: Int64 = 30_000
 
-    /// The SQL condition for sagas that Apus 0.2.0 marked as stuck because their stored form did not match its code.
-    /// `claim` resumes these sagas automatically. Sagas that are stuck for other reasons need an operator.
+    /// An SQL condition for sagas that Apus 0.2.0 marked as stuck because the program's steps or types had changed.
+    /// Another version of the program may be able to run them, so they are resumed without an operator.
     static var isStuckByVersion: SQLQuery {
         """
         phase = 'stuck' AND stuck_phase IS NOT NULL AND (
@@ -16,8 +16,10 @@ extension SagaStore {
         """
     }
 
-    /// Returns the reason to show the saga in `row` as stuck, or nil if there is none. The saga must have been due for
-    /// `stuckAfterMilliseconds`. It must also have been skipped by a process that cannot run it, or not be `known`.
+    /// Detects a saga that is waiting for a process that can run it, and returns the reason to show it as stuck.
+    ///
+    /// There are two reasons: a process could not run the saga and left a `SkipMark`, or its name is not in `known`.
+    /// Returns nil if neither applies, or if the saga has been due for less than `stuckAfterMilliseconds`.
     ///
     /// - Parameter known: the registered sagas; nil accepts every name.
     static func obstacle(of row: SQLRow, known: Set<String>?, at now: Int64) throws -> String? {
@@ -50,7 +52,8 @@ extension SagaStore {
     func skip(_ row: SQLRow, because reason: String, at now: Int64, in connection: any SQLConnection) throws {
         let earlier = SkipMark(try row.decode("run", as: String?.self))
         let stored: Int64 = try row.decode("due_at_ms")
-        // A skipped saga is shown as stuck once it has been due for a while. Only the first skip starts that wait.
+        // A skipped saga is shown as stuck 30 s after its due time. The first skip sets that time to `now`, to give
+        // other processes a chance. Later skips keep it, so that they do not postpone showing the saga as stuck.
         let due: Int64 = earlier == nil && stored != Self.never ? now : stored
         let mark: String = SkipMark.text(adding: run, to: earlier, reason: reason)
         try connection.execute(

@@ -119,12 +119,14 @@ final class SagaStore: Sendable {
         isCompact.withLock { $0 = isApplied }
     }
 
-    /// Claims up to `limit` due sagas that have one of `names`, oldest first. It omits the IDs in `active`.
+    /// Claims up to `limit` due sagas that have one of `names`, oldest first. It omits the IDs in `active`. It also
+    /// resumes sagas that became stuck only because another version of the program could not run them.
     ///
     /// - Parameters:
-    ///   - definitions: the registered sagas. A stored saga that does not match its definition here is left to other
-    ///     processes. A saga that is stuck only because it did not match another version's code is resumed.
-    ///   - hasBacklog: whether more sagas were due than could be run. If so, `DueWindow` narrows the search.
+    ///   - definitions: the sagas that this program defines. A stored saga that does not match its definition is
+    ///     skipped, so that another version of the program can run it.
+    ///   - hasBacklog: whether more sagas were due than could be run. If so, most searches cover only a narrow range of
+    ///     due times, which is faster.
     ///   - room: gets the number of due sagas, and returns how many of them to claim.
     /// - Returns: the claimed sagas, and when the next one will be due (nil if none is waiting).
     func claim(
@@ -156,9 +158,9 @@ final class SagaStore: Sendable {
                 ?? dueIDs(limit).map { ($0, nil) }
             let count = room(min(due.count, limit))
             let claimed = try claim(due.prefix(count), for: definitions, at: now, until: expiry, in: connection)
-            // Some due sagas were not claimed, for lack of slots or of matching code, so the caller must query again.
             if due.count > claimed.count {
                 try clock.synchronize(in: connection, isNeeded: true)
+                // Some due sagas remain unclaimed. Return `now`, so that the caller searches again immediately.
                 return (claimed, now)
             }
             let next: Int64? = try connection.queryValue(
@@ -192,8 +194,8 @@ final class SagaStore: Sendable {
             guard let row = found.first, var record = try decoded(row, in: connection) else { continue }
             let wasStuck: Bool = record.phase == .stuck
             record.resumeIfStuck()
-            // The saga may already have been resumed at startup, by an SQL update that cleared its `error`. If the saga
-            // is compensating, `error` should say why, so fill it in again.
+            // A compensating saga keeps the cause of its rollback in `error`. At startup, `takeOver` resumes stuck
+            // sagas and clears that column. So restore the cause, in case this saga was one of them.
             record.restoreRollbackCause()
             if let definition = definitions[record.name],
                 let obstacle = try Self.obstacle(for: record, of: definition, in: connection)
@@ -275,8 +277,8 @@ final class SagaStore: Sendable {
             return (claims, try connection.execute("UPDATE apus_sagas SET \(retry) WHERE \(isStuck)"))
         }
         if let taken { return taken }
-        // `gate` is set, so this database belongs to one partition and has no other coordinator. Claims of other owners
-        // are therefore stale, and are released too.
+        // Only the database of a partition, which has a `gate`, gets this far. Such a database has one coordinator at a
+        // time. Any other owner is therefore gone, so release the claims of all owners.
         return try await (releaseAdmitted(where: "owner IS NOT NULL", at: now), updateAdmitted(retry, where: isStuck))
     }
 

@@ -15,9 +15,9 @@ public struct SagaWrites<Input: Sendable>: Sendable {
         self.init(timer: nil, body)
     }
 
-    /// - Parameter timer: pass one if `body` runs application code for each input. Such code may be slow, so the timer
-    ///   measures it and batches shrink accordingly. It may also fail often or set session state. So with a timer, a
-    ///   failed batch is repeated with a savepoint for each input.
+    /// - Parameter timer: pass one if `body` runs application code, which may be slow, fail often or set session state.
+    ///   The timer measures `body`, so that a slow one gets smaller batches. A timer also changes how a failed batch is
+    ///   repeated: each input then runs in its own savepoint.
     package init(timer: SQLBodyTimer?, _ body: @escaping @Sendable ([Input], any SQLConnection) throws -> Void) {
         self.body = SagaWrite.Body(timer: timer) { erased, connection in
             var inputs: [Input] = []
@@ -68,7 +68,7 @@ struct SagaWrite: Sendable {
         }
     }
 
-    /// Collects the writes of one attempt. All collectors are equal, so that they do not affect `SagaContext`'s `==`.
+    /// Collects the writes of one attempt.
     struct Collector: Hashable, Sendable {
         /// The uncommitted writes of all running attempts of the saga. `ticket` identifies those of this attempt.
         var list: Locked<[SagaWrite]>?
@@ -82,6 +82,7 @@ struct SagaWrite: Sendable {
             } ?? []
         }
 
+        // A collector is a field of `SagaContext`. It always compares equal, so that contexts are compared without it.
         static func == (_: Self, _: Self) -> Bool { true }
         func hash(into _: inout Hasher) {}
     }
@@ -96,11 +97,12 @@ struct SagaWrite: Sendable {
 
     let body: Body
     let input: any Sendable
-    /// Identifies the attempt that called `atCommit`, among all attempts of the same saga.
+    /// Identifies the step attempt that registered this write. Parallel steps of a saga have different tickets.
     let ticket: Int
     private let crashScope: CrashScope? = CrashScope.current
 
-    /// Runs the first write of every attempt, then the second, and so on, which keeps each attempt's writes in order.
+    /// Runs the writes of several sagas in batches. Each element of `attempts` holds the writes of one step attempt.
+    /// Those must stay in order. So the first writes of all attempts run first, then the second writes, and so on.
     ///
     /// - Parameter shared: the savepoints of `connection` if other sagas share its transaction, and otherwise nil.
     static func run(_ attempts: [[SagaWrite]], in connection: any SQLConnection, shared: (any SQLSavepoints)?) throws {
@@ -125,7 +127,7 @@ struct SagaWrite: Sendable {
                     }
                 }
             } catch let error where !(error is SQLError || error is CancellationError) {
-                // An `SQLError` stays unwrapped, so that the database can retry the transaction after a conflict.
+                // Wrap only the body's own errors. The database needs a plain `SQLError` to retry on a conflict.
                 throw SagaWriteError(cause: error)
             }
         }

@@ -6,8 +6,8 @@ import ApusSQL
 extension SharedPolling {
     /// Calls `wake` after each poll that finds a due saga or workflow run in `table`, until the task is cancelled.
     ///
-    /// While an old transaction is open, PostgreSQL cannot remove ended runs from the index, so a full search can be
-    /// slow. This poll therefore searches only the last 10 s. A separate poll, `waitForMaintenance`, finds older runs.
+    /// A search of all due times can be slow, because PostgreSQL keeps the index entries of ended runs while any older
+    /// transaction is open. So this poll covers only the last 10 s. `waitForMaintenance` covers the rest.
     func whenDue(in table: String, by clock: SteadyClock, _ wake: () -> Void) async {
         while !Task.isCancelled {
             await wait { hasDue(in: "\($0).\(table)", "BETWEEN \(clock.now() - 10_000) AND \(clock.now())") }

@@ -3,8 +3,8 @@ import ApusResilience
 
 /// The stored failures of a step of a saga or workflow. Times are in milliseconds since 1970.
 ///
-/// `RetryPolicy.maxAttempts` is compared with the number of failures, not the number of attempts begun. A restart or an
-/// unreachable peer therefore does not use up the attempts of a healthy step.
+/// An attempt can be interrupted by a restart, or fail to reach the service during a short outage. That should not make
+/// the step give up. So only the failures that are counted here apply toward `RetryPolicy.maxAttempts`.
 struct StepFailures: Hashable, Sendable, Codable {
     /// For a step without a deadline, how long calls that cannot be sent are retried before they count as failures.
     private static let maxFreeOutage: Duration = .seconds(60)

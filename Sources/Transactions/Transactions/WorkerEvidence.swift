@@ -18,7 +18,8 @@ struct WorkerEvidence: Sendable {
         return PartMonitor(name, mustRun: false) {
             try await database.missingMigrations(migrations, named: "\(name).migrations")
         } runsElsewhere: {
-            // Once a worker has been seen, its later outage must not make this process unready.
+            // This check only catches a setup in which no process runs the work. So once a worker has been seen, it
+            // always passes. A later outage of that worker must not make this process unready.
             if hasSeenWorker.withLock({ $0 }) { return true }
             return try await database.read { connection in
                 guard try hasWorked(since: start, in: connection) else { return try mayBeIdle(in: connection) }

@@ -100,7 +100,8 @@ public struct AdaptiveBreaker: Sendable {
             window.removeAll()
         case .failure:
             window.add(Counts(requests: 1), at: now)
-            // Only a call that started after `healthySince` shows that the callee is failing again.
+            // A success begins the recovery (`healthySince`), and a failure ends it. But ignore a call that started
+            // before that success: its failure does not show that the service is failing again.
             if let since = healthySince, permit.started >= since { healthySince = nil }
         }
     }

@@ -12,8 +12,8 @@ public struct CircuitBreaker: Sendable {
         case closed
         /// Calls are rejected. → `halfOpen` at the given time.
         case open(until: MonotonicTime)
-        /// A few trial calls (probes) are admitted. → `open` as soon as their failure or slow-call rate reaches its
-        /// threshold; → `closed` as soon as neither threshold can be reached, whatever the remaining probes do.
+        /// A fixed number of trial calls (probes) are admitted. → `open` as soon as too many have failed or been slow.
+        /// → `closed` as soon as enough have gone well that the remaining probes cannot change the result.
         case halfOpen
         /// Calls are rejected until `forceClosed` or `reset`.
         case forcedOpen

@@ -30,13 +30,12 @@ struct OutcomeWindow: Sendable {
         byTime?.removeAll()
     }
 
-    /// Returns a window of the given kind and size, with the recorded outcomes that fit in it.
     func converted(to window: CircuitBreaker.Window, at now: MonotonicTime) -> OutcomeWindow {
         var other = OutcomeWindow(window)
         switch window {
         case .calls(let capacity):
             if let byCalls { other.byCalls = byCalls.resized(to: capacity) }
-            // `byTime` has only counts per bucket, so `lastCalls` spreads a bucket's failures evenly over its calls.
+            // `byTime` does not record the order of calls, so `lastCalls` assumes that failures were evenly spread.
             if let byTime { other.byCalls = Self.lastCalls(capacity, of: byTime, at: now) }
         case .time(let length, let buckets):
             // `byCalls` stores no times, so treat all its calls as having ended at `now`.

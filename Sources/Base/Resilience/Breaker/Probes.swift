@@ -14,15 +14,14 @@ struct Probes: Sendable {
 
     /// The number of probe outcomes that the breaker needs to decide whether to close.
     var limit: Int
-    /// How long a probe (trial call) may run before another call can replace it. Without this limit, a probe that never
-    /// reports would keep the breaker half-open. A replaced probe's late outcome still counts, so that the breaker can
-    /// close even if the callee always takes longer than `timeout`.
+    /// How long a probe may run before another call can replace it. Otherwise a probe that never reports its outcome
+    /// would keep the breaker half-open forever.
     var timeout: Duration
-    /// The counts of the probes that have reported an outcome.
     private(set) var ended = CircuitBreaker.Counts.zero
     /// The running probes, oldest first. Their number can exceed `limit` only after `limit` was lowered.
     private var started: [Probe] = []
-    /// The IDs of probes that exceeded `timeout` and were replaced, but may still report; at most `maxOverdue`.
+    /// The IDs of probes that exceeded `timeout` and were replaced; at most `maxOverdue`. Their late outcomes still
+    /// count. Otherwise the breaker could never close for a callee that always takes longer than `timeout`.
     private var overdue: [UInt64] = []
     private static let maxOverdue = 1_000
     private var lastID: UInt64 = 0
@@ -51,8 +50,7 @@ struct Probes: Sendable {
     mutating func start(at now: MonotonicTime) -> UInt64? {
         if isFull {
             guard timeUntilSlot(at: now) == .zero else { return nil }
-            // Replace the oldest running probe. There may be none: after `limit` is lowered, the probes that have
-            // already ended can fill it on their own.
+            // Replace the oldest running probe. If `limit` was lowered, `isFull` can be true with no probe running.
             if !started.isEmpty { overdue.append(started.removeFirst().id) }
             if overdue.count > Self.maxOverdue { overdue.removeFirst() }
         }
@@ -79,7 +77,7 @@ struct Probes: Sendable {
     /// Decides whether the callee has recovered. The result is `.undecided` only while the outcomes of the remaining
     /// probes could still change it.
     func finding(_ settings: CircuitBreaker.Configuration) -> Finding {
-        // If `limit` was lowered, more than `limit` probes may have ended.
+        // `all` is the total number of probes to evaluate. It exceeds `limit` only if `limit` was lowered meanwhile.
         let all = max(limit, ended.calls)
         if let verdict = settings.verdict(on: ended, of: all) { return .failing(verdict) }
         let missing = all - ended.calls

@@ -71,8 +71,8 @@ struct TimeWindow<Count: AdditiveArithmetic & Sendable>: Sendable {
         }
     }
 
-    /// Returns a copy with another length. The exact times of the counts in a bucket are unknown. They are copied as if
-    /// they were added at the bucket's last moment, so that none expires early.
+    /// Returns a copy with another length. A bucket does not record when each count was added. So the copy gets each
+    /// bucket's total at that bucket's `last` moment, which ensures that nothing expires early.
     func resized(to length: Duration, buckets count: Int, at now: MonotonicTime) -> TimeWindow {
         var other = TimeWindow(length, buckets: count)
         for (last, count) in contents(at: now) { other.add(count, at: last) }

@@ -50,7 +50,7 @@ extension Deadline {
         return value
     }
 
-    /// Runs `body` under this deadline in the current task, which saves the new task that `run(on:_:)` creates.
+    /// Runs `body` under this deadline. Unlike `run(on:_:)`, it stays in the current task, which is cheaper.
     ///
     /// This method sets no timer, so the caller must arrange to cancel the task when this deadline passes. It also
     /// overwrites `Deadline.current`, so the caller must ensure that `Deadline.current` is not an earlier deadline.

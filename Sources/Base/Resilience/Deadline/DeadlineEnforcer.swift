@@ -25,7 +25,8 @@ final class DeadlineEnforcer: Sendable {
     @usableFromInline
     func begin() {
         withUnsafeCurrentTask { task in
-            // A new task does not inherit cancellation. So if the caller of `init` was cancelled, pass that on.
+            // The task that created this object may already have been cancelled. A task that it then starts does not
+            // inherit the cancellation, so pass it on here.
             if wasCancelled { task?.cancel() }
             self.task.store(Self.address(task), ordering: .relaxed)
         }

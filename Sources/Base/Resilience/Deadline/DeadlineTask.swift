@@ -9,7 +9,8 @@ public import ApusPrimitives
 @usableFromInline
 package final class DeadlineTask: Sendable {
     private struct State {
-        /// The task that runs the closures. It starts on the caller's thread, so this is nil until it suspends or ends.
+        /// The task that runs the closures. It is still nil when the first closure begins, because the task starts
+        /// running before `Task.startImmediately` returns it.
         var task: Task<Void, any Error>?
         /// The number of closures that have ended. A closure's deadline alarm can fire just after the closure ends.
         /// The alarm then sees that this number has changed, and does nothing. Otherwise it would cancel the next one.

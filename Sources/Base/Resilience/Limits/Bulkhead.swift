@@ -88,7 +88,6 @@ public final class Bulkhead: Sendable {
         }
     }
 
-    /// Mutates the state, and then moves any free permits to `pool`.
     private func change<Result>(_ body: (inout State) -> Result) -> Result {
         state.withLock { state in
             let result = body(&state)

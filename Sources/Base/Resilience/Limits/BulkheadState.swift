@@ -68,8 +68,8 @@ struct BulkheadState<Waiter: Sendable>: Sendable {
         return passOn()
     }
 
-    /// Frees a permit and returns the waiter that gets it. Call it directly if a waiter gave up just as it got the
-    /// permit. No call has finished in that case, so `release` would distort the measured time between releases.
+    /// Frees a permit and returns the waiter that gets it. Unlike `release`, it does not measure the time between
+    /// finished calls. So use it for a permit that was never used, because its waiter had just given up.
     mutating func passOn() -> Waiter? {
         running = max(running - 1, 0)
         return admitNext()
@@ -95,7 +95,8 @@ struct BulkheadState<Waiter: Sendable>: Sendable {
         discardSample()
     }
 
-    /// Forgets the last release's time, so that a period with free permits does not count towards `releaseInterval`.
+    /// Forgets the last release's time. The time between releases is measured only while the bulkhead is full, so a
+    /// measurement must not span a period with free permits.
     mutating func discardSample() {
         lastReleased = nil
     }

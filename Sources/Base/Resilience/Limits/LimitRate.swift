@@ -1,7 +1,9 @@
 import ApusPrimitives
 
-/// A rate limit in fixed-point arithmetic, which avoids rounding errors. Amounts are scaled so that one permit is
-/// `period` units. Each nanosecond then adds exactly `permits` units, up to `capacity`.
+/// A rate limit of `permits` permits per `period` nanoseconds.
+///
+/// A nanosecond usually earns only a fraction of a permit. To avoid rounding errors, amounts are counted in smaller
+/// *units*: one permit is `period` units. A nanosecond then earns exactly `permits` units, up to `capacity`.
 struct LimitRate: Sendable {
     let permits: Int
     let burst: Int
@@ -35,8 +37,8 @@ struct LimitRate: Sendable {
         return Int64(clamping: rest > 0 ? whole + 1 : whole)
     }
 
-    /// Converts a token bucket's `level` from the `old` rate to this one. A level is in units, and one permit is
-    /// `period` units, so a new period changes the scale. The result is clamped to `-longestDebt...capacity`.
+    /// Converts a token bucket's `level` after the rate has changed from `old` to this one. One permit is `period`
+    /// units, so the level is rescaled to keep its number of permits. It is then clamped to `-longestDebt...capacity`.
     func level(_ level: Int128, under old: LimitRate) -> Int128 {
         let (whole, rest) = level.quotientAndRemainder(dividingBy: Int128(old.period))
         let converted = whole * Int128(period) + rest * Int128(period) / Int128(old.period)

@@ -33,8 +33,8 @@ struct LimiterState: Sendable {
 
     /// Offers the permits of a cancelled wait to later calls. `due` is when that wait would have ended.
     mutating func giveBack(_ count: Int, _ rate: LimitRate, due: MonotonicTime, at now: MonotonicTime) {
-        // A new request would wait behind all existing reservations. Compute that wait (`limit: -1` takes no permit).
-        // If `due` is even later, it cannot belong to one of those reservations, so ignore it.
+        // Ignore a `due` that is too late to be real. Calls are served in order, so no waiting call can be due later
+        // than a new call would be. With `limit: -1`, `take` only computes the wait of such a new call.
         guard now + .nanoseconds(take(1, rate, at: now, limit: -1)) >= due else { return }
         cancelled.add(count, due: due, at: now)
     }

@@ -9,7 +9,6 @@ public struct LoginThrottle: Sendable {
     public struct Limits: Hashable, Sendable {
         /// The number of attempts that may fail without any wait between them. The last of them starts the backoff.
         public var freeFailures = 5
-        /// The initial backoff, which doubles with each further failure.
         var initialBackoff = Duration.seconds(1)
         /// The longest backoff.
         public var maxPause = Duration.seconds(300)
@@ -43,8 +42,8 @@ public struct LoginThrottle: Sendable {
         records[account].flatMap { now < $0.blockedUntil ? $0.blockedUntil - now : nil }
     }
 
-    /// Starts a login attempt, counts it as failed until `succeed` or `abandon` is called, and returns nil. If the
-    /// account is blocked, starts nothing and returns how long the block still lasts.
+    /// Starts a login attempt, which counts as failed until `succeed` or `abandon` is called.
+    /// - Returns: nil if the attempt may proceed. If the account is blocked, the time left; no attempt is started then.
     package mutating func begin(_ account: String, limits: Limits, at now: MonotonicTime) -> Duration? {
         var record = records[account] ?? Record(failures: 0, lastFailure: now, blockedUntil: .zero, order: 0)
         if now - record.lastFailure >= limits.memory { record.failures = 0 }

@@ -28,7 +28,7 @@ struct PermitPool: ~Copyable, Sendable {
     /// Tries to put a permit back without locking. If it returns false, release the permit under the bulkhead's lock.
     ///
     /// It fails if the pool is empty, because a waiting call may need the permit. It also fails if the pool looks full.
-    /// That can be a false alarm, because `all` can change after `free` is read.
+    /// That may only mean that another thread is resizing the pool, so the caller must check again under the lock.
     func giveBack() -> Bool {
         var seen = free.load(ordering: .acquiring)
         while seen > 0, seen < all.load(ordering: .relaxed) {
@@ -40,7 +40,8 @@ struct PermitPool: ~Copyable, Sendable {
         return false
     }
 
-    /// Returns and clears `hadLull`. `giveBack` sets that flag when it finds that other permits are already free.
+    /// Returns whether there was a lull, a time with spare permits, since the last call. The bulkhead measures how
+    /// often permits are released under full load, so it discards a measurement that includes a lull.
     func takeLull() -> Bool {
         hadLull.load(ordering: .relaxed) && hadLull.exchange(false, ordering: .relaxed)
     }

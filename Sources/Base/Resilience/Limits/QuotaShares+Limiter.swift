@@ -68,7 +68,6 @@ extension QuotaShares {
     }
 }
 
-/// Measures the rate at which an instance is asked for permits.
 struct QuotaDemand: Sendable {
     private var asked = 0
     private var since: MonotonicTime

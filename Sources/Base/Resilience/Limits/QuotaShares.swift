@@ -43,9 +43,9 @@ public struct QuotaShares: Sendable {
         case starting
         /// The store has reserved the share for this instance. → `cautious` when the grant expires.
         case granted
-        /// The grant has expired, so the store may have given it to another instance. This instance uses its old grant
-        /// or an even split of the limit, whichever is less. → `granted` on renewal. → `alone` after another
-        /// `lifetime`. That wait lets the grants of all other disconnected instances expire too.
+        /// The grant has expired. Other disconnected instances may still hold large grants, so taking more now could
+        /// exceed the limit. This instance therefore uses its old grant, capped at an even split of the limit.
+        /// → `granted` on renewal. → `alone` after another `lifetime`, when those other grants have expired too.
         case cautious
         /// The store is unavailable, and the instances split the limit evenly. → `granted` when the store is back.
         case alone
@@ -135,8 +135,9 @@ public struct QuotaShares: Sendable {
         }
         let raised = min(target, stored + max(total - taken, 0))
         if raised > stored, !isClose || stored == 0 { return .raise(to: raised) }
-        // The share needs no change. But if `unknown` is set, an earlier write got no response and may still arrive.
-        // Writing the same share again gives it a new revision, which makes the store reject that earlier write.
+        // `unknown` is set if an earlier write got no response. That write could still arrive and change the share. To
+        // prevent that, write the `stored` share again. The store accepts a write only if the share has not been
+        // written since it was read, so it will then reject the earlier one.
         return unknown == nil ? nil : .raise(to: stored)
     }
 

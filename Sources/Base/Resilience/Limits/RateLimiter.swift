@@ -59,7 +59,10 @@ public struct RateLimiter: Sendable {
     }
 
     /// Changes the settings. Permits that were granted stay granted. Available permits carry over up to the new burst,
-    /// even to another algorithm. The reservations of waiting calls delay new calls by at most the new `maxWait`.
+    /// even to another algorithm.
+    ///
+    /// Waiting calls have reserved future permits, which holds up new calls. That backlog is capped at the new
+    /// `maxWait`, unless both the old and the new algorithm are sliding windows.
     public mutating func reconfigure(_ configuration: Configuration, at now: MonotonicTime) {
         guard configuration != self.configuration else { return }
         let next = LimitRate(configuration)
@@ -81,7 +84,7 @@ extension LimitRate {
     /// Returns how long a call may wait, in nanoseconds.
     func allowedWait(until deadline: Deadline?, at now: MonotonicTime) -> Int64 {
         guard maxWait > 0, let deadline else { return maxWait }
-        // A call that starts exactly at its deadline is too late.
+        // Subtract 1 ns, because a call that waited until exactly its deadline would have no time left to run.
         return min(maxWait, max(deadline.remaining(at: now).nanoseconds - 1, 0))
     }
 }

@@ -1,6 +1,5 @@
 import ApusPrimitives
 
-/// The state of one host in an `OutlierDetector`.
 struct HostHealth: Sendable {
     enum Phase: Sendable {
         /// Receives calls. → `ejected` after consecutive failures, or if its success rate is far below other hosts'.
@@ -22,8 +21,8 @@ struct HostHealth: Sendable {
     private(set) var phase = Phase.healthy
     /// Incremented at each ejection. A call's permit carries it, so that calls from before an ejection are ignored.
     private(set) var period: UInt64 = 0
-    /// The number of recent ejections, which multiplies `baseEjection` to give the length of an ejection. It drops by 1
-    /// for each `OutlierConfiguration.interval` that ends with the host healthy.
+    /// The number of recent ejections. Each one makes the next ejection longer by `baseEjection`. The count drops by 1
+    /// whenever the host is healthy at the end of an `OutlierConfiguration.interval`.
     private(set) var ejections = 0
     private(set) var consecutiveFailures = 0
     /// When the host returned from an ejection and its traffic began to ramp up; nil once it gets its full share.

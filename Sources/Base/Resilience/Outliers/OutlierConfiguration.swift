@@ -2,8 +2,7 @@
 public struct OutlierConfiguration: Hashable, Sendable {
     /// The number of consecutive failures that ejects a host: 1 to 1,000,000.
     public let consecutiveFailures: Int
-    /// How often success rates are compared: 100 ms to an hour. Each interval that a host stays healthy also shortens
-    /// its next ejection by `baseEjection`.
+    /// How often the success rates of the hosts are compared: 100 ms to an hour.
     public let interval: Duration
     /// The minimum number of hosts for comparing success rates: 3 to 1,000. With the default `successRateFactor`, the
     /// comparison needs five hosts to eject any. Among fewer, no host can be 1.9 standard deviations from the mean.
@@ -15,12 +14,13 @@ public struct OutlierConfiguration: Hashable, Sendable {
     /// The least amount by which a host's success rate must be below the mean for an ejection: 0 to 1. Without it, a
     /// tiny difference among nearly perfect hosts would be many standard deviations, and would eject a good host.
     public let successRateMargin: Double
-    /// The length of the first ejection: 1 ms to an hour. The nth ejection lasts n times as long.
+    /// The length of the first ejection: 1 ms to an hour. A host's nth ejection lasts n times as long. For each
+    /// `interval` that the host then stays healthy, n drops by one.
     public let baseEjection: Duration
     /// The longest ejection: `baseEjection` to a day.
     public let maxEjection: Duration
-    /// The largest share of hosts that can be ejected for error responses: 0 to 1. With two or more hosts, one host can
-    /// be ejected even if that exceeds this share.
+    /// The largest share of hosts that can be ejected for returning errors: 0 to 1. It does not limit the ejection of
+    /// unreachable hosts. With two or more hosts, one can always be ejected, however small this share is.
     public let maxEjectedShare: Double
     /// How long a returning host takes to reach its full weight: 0 to an hour.
     public let slowStart: Duration

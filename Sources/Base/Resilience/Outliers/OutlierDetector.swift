@@ -29,8 +29,8 @@ public struct OutlierDetector<Host: Hashable & Sendable>: Sendable {
     /// How a call ended.
     public enum Outcome: Hashable, Sendable {
         case success
-        /// The host returned an error. Errors can eject `maxEjectedShare` of the hosts, or one host if that is more.
-        /// Without this cap, one bad request that is sent often enough could eject all hosts.
+        /// The host returned an error. The request itself may be at fault, and could fail on every host. So at most
+        /// `maxEjectedShare` of the hosts are ejected for errors. That limit is never less than one host.
         case failure
         /// The host did not respond. This outcome ignores `maxEjectedShare`, and can eject all hosts but one.
         case unreachable
@@ -76,9 +76,11 @@ public struct OutlierDetector<Host: Hashable & Sendable>: Sendable {
 
     /// Returns the share of its usual traffic that the host should get: 0 to 1, and 1 for an unknown host.
     ///
-    /// The weight is 0 while the host is ejected or its trial call is running, 1 when it is ready for that trial call,
-    /// and 0.1 to 1 while its traffic ramps up afterwards. A load balancer should keep each host as a candidate with
-    /// this probability. If no candidate remains, it should use any host with a weight above 0, or else any host.
+    /// An ejected host has weight 0. When the ejection ends, the weight becomes 1 so that the host gets a trial call,
+    /// and is 0 while that call runs. After a successful trial, it rises from 0.1 to 1.
+    ///
+    /// A load balancer should use the weight as the probability of keeping the host as a candidate. If no candidate
+    /// remains, it should use any host with a weight above 0, or else any host.
     public func weight(of host: Host, at now: MonotonicTime) -> Double {
         guard unsettled > 0, let position = index[host] else { return 1 }
         return health[position].weight(at: now, configuration)
@@ -158,7 +160,6 @@ public struct OutlierDetector<Host: Hashable & Sendable>: Sendable {
         return ejections
     }
 
-    /// Returns the hosts whose success rate is an outlier, the worst first.
     private func outliers() -> [(position: Int, reason: EjectionReason)] {
         let compared = health.indices.filter {
             guard case .healthy = health[$0].phase else { return false }

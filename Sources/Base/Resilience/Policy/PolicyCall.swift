@@ -111,7 +111,6 @@ struct PolicyCall: Sendable {
             }
         }
 
-        /// The deadline that the policy must enforce, if any.
         var own: Deadline? { isOurs ? moment.map { Deadline(expires: $0) } : nil }
     }
 
@@ -145,7 +144,7 @@ struct PolicyCall: Sendable {
 /// call stores one pointer instead of a copy of all the settings.
 final class PolicySettings: Sendable {
     let configuration: ResiliencePolicy.Configuration
-    /// The bulkhead and the hedge are kept here, outside `PolicyState`, because they have their own locks.
+    /// The bulkhead and the hedge each have their own lock, so calls use them without taking the policy's lock.
     let bulkhead: Bulkhead?
     let hedge: Locked<Hedge>?
 

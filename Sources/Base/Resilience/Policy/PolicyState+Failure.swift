@@ -1,7 +1,6 @@
 import ApusPrimitives
 
 extension PolicyState {
-    /// A failed attempt, classified for the breakers and the retry policy.
     struct Failure {
         let error: any Error
         let lateness: PolicyCall.Lateness

@@ -32,8 +32,8 @@ struct PolicyState: Sendable {
 
     /// Tries to admit a new call without waiting. `outer` is the caller's deadline.
     ///
-    /// A call passes the rate limit, then load shedding (`takeLimitPermit`), then the bulkhead. If it has to wait for
-    /// one of them, `call.isAdmitted` stays false, and the caller performs the remaining steps.
+    /// A call must pass three checks in order: the rate limit, load shedding and the bulkhead. If it would have to wait
+    /// at one, this method stops there and leaves `call.isAdmitted` false. The caller must then wait and do the rest.
     mutating func arrive(
         _ call: inout PolicyCall, _ outer: Deadline?, at now: MonotonicTime
     ) throws(PolicyRejection) {
@@ -55,7 +55,6 @@ struct PolicyState: Sendable {
         call.settings = settings
     }
 
-    /// Takes a load-shedding permit for a call that has passed the rate limit.
     mutating func takeLimitPermit(_ call: inout PolicyCall, at now: MonotonicTime) throws(PolicyRejection) {
         call.reservation = nil
         if let deadline = call.deadline, deadline.hasPassed(at: now) { throw tooLate(deadline, at: now) }
@@ -88,12 +87,11 @@ struct PolicyState: Sendable {
         return releaseLimitPermit(call.limitPermit, .ignored, at: now)
     }
 
-    /// Starts the next attempt, unless the deadline has passed or a breaker rejects it.
     mutating func beginAttempt(_ call: inout PolicyCall, at now: MonotonicTime) -> PolicyRejection? {
         if let deadline = call.deadline, deadline.hasPassed(at: now) {
             return tooLate(deadline, at: now, after: call.failure)
         }
-        // With hedging, each of the attempt's concurrent calls gets its own breaker permits later.
+        // A hedged attempt sends several concurrent calls. Each asks the breakers itself, so do not ask them here.
         guard call.hedge == nil else { return nil }
         do throws(PolicyRejection) {
             call.breakerPermits = try askBreakers(after: call.failure, at: now)
@@ -144,7 +142,7 @@ struct PolicyState: Sendable {
         switch ending {
         case .succeeded:
             counts.succeeded += 1
-            // A retried call's latency includes its backoff, which the concurrency limit would mistake for queueing.
+            // Load shedding reads high latency as overload. Backoff makes a retried call slow, so ignore its latency.
             return releaseLimitPermit(permit, attempts > 1 ? .ignored : .completed, at: now)
         case .failed:
             counts.failed += 1

@@ -119,8 +119,8 @@ extension ResiliencePolicy {
         return PolicyState.Failure(
             error: error, lateness: lateness,
             outcome: isExcused ? .ignored : Self.verdict(on: error, lateness, outcome), decision: decision,
-            // Under `Deadline.runInCurrentTask`, this task is cancelled when the deadline passes. Such a cancellation
-            // is really a timeout, so it counts as a failure and not as a cancellation by the caller.
+            // Some callers enforce their deadline by cancelling this task. The error is then `.deadlineExceeded`. Treat
+            // that as a timeout, which is a failure, and not as a cancellation.
             isCancelled: isCancelled && known?.code != .deadlineExceeded,
             isDropped: !isExcused && (lateness != .inTime || ConcurrencyLimit.Outcome.of(error) == .dropped))
     }

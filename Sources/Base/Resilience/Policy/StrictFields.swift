@@ -126,7 +126,6 @@ struct StrictFields<Key: CodingKey & CaseIterable> {
     }
 }
 
-/// A key that matches any name, for finding unknown members.
 private struct AnyName: CodingKey {
     let stringValue: String
     var intValue: Int? { nil }

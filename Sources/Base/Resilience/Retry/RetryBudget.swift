@@ -4,7 +4,7 @@ public import ApusPrimitives
 ///
 /// Without a budget, an outage multiplies the load by the number of attempts. As in Finagle and Linkerd, any sliding
 /// `window` has at most `share × calls + floorPerSecond × window` retries. All calls to the same service share one
-/// budget. `RetryPolicy.run` uses this type, which is a plain value and reads no clock.
+/// budget, which they pass to `RetryPolicy.run`. The budget is a plain value, and its callers supply the current time.
 public struct RetryBudget: Sendable {
     struct Counts: Hashable, Sendable, AdditiveArithmetic {
         var calls = 0

@@ -21,8 +21,8 @@ extension ConcurrencyLimit {
         } else if isBusy, let median, window.dropShare == 0, median < targetLatency * 2, estimate * 2 > highest,
             median < targetLatency || (baseline ?? median) * configuration.tolerance < targetLatency
         {
-            // By Little's law, the latency grows in proportion to the concurrency at a fixed throughput. So scale the
-            // limit to where the latency would equal `targetLatency`, but by a factor of at most 3.
+            // Steer the latency towards `targetLatency`. Latency is proportional to concurrency (Little's law). So if
+            // the latency is half of `targetLatency`, for example, the limit can double. Cap that factor at 3.
             let target: Double = estimate * min(targetLatency.seconds / max(median.seconds, 1e-9), 3)
             set(estimate + configuration.smoothing * (target + estimate.squareRoot() - estimate))
         } else if isBusy {
@@ -63,8 +63,8 @@ extension ConcurrencyLimit {
         // The limit has fallen to half of its peak since `baseline` was measured. If the callee has simply become
         // slower, the outdated `baseline` makes that look like queueing, so measure `baseline` again.
         if estimate * 2 <= highest { return true }
-        // The limit is near its minimum but the latency is still high, so `baseline` may come from an unusually fast
-        // sample. Measuring it again costs little throughput at such a low limit.
+        // With the limit near its minimum, few requests can queue, so `latency` should be close to `baseline`. If it is
+        // much higher, `baseline` may be too low. Measure it again, which costs little at such a low limit.
         if limit < configuration.minimumLimit * 2, let latency, let baseline, exceeds(latency, baseline) { return true }
         let rest = (baseline ?? .zero) * Self.latenciesBetweenProbes
         return now - measured >= max(configuration.probeInterval, rest)
@@ -82,7 +82,8 @@ extension ConcurrencyLimit {
             self.probe = nil
             return settle(baseline, at: now)
         }
-        // If halving the limit lowered the latency, requests were queueing, so end the limit's initial doubling phase.
+        // A new limit keeps doubling (`isRising`) until requests start to queue. The probe halved the limit. If that
+        // lowered the latency, requests were already queueing, so stop doubling.
         if targetLatency > .zero, median.seconds < last.seconds * Self.improvement { isRising = false }
         // Requests may still be queueing in two cases. If the latency fell, halving the limit may have removed only
         // part of the queue. If the latency rose despite the lower limit, the queue was still growing.

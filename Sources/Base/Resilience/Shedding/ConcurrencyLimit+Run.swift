@@ -6,7 +6,7 @@ extension Locked where State == ConcurrencyLimit {
     /// A cancelled call counts as `.dropped` if `Deadline.current` has passed. Otherwise `outcome` classifies it.
     ///
     /// - Parameter outcome: classifies an error. By default, a timeout or a downstream overload is `.dropped`. Any
-    ///   other error is `.ignored`, because a call that fails immediately would make the callee look fast.
+    ///   other error is `.ignored`: the limit adapts to latency, and quick failures would make the callee look fast.
     /// - Throws: a `ResilienceError` with the code `.overloaded` at the limit, or the error of `body`.
     public func run<Value>(
         _ priority: RequestPriority = .current, on time: TimeSource = .continuous,

@@ -55,8 +55,9 @@ public struct ConcurrencyLimit: Sendable {
     struct Probe: Sendable {
         let number: UInt64
         var limit: Int
-        /// `loaded` is the latency under the normal limit. `last` is the latency just before the latest halving.
+        /// The latency under the normal limit, before the probe began.
         let loaded: Duration?
+        /// The latency just before `limit` was last halved.
         let last: Duration?
     }
 

@@ -138,8 +138,8 @@ struct AccessControlService: Sendable {
         service.unary("RoleGrantPermission", by: member) {
             (request: EtcdAuthRoleGrantPermissionRequest, caller) async throws(EtcdError) in
             let permission = request.hasPerm ? AuthPermission(request.perm) : nil
-            // A permission with an empty key or range is invalid, but earlier releases accept it in the Raft log. All
-            // releases must apply a log entry in the same way. So reject it here, before it enters the log.
+            // Reject an empty key or range here, before the request enters the Raft log. It cannot be rejected when the
+            // log is applied: earlier releases accept it there, and all members must get the same result.
             if let permission, permission.key.isEmpty || permission.range.isEmpty {
                 try await member.read(linearizable: true) { machine throws(EtcdError) in
                     try machine.auth.checkRoot(caller)

@@ -44,8 +44,8 @@ extension AuthState {
     ) throws(EtcdError) -> UInt64 {
         guard isEnabled else { throw .authNotEnabled }
         guard let user = users[name], !user.hasNoPassword else { throw .authenticationFailed }
-        // The password was checked before this command was proposed. If the auth revision has changed since then, the
-        // password may have changed too.
+        // The password was checked before this command was proposed, and may have been changed since. So reject the
+        // login if the auth data (`revision`) has changed after that check.
         guard checked?.authRevision == revision else { throw .oldAuthRevision }
         logins += 1
         tokens.assign(digest, number: logins, to: name)

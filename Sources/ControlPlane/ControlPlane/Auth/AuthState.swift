@@ -2,7 +2,6 @@
 ///
 /// Authentication starts disabled. `tokens` holds this member's login tokens; all copies of the state share it.
 struct AuthState: Sendable {
-    /// Invalid bytes in a command or snapshot.
     struct Malformed: Error, CustomStringConvertible {
         let description: String
 
@@ -13,8 +12,8 @@ struct AuthState: Sendable {
 
     let tokens: AuthTokens
     var isEnabled = false
-    /// The auth revision, which increases with every change of users, roles and permissions. A request for keys that
-    /// was authenticated at an earlier revision is rejected, because its caller may have lost the permission since.
+    /// A counter that increases with every change of users, roles and permissions. A key-value request is rejected if
+    /// the counter has increased since the request was authenticated, because its caller may have lost a permission.
     var revision: UInt64 = 1
     /// The number of logins that were applied from the log. Each login's token gets the counter's new value as its ID.
     var logins: UInt64 = 0

@@ -42,7 +42,6 @@ struct TokenSigner: Sendable {
         }
     }
 
-    /// Returns a signed token for `caller`. Throws `.verifyOnly` if there is no private key.
     func token(for caller: Caller) throws(EtcdError) -> String {
         guard let sign = key.sign else { throw .verifyOnly }
         let claims = Claims(

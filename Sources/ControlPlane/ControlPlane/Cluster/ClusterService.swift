@@ -90,8 +90,11 @@ struct ClusterService: Sendable {
         return try await change(.update(id, peerURLs: urls))
     }
 
-    /// Promotes a learner to a voter. Unlike other membership changes, this updates Raft's configuration first and the
-    /// member list second, because only the Raft leader knows whether the learner has caught up.
+    /// Promotes a learner to a voter.
+    ///
+    /// Membership is stored twice: in the member list that clients see, and in Raft's configuration. Other changes
+    /// update the list first. A promotion goes to Raft first, because only Raft's leader knows whether the learner has
+    /// caught up.
     private func promote(_ id: UInt64, _ caller: Caller?) async throws(EtcdError) -> [ClusterMembership.Member] {
         let membership = try await readMembership(for: caller)
         guard let candidate = membership[id] else { throw .memberNotFound }
@@ -104,7 +107,8 @@ struct ClusterService: Sendable {
         } catch let error as NodeError where error.code == .learnerBehind {
             throw .learnerNotReady
         } catch let error as NodeError where error.code == .invalidRequest {
-            // An interrupted request may have promoted the learner in Raft already, but not in the member list.
+            // Raft rejects the promotion of a node that is already a voter. This happens if an earlier request was
+            // interrupted before it updated the member list. In that case, carry on and update the list now.
             let status: NodeStatus = try await member.status()
             guard status.raft.configuration.voters.contains(NodeID(id)) else { throw EtcdError(node: error) }
         } catch {

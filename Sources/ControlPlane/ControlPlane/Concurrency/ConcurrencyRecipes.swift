@@ -20,7 +20,6 @@ struct ConcurrencyRecipes: Sendable {
         }
     }
 
-    /// The key with which the holder of `lease` competes for a lock or an election.
     func key(_ name: Bytes, _ lease: LeaseID) -> Bytes {
         name + Bytes("/\(lease)")
     }

@@ -24,6 +24,5 @@ struct ClusterIdentity: Hashable, Sendable {
 }
 
 extension UInt64 {
-    /// The ID in hexadecimal, as etcd prints it.
     var hex: String { String(self, radix: 16) }
 }

@@ -62,8 +62,8 @@ final class ClusterHost: Sendable {
         guard let member = member.withLock({ $0 }) else { return }
         member.node.readLocally { [self] result in
             guard case .success(let machine) = result else { return }
-            // Wait until the log is replayed. Until then, `machine` may not show that the asking member has run before.
-            // If that member has lost its data, it would then wrongly be allowed to start with an empty store.
+            // The asking member uses the reply to find out whether it has run before. If it has and its data are lost,
+            // it must not start. `machine` may lack that fact until the log is replayed, so wait for the replay.
             guard member.observer.view.appliedIndex >= member.recovered else {
                 member.observer.watches.eventLoop.scheduleTask(in: Self.pollInterval) { self.introduce(reply) }
                 return

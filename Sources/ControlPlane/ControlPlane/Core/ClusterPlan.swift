@@ -57,8 +57,9 @@ struct ClusterPlan: Hashable, Sendable {
             do {
                 plan = try await joining(settings, addresses, timeout, logger)
             } catch let error as ControlPlaneError {
-                // A migration from etcd may have moved the old data aside without restoring it here. If so, report that
-                // instead of the join error. A successful join needs no such check, as the cluster supplies the data.
+                // A migration from etcd moves the old data aside, and then restores it into this directory. If the
+                // restore was never done, report that instead of the join error.
+                // This matters only after a failed join, because a member that joins gets its data from the cluster.
                 try folder.checkIsCarriedOver(for: settings)
                 throw error
             }
@@ -134,8 +135,8 @@ extension ClusterPlan {
                 "member \(id) was removed from its cluster: to join it again, use `member add` and "
                     + "--initial-cluster-state existing")
         }
-        // Every member publishes its client URLs when it starts. If the cluster knows none, this member has never run.
-        // The member's name would not show that, because initial members have a name before they first start.
+        // Every member publishes its client URLs when it starts. So a member without any has never run, and may start
+        // with no data. Testing for a name would not work: initial members have one before they first start.
         guard !own.clientURLs.isEmpty else { return }
         throw ControlPlaneError(
             .cannotJoin,

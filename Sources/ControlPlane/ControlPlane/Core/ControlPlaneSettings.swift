@@ -61,9 +61,9 @@ public struct ControlPlaneSettings: Sendable {
     public var corsOrigins: [String] = []
     /// The Host headers allowed in HTTP requests without TLS; "*" allows all.
     ///
-    /// If the list is empty, only requests to a loopback address are checked, to prevent DNS rebinding. They get 403 if
-    /// their Host is a public domain name, such as `example.com`. Names in `advertiseClientURLs` or
-    /// `APUS_ALLOWED_HOSTS` are exempt.
+    /// An empty list allows all, with one exception that prevents DNS rebinding. A request to a loopback address gets
+    /// 403 if its Host is a public domain name, such as `example.com`. To allow such a name, add it to
+    /// `advertiseClientURLs` or `APUS_ALLOWED_HOSTS`.
     public var allowedHosts: [String] = []
 
     /// The time between the Raft leader's heartbeats. It must be at least 1 ms, and the same on all members.

@@ -21,8 +21,9 @@ package struct DataFolder {
         self.path = path.count > 1 && path.hasSuffix("/") ? String(path.dropLast()) : path
     }
 
-    /// Returns the directory's manifest, the list of files that it must have. Checking the manifest throws if a file is
-    /// missing. `wayOut` selects what that error suggests to an operator who cannot restore the file.
+    /// Returns the directory's manifest, the list of files that it must have.
+    /// - Parameter wayOut: the last resort that the error for a missing file suggests: to continue without that file,
+    ///   or to start with a new directory.
     package func installation(wayOut: Installation.WayOut = .newDirectory) -> Installation {
         let advice =
             wayOut == .withoutPart
@@ -71,7 +72,7 @@ package struct DataFolder {
     /// - Throws: `ControlPlaneError` `.badData`.
     func checkIsWhole() throws(ControlPlaneError) {
         guard try (Self.names(in: logPath) ?? []).isEmpty else {
-            // The log exists. If it lacks the placeholder file that stops etcd from starting here, add that file.
+            // The log exists. Call `found` only to add the file that stops etcd from starting here, if it is missing.
             try? found()
             return
         }
@@ -134,12 +135,12 @@ package struct DataFolder {
     /// The existing directories `<path>.etcd`, `<path>.etcd2` and so on, to which migrations have moved etcd's data.
     fileprivate var setAsides: [String] { (1...).lazy.map(setAside).prefix { !Self.isMissing($0) } }
 
-    /// The path to which the next migration moves etcd's data. It must not exist yet, or `mv` would nest the data.
+    /// The first unused path of that series. A migration renames etcd's directory to it with `mv`. If the path already
+    /// existed, `mv` would move the directory inside it instead.
     fileprivate var nextSetAside: String { setAside(setAsides.count + 1) }
 
     private func setAside(_ number: Int) -> String { "\(path).etcd\(number == 1 ? "" : "\(number)")" }
 
-    /// Whether the directory has the data of an `apus server` or etcd member.
     private var hasMember: Bool {
         Self.isDirectory(guardPath) || Self.isDirectory(logPath) && !Self.isMissing("\(path)/\(MemberFile.name)")
     }
@@ -186,7 +187,8 @@ extension ControlPlaneError {
                 "\(found) has part of the data of etcd, but the database, \(database), is missing: is a disk not mounted? "
                     + "To create an empty store, use another directory or remove those files")
         }
-        // A mount point cannot be renamed, so etcd's data stay there and are restored into a subdirectory.
+        // The migration normally renames etcd's directory, and restores the data under the original name. A mount point
+        // cannot be renamed, so in that case etcd's data stay, and are restored into a subdirectory.
         let stays = !isSetAside && folder.isMountPoint
         let new = stays ? "\(folder.path)/apus" : folder.path
         var words = [
@@ -214,7 +216,7 @@ extension ControlPlaneError {
                     : "`apus server` does not start with an empty store instead.")
                 + " To migrate them"
                 + (stays ? " to \(new), the new --data-dir" : "")
-                // Members restored from different databases could silently differ in their last writes.
+                // Each etcd member has its own database, and the last writes in them can differ. So ask for just one.
                 + (settings.initialCluster.count > 1 ? ", using the same database for all members" : "")
                 + ", with etcd stopped: \(command)")
     }

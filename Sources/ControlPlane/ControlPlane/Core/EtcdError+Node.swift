@@ -3,7 +3,6 @@ import ApusGRPC
 import ApusNode
 
 extension EtcdError {
-    /// Converts an error of the Raft node to the error that etcd would return.
     init(node error: any Error) {
         guard let error = error as? NodeError else {
             self =

@@ -21,8 +21,10 @@ extension LocalMember {
         }
     }
 
-    /// Returns the user that a call's token or client certificate identifies, or nil. If this member has not applied
-    /// the token's login yet, it first catches up with a linearizable read.
+    /// Returns the user that a call's token or client certificate identifies, or nil.
+    ///
+    /// The token may come from a login on another member that has not been replicated to this one yet. In that case,
+    /// this member first catches up with the log by making a linearizable read.
     ///
     /// - Throws: `.invalidAuthToken`, or the error of that read.
     func knownCaller(_ head: GRPCRequestHead) async throws(EtcdError) -> Caller? {

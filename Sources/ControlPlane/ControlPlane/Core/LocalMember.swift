@@ -15,7 +15,6 @@ final class LocalMember: Sendable {
     let logger: Logger
     /// Whether this member has published its name and client URLs to the cluster since the process started.
     let hasJoined = Locked(false)
-    /// The number of proposals for which the Raft node returned an error, such as a timeout.
     let failedProposals = Locked<Int64>(0)
     private let observer: MemberObserver
 

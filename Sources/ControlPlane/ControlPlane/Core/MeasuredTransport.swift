@@ -61,8 +61,8 @@ final class MeasuredTransport: NodeTransport {
             for message in messages {
                 peers[message.to]?.sent.increment(by: message.size)
                 guard case .heartbeat(_, let round) = message.body else { continue }
-                // One heartbeat per peer is timed until it is acknowledged. Do not replace it with a newer one, or a
-                // slow peer would look fast. The exception is a lower `round`, since a new term can reset the numbers.
+                // Heartbeats are numbered by `round`. If an earlier one is still unacknowledged, keep timing that one.
+                // Restarting the timer for each new heartbeat would make a slow peer look fast.
                 if let waiting = peers[message.to]?.heartbeat, waiting.round <= round { continue }
                 peers[message.to]?.heartbeat = (round, .now())
             }

@@ -37,7 +37,7 @@ enum MemberFile {
             try DataFolder(path: folder).found()
             try DiskFolder(path: folder).replace(name, with: writer.bytes)
         } catch {
-            // The usual cause is that the parent directory belongs to another user.
+            // Point the user to `--data-dir`. Usually its parent directory belongs to another user.
             throw ControlPlaneError(
                 .badData, "--data-dir: cannot create or write the data directory \(folder)", cause: error)
         }

@@ -17,9 +17,9 @@ struct MemberGate: GRPCServerMiddleware {
             throw EtcdError.notSupportedForLearner.status
         }
         guard !monitor.hasLeader, head.wantsLeader else { return }
-        // There is no leader, so reject a unary call immediately. A stream needs more care: etcd's client never retries
-        // a watch that fails with `noLeader`, and clients often reconnect during a brief leadership transfer. So reject
-        // a stream only after three election timeouts without a leader (`isLeaderLost`).
+        // There is no leader. Reject a unary call now, but a stream only after three election timeouts without one.
+        // The reason is that etcd's client never retries a watch that fails with `noLeader`. A client that reconnects
+        // during a brief leadership transfer would lose its watch for good.
         if monitor.isLeaderLost || methods.isStream(head.path) != true { throw EtcdError.noLeader.status }
     }
 }

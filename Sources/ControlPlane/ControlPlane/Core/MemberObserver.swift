@@ -3,13 +3,11 @@ import ApusNode
 import ApusPrimitives
 import ApusRaft
 
-/// A summary of this member's applied state.
 struct MemberView: Sendable {
     var revision = Revision(1)
     var appliedIndex = LogIndex.zero
     var isLearner = false
     var storedBytes: Int64 = 0
-    /// Whether any member has raised the NOSPACE alarm.
     var hasNoSpace = false
 }
 

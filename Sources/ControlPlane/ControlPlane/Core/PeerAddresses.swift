@@ -112,7 +112,6 @@ extension ServiceURL {
         return [address.hasPrefix("::ffff:") && address.contains(".") ? String(address.dropFirst(7)) : address]
     }
 
-    /// A canonical form of the URL that needs no name resolution.
     var canonicalForm: String {
         if isUnix { return description }
         let name = host.hasSuffix(".") ? String(host.dropLast()) : host

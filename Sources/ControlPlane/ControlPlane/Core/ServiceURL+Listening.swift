@@ -5,8 +5,8 @@ import NIOCore
 extension ServiceURL {
     /// Returns the address to bind, following etcd. For `localhost`, that is always `127.0.0.1`.
     ///
-    /// For `0.0.0.0`, it is `::` where the system supports that, so that both IPv4 and IPv6 clients can connect.
-    /// The host stays `0.0.0.0` if a URL in `others` already binds an IPv6 address on the same port.
+    /// `0.0.0.0` becomes `::` where the system supports that, so that both IPv4 and IPv6 clients can connect. But `::`
+    /// would conflict with a URL in `others` that binds an IPv6 address on the same port. In that case it is not used.
     func listeningHost(beside others: [ServiceURL] = []) -> String {
         switch host.lowercased() {
         case "localhost": "127.0.0.1"

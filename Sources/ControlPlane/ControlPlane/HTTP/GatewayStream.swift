@@ -16,7 +16,6 @@ final class GatewayStream: Sendable {
         self.replier = replier
     }
 
-    /// Whether a write failed because the client disconnected.
     var isBroken: Bool { state.withLock { $0.isBroken } }
 
     func send(_ json: ByteBuffer) async throws {

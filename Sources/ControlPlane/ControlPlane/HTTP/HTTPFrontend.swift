@@ -11,7 +11,6 @@ final class HTTPFrontend: Sendable {
         var bodyBytes: Int
         /// The time limit for receiving the headers of a connection's first request, and separately for each body.
         var request = TimeAmount.seconds(30)
-        /// How long a connection may be idle between requests.
         var idle = TimeAmount.seconds(120)
     }
 
@@ -19,7 +18,6 @@ final class HTTPFrontend: Sendable {
     let watches: WatchHub
     let limits: Limits
     private let gateway: JSONGateway?
-    /// The counts of successful and failed `/health` checks, which `/metrics` reports.
     let counts = Locked(HealthCounts())
     let origins: [String]
     let hosts: [String]

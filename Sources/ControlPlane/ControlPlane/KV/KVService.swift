@@ -5,7 +5,7 @@ import ApusPrimitives
 import NIOCore
 import SwiftProtobuf
 
-// Serves etcd's KV API. It is a class, so that a callback that captures `self` retains one object, not every field.
+// Serves etcd's KV API. Callbacks capture `self`. As a class it costs them one retain, instead of one for each field.
 final class KVService: Sendable {
     private let member: LocalMember
     private let quota: WriteQuota

@@ -4,7 +4,8 @@ import HeapModule
 
 /// Tracks when each lease expires, on the leader. It never reads a clock: callers pass in the current time.
 ///
-/// A renewal does not update the heap of deadlines. When the old deadline passes, `expired` queues the new one.
+/// The deadlines are kept in a heap. To keep renewals cheap, a renewed lease stays in the heap under its old deadline.
+/// When that deadline passes, `expired` notices the renewal and inserts the lease again under its new deadline.
 struct LeaseClock: Sendable {
     private struct Moment: Comparable, Sendable {
         let time: MonotonicTime
@@ -36,7 +37,8 @@ struct LeaseClock: Sendable {
         }
         entries[lease] = Entry(ends: ends, queued: ends)
         queue.insert(Moment(time: ends, lease: lease))
-        // Ended leases leave obsolete heap entries. Rebuild the heap once those exceed the live leases by over 1,024.
+        // When a lease ends, its entry stays in `queue`. Once most of `queue` is obsolete, rebuild it from the live
+        // leases to free the memory.
         if queue.count > 2 * entries.count + 1_024 {
             entries = entries.mapValues { Entry(ends: $0.ends, queued: $0.ends) }
             queue = Heap(entries.map { Moment(time: $0.value.ends, lease: $0.key) })

@@ -4,7 +4,7 @@ import ApusNode
 extension LeaseManager {
     /// Serves a member's lease request on the leader's event loop.
     ///
-    /// It replies only after a linearizable read, so a lease whose revocation was acknowledged is never reported alive.
+    /// It replies only after a linearizable read. Otherwise it could report an already revoked lease as alive.
     func handle(_ request: [UInt8], _ reply: @escaping @Sendable (Result<[UInt8], NodeError>) -> Void) {
         guard let node else { return reply(.failure(NodeError(.stopped, "the node has stopped"))) }
         guard let request = try? LeaderRequest(decoding: request) else {
@@ -24,7 +24,8 @@ extension LeaseManager {
             }
             reply(.success(response.encoded()))
         }
-        // Renew the lease now as well as in `respond`, because it could expire while the read waits for a slow disk.
+        // `respond` renews the lease only after the linearizable read below, which may have to wait for a slow disk.
+        // The lease could expire meanwhile, so also renew it right now.
         if case .keepAlive(let id) = request {
             node.readLocally { machine in
                 if case .success(let machine) = machine { _ = try? self.keepAlive(id, machine.store) }

@@ -10,8 +10,10 @@ import NIOCore
 ///
 /// Every member stores the leases, but only the leader runs timers, so keep-alives are not replicated. A new leader
 /// therefore does not know how much time a lease has left. It first applies all entries of earlier terms. Then it
-/// restarts every lease with its full TTL, so that none expires early. For the same reason, an `expire` command is
-/// ignored if it enters the log after the term of the leader that proposed it.
+/// restarts every lease with its full TTL, so that none expires early.
+///
+/// A former leader's `expire` command could arrive late and revoke a restarted lease. So each such command carries its
+/// leader's term, and is ignored if it enters the log in another term.
 // Safe: everything happens on the node's event loop.
 final class LeaseManager: @unchecked Sendable {
     static let revokesPerSecond = 1_000
@@ -66,7 +68,6 @@ final class LeaseManager: @unchecked Sendable {
         }
     }
 
-    /// Restarts the timers after a snapshot has replaced the leases.
     func restored(_ store: KVStore) {
         _ = notices.take()
         if leads, !isNew { promote(store) }

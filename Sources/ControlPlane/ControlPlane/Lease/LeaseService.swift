@@ -148,8 +148,8 @@ struct LeaseService: Sendable {
     }
 
     private func keepAlive(_ id: Int64, into outbox: StreamOutbox<ByteBuffer>) {
-        // Read the header's revision before renewing. Otherwise the lease could be revoked at revision 3, just after
-        // the renewal, and the response could report the lease as still alive at revision 4.
+        // The response claims that the lease was alive at the header's revision, so read that revision before renewing.
+        // A revision that is read afterwards could already include a revocation of the lease.
         let header = member.wireHeader(member.view.revision)
         askLeader(.keepAlive(LeaseID(id))) { result in
             switch result {

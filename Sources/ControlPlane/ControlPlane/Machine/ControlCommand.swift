@@ -12,8 +12,8 @@ enum ControlCommand: Sendable {
     case expire(LeaseID, Term)
 }
 
-/// The authenticated user of a request. A command carries its caller through the log, so that permissions are checked
-/// when the command is applied: they may have changed since it was proposed.
+/// The authenticated user of a request. Permissions can change between proposing a command and applying it. So the
+/// caller is stored in the log with the command, and its permissions are checked when the command is applied.
 struct Caller: Hashable, Sendable {
     var user: String
     /// The `AuthState.revision` at authentication. If auth settings have changed since then, key access is rejected.

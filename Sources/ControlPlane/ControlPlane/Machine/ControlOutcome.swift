@@ -2,7 +2,6 @@ import ApusEtcdAPI
 import ApusGRPC
 import ApusKV
 
-/// The result of a command, as returned to its proposer.
 struct ControlOutcome: Sendable {
     var result: Result<ControlResponse, EtcdError>
     /// The store's revision after the command.

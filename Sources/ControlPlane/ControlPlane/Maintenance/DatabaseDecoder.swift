@@ -70,9 +70,9 @@ struct DatabaseDecoder {
             // Drop the tombstones that remain from before the compaction.
             history: history.filter { !$0.isDeletion || $0.kv.modRevision.rawValue >= compacted }, leases: leases,
             compacted: Revision(finished), minimumLeaseTTLSeconds: Self.minimumLeaseTTLSeconds)
-        // etcd may have been in the middle of a compaction, so finish it. The store takes its revision from the newest
-        // record, but that compaction may already have removed it. The revision is then too low, and is advanced to
-        // `scheduled`.
+        // etcd records a compaction as `scheduled` when it starts, and as `finished` when it ends. If one was in
+        // progress, complete it now. It may already have deleted the newest record, from which the store derives its
+        // current revision. `advancingTo` corrects that by raising the revision to at least `scheduled`.
         if scheduled > finished { try machine.store.compact(advancingTo: Revision(scheduled)) }
         machine.auth = auth
         machine.alarms = alarms

@@ -46,8 +46,8 @@ extension MaintenanceService {
         let machine: ControlMachine = try await EtcdError.asStatus {
             try await member.read(linearizable: false) { machine in machine }
         }
-        // The node keeps applying entries after `machine` was copied. The index in `status` can therefore be ahead of
-        // the copy, but never behind it.
+        // The snapshot records the index of the last applied log entry. The node keeps applying entries between the
+        // read above and this one, so the recorded index may be newer than `machine`. It is never older.
         let status = try await member.node.status
         let database = MachineDatabase(
             machine: machine, index: status.appliedIndex.rawValue, term: status.raft.standing.term.rawValue)

@@ -2,8 +2,10 @@ import ApusKV
 import ApusNode
 import ApusPrimitives
 
-/// Raises the NOSPACE alarm when an applied write exceeds this member's storage quota. Checking before a write is
-/// proposed is not enough, because the member that proposed it may have a larger quota.
+/// Raises the NOSPACE alarm when a write takes this member's store over its quota.
+///
+/// The member that receives a write checks it only against its own quota. Another member may have a smaller quota, so
+/// every member checks again when it applies the write.
 final class QuotaMonitor: Sendable {
     private struct State {
         /// Whether a write that adds data has left the store over its quota since the last `settle`.
@@ -35,7 +37,8 @@ final class QuotaMonitor: Sendable {
             return true
         }
         guard begins else { return }
-        // `machine` may be outdated, as during a log replay, so check the quota again with a linearizable read.
+        // `machine` may be an old state, for example while the log is replayed after a restart. Space may have been
+        // freed since then. So read the latest state, and check the quota again.
         node.read { [self] machine in
             guard case .success(let machine) = machine, machine.store.storedBytes > quotaBytes,
                 !machine.alarms.isRaised(.noSpace)

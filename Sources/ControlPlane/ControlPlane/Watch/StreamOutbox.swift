@@ -86,8 +86,8 @@ final class StreamOutbox<Element: Sendable>: Sendable {
         keep(elements, bytes: bytes)
     }
 
-    /// Queues elements and counts the queue as full, whatever their size. `room` then reports none until they have been
-    /// sent. A watch stream uses this to find out when a large response has been sent.
+    /// Queues elements, and treats the queue as full until they have been sent. A watch stream does this for a large
+    /// response, so that the `whenRoom` callback tells it when that response has been sent.
     func fill(_ elements: [Element]) { keep(elements, bytes: limitBytes) }
 
     private func keep(_ elements: [Element], bytes: Int) {

@@ -2,8 +2,8 @@ import ApusKV
 import NIOCore
 
 extension WatchHub {
-    /// Creates a watch stream for a gRPC client, and the stream's send queue. The queue calls `offer` on the event loop
-    /// to try to send responses directly, without queueing them.
+    /// Creates a watch stream for a gRPC client, and the queue for its responses.
+    /// - Parameter offer: tries to send responses immediately, on the event loop. If it returns false, they are queued.
     func makeWireStream(
         offer: (@Sendable ([ByteBuffer]) -> Bool)? = nil
     ) -> (WatchStream, StreamOutbox<ByteBuffer>) {

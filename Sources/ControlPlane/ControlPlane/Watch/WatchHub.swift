@@ -17,7 +17,6 @@ final class WatchHub: @unchecked Sendable {
     /// The upper and lower bounds of `shareBytes`, the number of unsent response bytes that one stream may buffer.
     static let streamBytes = 1 << 20
     private static let leastStreamBytes = 16 << 10
-    /// The approximate limit for the buffers of all streams together.
     private static let allStreamsBytes = 128 << 20
     static let maximumWatches = 1 << 20
     /// The most progress requests that one stream can have pending. Further requests get no response of their own.
@@ -97,7 +96,6 @@ final class WatchHub: @unchecked Sendable {
         stream.sink.end(nil)
     }
 
-    /// Ends all current and future streams.
     func stop(_ error: EtcdError) {
         end = error
         deliver()
@@ -262,8 +260,8 @@ final class WatchHub: @unchecked Sendable {
                 let bytes = sendResponse(next, on: stream)
                 guard WatchResponseBytes.isLarge(bytes, share: shareBytes) else { continue }
                 responseBytes.hold(bytes, for: stream)
-                // `hold` charges the response to a memory budget until the stream's buffer has room again. If it has
-                // room already, undo the charge now. Otherwise `hasRoom(_:)` does so once the client has read enough.
+                // A large response counts against a memory budget (`hold`) for as long as the stream's buffer is full.
+                // If the buffer is not full, release it now. Otherwise it is released once the client has read enough.
                 if stream.hasNewRoom(shareBytes) { responseBytes.release(stream) }
             }
         }
@@ -345,8 +343,8 @@ final class WatchHub: @unchecked Sendable {
         return .now() + .nanoseconds(interval + .random(in: 0...interval / 10))
     }
 
-    /// Whether the watch is caught up: its start revision is at most `revision`, and all its events through `revision`
-    /// are sent or in the outbox. A watch that has ended counts as caught up.
+    /// Returns whether the watch has no events left to send through `revision`. Events in the outbox count as sent. It
+    /// is false for a watch that starts after `revision`, and true for one that has ended.
     private func isSynced(_ watch: WatchStream.Watch, on stream: WatchStream, at revision: Revision) -> Bool {
         guard let watcher = watch.watcher else { return true }
         return watch.start <= revision && stream.unsent.isEmpty && set.progress(of: watcher) == revision

@@ -1,5 +1,6 @@
-/// Limits the size of watch responses. etcd puts up to 1,000 past revisions in one response, regardless of its size.
-/// This server does the same while unread large responses fit in a memory budget, and then sends smaller responses.
+/// Limits the size of watch responses. etcd puts up to 1,000 past revisions in one response, however large it gets.
+/// This server does the same, but such responses use memory until the client reads them. So it counts their unread
+/// bytes (`held`), and switches to smaller responses when these reach a budget.
 struct WatchResponseBytes {
     /// The response size limit once `maximumHeld` is used up. A single revision that is larger is still sent whole.
     private static let usual = 256 << 10

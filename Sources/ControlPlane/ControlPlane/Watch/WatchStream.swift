@@ -68,7 +68,6 @@ final class WatchStream: @unchecked Sendable {
     var unsent: Deque<Unsent> = []
     /// The watchers that were skipped because the stream's buffer was full. They resume when it has room again.
     var parked: [WatcherID] = []
-    /// The number of pending progress requests.
     var owedProgress = 0
     var progressAt = NIODeadline.distantFuture
     var isOpen = true

@@ -22,7 +22,6 @@ final class LeaderRequestWaiter: @unchecked Sendable {
         self.then = then
     }
 
-    /// Passes the result to the caller. Later calls do nothing.
     func finish(_ result: Result<[UInt8], NodeError>) {
         isDone = true
         then.take()?(result)

@@ -79,9 +79,8 @@ extension Driver {
                 metrics.applied(waiter, at: applyingAt)
                 finish(waiter) { machine.apply(command, at: index, term: term, for: $0) }
             case .duplicate:
-                // The command was sent twice, and its first copy has already taken effect. Normally that also completed
-                // the waiting caller. If the caller still waits, this node got the first copy as part of a snapshot,
-                // which does not contain the command's result.
+                // The command was sent twice, and the first copy has already taken effect. A `waiter` is left only if
+                // this node received that copy inside a snapshot. A snapshot holds no results, so the result is lost.
                 if isOwn, let waiter = outstanding.remove(header.sequence) {
                     finish(waiter) { $0.fail(answerLost()) }
                 }

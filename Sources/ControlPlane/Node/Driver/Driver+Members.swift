@@ -42,10 +42,10 @@ extension Driver {
         }
     }
 
-    /// Completes waiting membership changes after `entry` was applied. A change fails if another leader's entry has
-    /// replaced it in the log. It succeeds once a non-joint configuration is applied at or after the change's index.
+    /// Reports the result of each waiting membership change that the newly applied `entry` decides.
     func settleChanges(_ entry: Entry) {
         changes.removeAll { change in
+            // A different term at the change's index means that another leader has overwritten the change.
             if entry.index == change.index, entry.term != change.term {
                 change.finish(
                     .failure(
@@ -54,6 +54,7 @@ extension Driver {
                             retry: .after(.milliseconds(100)), leader: leader)))
                 return true
             }
+            // A joint configuration is only the first half of a change, so wait for the final configuration.
             guard entry.index >= change.index, case .configuration(let configuration, _) = entry.payload,
                 !configuration.isJoint
             else { return false }

@@ -7,8 +7,8 @@ import NIOCore
 // uses to skip all but the first copy.
 extension Driver {
     private static let commandsPerBatch = 4_096
-    /// The maximum distance from the oldest outstanding sequence number to the next new one. This limits how many
-    /// sequence numbers `Sessions` must store per session.
+    /// The maximum number of proposals that may be sent, counting from the oldest one that is still outstanding. This
+    /// limits how many sequence numbers `Sessions` must remember in order to detect copies.
     private static let window = 65_536
 
     func arrived(_ proposals: [ProposalWaiter]) {
@@ -82,8 +82,8 @@ extension Driver {
         case .open(let id): return id
         case .opening: return nil
         case .none:
-            // Do not take the ID from the seeded generator, which could yield the same ID after a restart. New
-            // proposals would then be skipped as duplicates of those from before the restart.
+            // The session ID must differ after a restart, or new proposals would be skipped as duplicates of old ones.
+            // So do not use the driver's own random generator, which repeats its numbers if its seed is fixed.
             proposeSession(UInt64.random(in: .min ... .max))
             return nil
         }
@@ -179,8 +179,9 @@ extension Driver {
         if isOutstanding || queue.remove(waiter) { finish(waiter) { $0.fail(.cancelled) } }
     }
 
-    /// Completes the proposal by calling `answer`. Counting it as `finished` later makes room for another request.
+    /// Completes the proposal by calling `answer`.
     func finish(_ waiter: ProposalWaiter, _ answer: (ProposalWaiter) -> Void) {
+        // The inbox limits the requests in progress. These counts tell it how much room has become free.
         finished += 1
         finishedBytes += waiter.size
         answer(waiter)

@@ -53,7 +53,8 @@ extension Driver {
             guard let position = sentReads.firstIndex(where: { $0.id == read.id }) else { continue }
             let group = sentReads.remove(at: position)
             confirmedReads.append((read.index, group.waiters.filter { !$0.isConfirmation }))
-            // `confirmLeadership` callers are served now. Ordinary reads wait until `read.index` has been applied.
+            // Ordinary reads have to wait until `read.index` is applied. Waiters that only asked whether this node is
+            // still the leader need no data, so serve them now.
             serve(group.waiters.filter(\.isConfirmation))
         }
         serveReads()

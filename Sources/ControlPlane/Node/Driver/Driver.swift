@@ -17,7 +17,6 @@ final class Driver {
     let machine: any MachineHost
     let metrics: NodeMetrics
     let logger: Logger
-    /// Called when the node stops because of an error.
     let failed: @Sendable (NodeError) -> Void
 
     var raft: Raft

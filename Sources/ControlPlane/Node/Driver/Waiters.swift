@@ -78,7 +78,6 @@ final class MachineReader<Machine: StateMachine>: ReadWaiter, @unchecked Sendabl
         super.init(mode: mode, isConfirmation: isConfirmation)
     }
 
-    /// Passes the result to the caller. Later calls do nothing.
     func finish(_ result: Result<Machine, NodeError>) {
         isDone = true
         then.take()?(result)

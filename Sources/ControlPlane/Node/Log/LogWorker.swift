@@ -146,7 +146,6 @@ final class LogWorker {
         }
     }
 
-    /// Writes a received snapshot chunk, and installs the snapshot after the last one.
     private func store(_ chunk: SnapshotChunk, of write: Write) {
         let end = chunk.offset + UInt64(chunk.bytes.count)
         retryWhileFull { () throws(DiskError) in

@@ -1,6 +1,5 @@
 import ApusPrimitives
 
-/// A reusable buffer that holds one record at a time.
 struct RecordBuffer {
     /// The maximum capacity kept between records, so that one very large record does not hold memory forever.
     private static let maximumKeptBytes = 8 << 20
@@ -16,11 +15,11 @@ struct RecordBuffer {
         for _ in 0..<SegmentRecord.headerBytes / 8 { writer.write(UInt64(0)) }
     }
 
-    /// Pads the record to a multiple of `alignment`, and returns the payload's length. Idempotent. There is always at
-    /// least one padding byte (0xFF), so a record whose last byte reads as zero was not completely written.
+    /// Pads the record to a multiple of `alignment`, and returns the payload's length. Idempotent.
     mutating func finish(alignment: Int) -> Int {
         let end = payloadEnd ?? count
         payloadEnd = end
+        // Records are written over zeros. Always end with 0xFF, so that a zero last byte reveals an incomplete write.
         while count == end || count % alignment != 0 { writer.write(UInt8.max) }
         return end - SegmentRecord.headerBytes
     }

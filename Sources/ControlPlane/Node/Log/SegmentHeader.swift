@@ -14,7 +14,6 @@ struct SegmentHeader: Equatable {
 
     var number: UInt64
     var salt: UInt64
-    /// The sequence number of the segment's first record.
     var firstSequence: UInt64
     /// The log's hard state and last entry just before the segment's first record.
     var position: LogPosition

@@ -1,11 +1,12 @@
 import ApusStorage
 
-/// Reads one segment, and distinguishes a torn last write from corruption.
+/// Reads one segment, and distinguishes a torn write from corruption.
 ///
-/// An invalid record counts as a torn write, and marks the end of the log, only if it is in the last segment, no valid
-/// record header follows it, and one of these is true:
-/// - Its header is zero from some byte to the end of the sector, so the header was not completely written.
-/// - Its header is valid, but the record's last byte or a whole sector is unexpectedly zero, so the write was partial.
+/// A crash can leave the last record partly written ("torn"), with zeros in place of the missing bytes. Such a record
+/// just marks the end of the log. It must be in the last segment, with no valid record header after it. It must also
+/// match one of these patterns:
+/// - Its header is zero from some byte to the end of the sector.
+/// - Its header is valid, but the record's last byte or a whole sector is unexpectedly zero.
 ///
 /// Any other invalid record is corruption.
 struct SegmentReader {

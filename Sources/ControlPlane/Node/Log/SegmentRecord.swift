@@ -61,8 +61,10 @@ enum SegmentRecord {
         CRC32C.checksum(UnsafeRawBufferPointer(rebasing: record[headerBytes...])) == header.checksum
     }
 
-    /// Returns whether a record with a wrong checksum was cut short by a crash, rather than corrupted. Records are
-    /// written over zeros, so a torn record has a zero last byte, or more all-zero sectors than its header says.
+    /// Returns whether a record with a wrong checksum was cut short by a crash, rather than corrupted.
+    ///
+    /// Records are written over zeros, so any part that did not reach the disk is still zero. A complete record ends in
+    /// 0xFF padding, and has exactly `header.zeroSectors` all-zero sectors.
     static func isTorn(_ record: UnsafeRawBufferPointer, _ header: Header, at offset: Int) -> Bool {
         record[record.count - 1] == 0 || DiskSectors.zeros(in: record, at: offset) > header.zeroSectors
     }

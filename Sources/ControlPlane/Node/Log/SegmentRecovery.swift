@@ -75,7 +75,8 @@ struct SegmentRecovery {
             throw reader.damage("it does not continue the segment before it")
         }
         outcome.segments.append(Segment(number: number, salt: header.salt))
-        // `end` is the sequence number of the next segment's first record. Read this file only up to that number.
+        // Records are numbered consecutively across segments. So this segment ends just before `end`, the number at
+        // which the next segment begins. For the last segment, `end` is nil, and it is read until its records run out.
         let end = try following.map { number in
             try SegmentReader.header(of: try folder.open(SegmentDirectory.segment(number), .read), number: number)
                 .firstSequence

@@ -79,7 +79,8 @@ struct SegmentWriter {
         let (file, offset) = (current.file, current.offset)
         try file.write(record.writer.bytes, at: offset)
         let end = offset + record.count
-        // If little zero-filled space is left, extend it now, so that the record's sync also covers the new zeros.
+        // Records may only be written over zeros that are already synced. If few zeros are left, write more now. They
+        // then share this record's sync, instead of needing their own later.
         let isNear = current.zeroEnd - end < Self.zeros.count / 2
         let zeroEnd = isNear ? try writeZeros(upTo: current.zeroEnd + Self.zeros.count) : current.zeroEnd
         try file.sync()
@@ -176,8 +177,8 @@ struct SegmentWriter {
         spares += recycled
     }
 
-    /// Marks all earlier segments as obsolete, so that `drop` can remove them. Call it after writing a record that
-    /// resets the log to a snapshot. `highestIndex` is the highest entry index in that record.
+    /// Marks all earlier segments as having no entries, so that `drop` can remove them. Call it after writing a record
+    /// that replaces the whole log with a snapshot. `highestIndex` is the highest entry index in that record.
     mutating func forgetOlder(keeping highestIndex: LogIndex) {
         for index in old.indices { old[index].highestIndex = .zero }
         current.highestIndex = highestIndex

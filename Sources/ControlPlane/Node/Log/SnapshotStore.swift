@@ -20,7 +20,8 @@ final class SnapshotStore: Sendable {
     private let onRelease: @Sendable () -> Void
     private let state = Locked(State())
 
-    /// `onRelease` is called when a snapshot takes the reserved space, so that the log rechecks whether it has room.
+    /// - Parameter onRelease: called when the disk is full and a snapshot uses up the `reserveBytes` that were set
+    ///   aside for it. The log must then check again whether it has room for new entries.
     init(folder: SegmentDirectory, reserveBytes: Int, onRelease: @escaping @Sendable () -> Void) {
         self.folder = folder
         self.onRelease = onRelease
@@ -117,7 +118,7 @@ final class SnapshotStore: Sendable {
 
     func remove(keeping used: [SnapshotMetadata]) throws(DiskError) {
         let kept = (used + [newest].compactMap { $0 }).map(Self.name)
-        // Always keep the snapshot with the highest index: it may have just been installed, and not be in `newest` yet.
+        // `dropLast` spares the latest snapshot on disk. `install` may have just renamed it, and not yet set `newest`.
         try folder.installation.remove(try names().dropLast().filter { !kept.contains($0) })
     }
 

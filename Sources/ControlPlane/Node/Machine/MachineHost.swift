@@ -1,6 +1,5 @@
 import ApusRaft
 
-/// A type-erased state machine and its observer.
 protocol MachineHost: AnyObject {
     func apply(_ command: ArraySlice<UInt8>, at index: LogIndex, term: Term, for waiter: ProposalWaiter?)
 

@@ -26,12 +26,14 @@ struct Sessions: Hashable, Sendable {
     }
 
     private(set) var table: [UInt64: Session] = [:]
-    /// The last log index at which any evicted session was used. A delayed duplicate of an `open` request must not
-    /// reopen an evicted session. Such a request was made before this index, so `open` ignores all requests that old.
+    /// The highest `lastUsed` of all evicted sessions.
     private(set) var forgottenThrough = LogIndex.zero
 
     /// Opens the session `id`. `applied` is the last index that the proposer had applied when it made the request.
     mutating func open(_ id: UInt64, knowing applied: LogIndex, at index: LogIndex) {
+        // A delayed duplicate of this request must not reopen an evicted session, or its commands could be applied
+        // twice. Such a duplicate was created before the session's last use, so its `applied` is below
+        // `forgottenThrough`.
         guard table[id] == nil, applied >= forgottenThrough else { return }
         if table.count >= Self.limit, let oldest = table.min(by: { Self.before($0, $1) }) {
             table[oldest.key] = nil
@@ -85,7 +87,6 @@ extension Sessions.Session {
         close()
     }
 
-    /// Advances `through` over the numbers in `beyond` that follow it without a gap.
     private mutating func close() {
         var taken = 0
         while taken < beyond.count, beyond[taken] <= through + 1 {

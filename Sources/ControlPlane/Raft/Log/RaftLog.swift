@@ -58,9 +58,10 @@ struct RaftLog: Sendable {
         return slots[offset(of: index)].entry.term
     }
 
-    /// Returns the last index at which this log could match another node's log, which has an entry of `term` at
-    /// `index`. Terms never decrease along a log, so the other node has no greater term up to `index`. The result is
-    /// therefore the last entry at or before `index` whose term is at most `term`.
+    /// Returns the last index at which this log could match another node's log.
+    ///
+    /// The other log has an entry of `term` at `index`. Terms never decrease along a log, so none of its earlier
+    /// entries has a greater term. This method therefore searches back from `index`, past our entries of greater terms.
     func lastPossibleMatch(upTo index: LogIndex, notAfter term: Term) -> LogIndex {
         let index = min(index, lastIndex)
         guard index > compactedIndex else { return index }

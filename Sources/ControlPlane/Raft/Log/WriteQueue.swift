@@ -43,7 +43,8 @@ struct WriteQueue: Sendable {
         return chunks
     }
 
-    /// Records that the entries from `index` on were removed, so that writes of them no longer raise `durableIndex`.
+    /// Records that the entries from `index` on were removed from the log. A pending write may still contain them, and
+    /// must not mark those indexes as durable when it completes.
     mutating func truncated(from index: LogIndex) {
         durableIndex = min(durableIndex, index.previous)
         issuedIndex = min(issuedIndex, index.previous)

@@ -20,7 +20,6 @@ struct Progress: Sendable {
     /// The last index known to be on the member's disk. Never decreases.
     var matchIndex = LogIndex.zero
     var nextIndex: LogIndex
-    /// The highest commit index sent to the member.
     var sentCommit = LogIndex.zero
     var isProbeSent = false
     /// The index of the last entry in the unacknowledged append that was sent in the `probe` state.

@@ -1,4 +1,4 @@
-/// Computes Raft majorities. During a membership change, a decision needs a majority of both the new and the outgoing
+/// Computes Raft majorities. In a joint configuration, a decision needs a majority of both the new and the outgoing
 /// voters. At other times there are no outgoing voters, so an empty set of voters always counts as agreeing.
 enum Quorum {
     enum Verdict: Hashable {

@@ -27,7 +27,6 @@ struct ReadQueue: Sendable {
     /// The reads that arrived since the last round of heartbeats was sent, and wait for the next round.
     private(set) var waiting: [Origin] = []
     private var rounds: Deque<Round> = []
-    /// The number of the most recent round of heartbeats.
     private(set) var round: UInt64 = 0
     /// The tick at which each unconfirmed heartbeat round was sent. When a majority acknowledges a round, its tick
     /// becomes `confirmedTick`. Rounds that are sent in the same tick share one entry.

@@ -3,9 +3,10 @@ import DequeModule
 
 // Elections (Raft, section 5.2 and 5.4.1; pre-vote and check-quorum: dissertation, sections 9.6, 6.2 and 4.2.3).
 extension Raft {
-    /// Campaigns without waiting for the election timeout. Does nothing on a leader, a non-voter, or a node whose disk
-    /// is full or stalled. With `checkQuorum`, it also does nothing while there is a live leader, because a follower
-    /// promises that leader not to vote for any candidate, including itself.
+    /// Starts an election without waiting for the election timeout.
+    ///
+    /// It does nothing on a leader, a non-voter, or a node whose disk is full or stalled. With `checkQuorum`, it also
+    /// does nothing while the leader is alive: a follower must not vote during that time, not even for itself.
     public mutating func campaign() {
         guard role != .leader, isPromotable, !withholdsVote else { return }
         if options.preVote { startPreVote() } else { startElection(isTransfer: false) }
@@ -14,8 +15,8 @@ extension Raft {
     /// Starts an election without a pre-vote, because the leader is handing over to this node (dissertation, 3.10).
     mutating func campaignForTransfer() {
         guard role == .follower, isPromotable else { return }
-        // A follower normally denies votes while its leader is alive, because the leader's lease reads rely on that.
-        // A leader that hands over has stopped serving lease reads, so it is safe to treat it as timed out.
+        // A follower denies votes while its leader is alive. This lets the leader serve reads without asking others.
+        // A leader that hands over has stopped serving reads that way, so it is safe to treat it as timed out.
         ticksSinceLeader = options.electionTicks
         startElection(isTransfer: true)
     }
@@ -53,7 +54,8 @@ extension Raft {
             transferTarget = nil
             chunkRequests = []
             needsSnapshot = false
-            // Let the former leader vote immediately, instead of denying votes for `electionTicks` as a follower does.
+            // A follower denies votes until it has not heard from a leader for `electionTicks`. The last leader was
+            // this node, which is stepping down, so skip that wait.
             ticksSinceLeader = options.electionTicks
         }
         role = .follower
@@ -115,8 +117,9 @@ extension Raft {
         peers = []
         firstIndexOfTerm = log.lastIndex.next
         rebuildPeers()
-        // A new leader learns the commit index by committing an entry of its own term (Raft, section 8). If the log is
-        // empty, that entry holds the configuration, so that nodes that join later learn the members from the log.
+        // A new leader does not know which entries are committed until it commits one of its own (Raft, section 8). So
+        // it appends an empty entry. The very first entry of a log holds the configuration instead, so that nodes that
+        // join later can learn the members from the log.
         let isFirst = log.lastIndex == .zero
         appendAsLeader([isFirst ? .configuration(configuration, context: .empty) : .empty])
     }
@@ -132,8 +135,8 @@ extension Raft {
             if votedFor != candidate { isVoteUnwritten = true }
             votedFor = candidate
             electionElapsed = 0
-            // In a transfer, the old leader asked for this election, and no longer relies on its followers to deny
-            // votes. So treat that leader as timed out.
+            // A follower normally denies votes while its leader is alive. In a transfer, that leader has itself asked
+            // for this election, so treat it as timed out.
             if isTransfer { ticksSinceLeader = options.electionTicks }
         }
         send(.vote(granted: granted), to: candidate)

@@ -19,9 +19,11 @@ extension Raft {
     /// Whether this leader has committed an entry in its term. Before that, its commit index may lag (Raft, section 8).
     var hasCommittedInTerm: Bool { role == .leader && commitIndex >= firstIndexOfTerm }
 
-    /// Whether this leader may serve reads without contacting its followers. If a majority acknowledges a heartbeat, no
-    /// other node can be elected within `electionTicks` of its sending. The lease lasts that long, minus a margin for
-    /// rounding and clock drift. A leadership transfer ends the lease, because followers then vote without waiting.
+    /// Whether this leader may serve reads without contacting its followers.
+    ///
+    /// A follower does not vote for `electionTicks` after a heartbeat. So once a majority acknowledges a heartbeat, no
+    /// other node can be elected for that long. This period, minus a margin for rounding and clock drift, is the lease.
+    /// A leadership transfer forfeits the lease, because followers then vote without waiting.
     var hasLease: Bool {
         guard hasCommittedInTerm, options.checkQuorum, !reads.isLeaseForfeited, let since = reads.confirmedTick
         else { return false }
@@ -35,8 +37,8 @@ extension Raft {
 
     var areReadsWaitingForRound: Bool { hasCommittedInTerm && !reads.waiting.isEmpty }
 
-    /// Completes the reads of each heartbeat round that a majority has acknowledged. Their read index is the commit
-    /// index that the leader had when it sent that round.
+    /// Completes the reads whose round of heartbeats a majority has acknowledged, which proves that this node was still
+    /// the leader. Each read must see the log through `round.index`, the commit index when that round was sent.
     mutating func releaseConfirmedReads() {
         let own = reads.round
         let round = Quorum.agreed(peers) { $0.id == id ? own : $0.ackedRound }

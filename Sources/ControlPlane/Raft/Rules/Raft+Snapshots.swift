@@ -10,8 +10,9 @@ extension Raft {
 
     /// Reports that a local snapshot is on disk, and drops the log entries that it covers.
     ///
-    /// Some of those entries are kept for slow followers, unless the log exceeds half of `maximumLogBytes`. The last
-    /// `trailingEntries` are kept. If a follower is still receiving an older snapshot, all later entries are kept too.
+    /// Slow followers may still need some of those entries, so two groups are kept: the last `trailingEntries`, and
+    /// those after an older snapshot that a follower is still receiving. If the log exceeds half of `maximumLogBytes`,
+    /// neither group is kept.
     public mutating func snapshotTaken(_ taken: SnapshotMetadata) {
         guard taken.index > snapshot?.index ?? .zero, taken.index <= appliedIndex,
             taken.index < log.compactedIndex || log.term(at: taken.index) == taken.term

@@ -92,8 +92,8 @@ extension ClientConnection {
     func send(_ call: ClientStream, _ pipe: MessagePipe) {
         guard call.phase == .open, let stream = call.stream else { return }
         let outgoing: [MessagePipe.Outgoing] = pipe.takeOutgoing()
-        // Only sending a message reveals whether the send queue is full. With nothing to send, `isFull` would stay
-        // false, and `pipe.sent` would wake the waiting writers even if the queue is still full.
+        // The loop below learns whether the send queue is full by sending. Without anything to send, this method would
+        // tell `pipe` that there is room, and wake its waiting writers even if the queue is still full.
         guard !outgoing.isEmpty else { return }
         var isFull = false
         for item in outgoing {

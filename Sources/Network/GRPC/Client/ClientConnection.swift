@@ -140,7 +140,7 @@ final class ClientConnection: HTTP2Driver, @unchecked Sendable {
         switch post {
         case .start(let call): start(call)
         case .cancel(let call):
-            // A task can be cancelled before it posts `.start`. It then posts `.cancel` again, so ignore the early one.
+            // `.cancel` can arrive before `.start`. Ignore it then, because the caller posts it again after `.start`.
             guard call.isStarted else { return }
             cancel(call, GRPCError(.cancelled, "the call was cancelled", cause: CancellationError()))
         case .outgoing(let call):

@@ -8,8 +8,8 @@ import NIOSSL
 final class ClientCore: Sendable {
     let settings: GRPCClientSettings
     let sslContext: NIOSSLContext?
-    /// Runs tasks on the event loop `loop`, so that their calls reach a connection on that loop without a thread hop.
-    /// With the pick-first policy, all connections are on that loop.
+    /// An executor that runs tasks on `loop`. The pick-first policy keeps all connections on that event loop. A call
+    /// from such a task therefore reaches its connection without switching threads.
     let executor: LoopExecutor
     private let loop: any EventLoop
     private let group: any EventLoopGroup
@@ -135,8 +135,8 @@ final class ClientCore: Sendable {
             state.nextWaiting += 1
             return state.nextWaiting
         }
-        // If `onCancel` finds no waiting call, it adds `id` to `cancelled` so that the wait does not begin. That can
-        // also happen just after the wait has ended. Remove `id` on return, or it would stay in the set forever.
+        // The cancellation handler below adds `id` to `cancelled` if the call is not waiting. Normally the wait has yet
+        // to begin, and removes `id` when it does. If the wait has just ended, only this line removes `id`.
         defer { state.withLock { _ = $0.cancelled.remove(id) } }
         return try await withTaskCancellationHandler {
             try await withCheckedThrowingContinuation { continuation in
@@ -168,8 +168,8 @@ final class ClientCore: Sendable {
             for (id, waiting) in state.waiting.sorted(by: { $0.key < $1.key }) {
                 switch state.balancer.pick(for: key(of: waiting.head), at: now) {
                 case .endpoint(let index, let lease):
-                    // `pick` counts the call as in flight. Undo that now, because a call that is cancelled before it
-                    // starts would never report its end, and the count would stay too high.
+                    // `lease` makes the balancer count this call as in flight. The waiting call may be cancelled before
+                    // it starts, and then nothing would end the lease. So end it now.
                     if let lease { state.balancer.ended(lease, .ignored, at: now) }
                     guard let handle = state.handles[index] else { continue }
                     state.waiting[id] = nil

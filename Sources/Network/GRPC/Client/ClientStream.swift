@@ -51,8 +51,8 @@ final class ClientStream: @unchecked Sendable, MessagePort {
 
     var handle: ClientHandle { connection.handle }
 
-    /// Whether this is a streaming call whose response headers have arrived. The load balancer records a success at
-    /// that point, because the total duration of a stream says nothing about the server's speed.
+    /// Whether this is a streaming call whose response headers have arrived. A stream may stay open for a long time
+    /// even on a fast server. So the load balancer records a success when the headers arrive, not when the call ends.
     private var hasRespondingServer: Bool { began != nil && headers != nil }
 
     func receivedHeaders(_ headers: HTTP2Headers) {
@@ -100,7 +100,6 @@ final class ClientStream: @unchecked Sendable, MessagePort {
     }
 }
 
-/// The connection that the load balancer chose for one attempt of a call.
 struct PickedConnection: Sendable {
     let handle: ClientHandle
     /// The balancer's record that this attempt is in flight; nil if the balancer keeps none. `release` ends the lease.
@@ -141,7 +140,6 @@ final class ClientHandle: Sendable {
     }
 }
 
-/// A message to a connection from another thread.
 enum ClientPost: Sendable {
     case start(ClientStream)
     case cancel(ClientStream)

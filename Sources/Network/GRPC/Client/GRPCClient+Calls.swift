@@ -2,7 +2,6 @@ import ApusPrimitives
 import ApusResilience
 public import NIOCore
 
-/// Unary calls whose request and response are already serialized, as raw bytes.
 extension GRPCClient {
     /// Makes a unary call to `path` ("package.Service/Method").
     ///
@@ -99,7 +98,8 @@ extension GRPCClient {
             try await withCheckedThrowingContinuation { continuation in
                 stream.form = .unary(message, continuation)
                 stream.handle.start(stream)
-                // The connection ignores a `.cancel` that `onCancel` posted before `start`, so post another one.
+                // If the task was already cancelled, `onCancel` has posted its `.cancel` before the `start` above. The
+                // connection ignores a `.cancel` for a call that has not started, so post it again.
                 if Task.isCancelled { stream.handle.mailbox.post(.cancel(stream)) }
             }
         } onCancel: {

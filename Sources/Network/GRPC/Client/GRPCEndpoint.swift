@@ -31,7 +31,6 @@ public struct GRPCResolver: Sendable {
     /// Watches the servers for as long as the client runs, and passes the whole list to `update` on each change. The
     /// client ignores an empty list. If `watch` throws, the client keeps its list and restarts `watch` after a backoff.
     public let watch: @Sendable (_ update: @Sendable ([GRPCEndpoint]) -> Void) async throws -> Void
-    /// The form of `watch` that also reports the weight and zone of each server.
     let watchBackends: @Sendable (_ update: @Sendable ([GRPCBackend]) -> Void) async throws -> Void
 
     public init(watch: @escaping @Sendable (_ update: @Sendable ([GRPCEndpoint]) -> Void) async throws -> Void) {

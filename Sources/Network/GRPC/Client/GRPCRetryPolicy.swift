@@ -61,12 +61,12 @@ struct RetryState {
     ) -> Decision {
         if !error.mayRepeat { mayHaveRun = true }
         guard !isCommitted else { return .giveUp }
-        // If the call was never sent, or the server rejected its stream (`.refused`), no handler has run, so retry
-        // immediately. A rejected stream gets only one such retry (gRPC proposal A6, "Transparent Retries").
+        // The call was never sent, so no handler has run. Retry immediately (gRPC proposal A6, "Transparent Retries").
         if error.reach == .notSent, error.code == .unavailable, unsent < Self.maximumUnsent {
             unsent += 1
             return .retry(after: .zero, isTransparent: true)
         }
+        // The server rejected the stream before any handler ran. A6 allows only one immediate retry in this case.
         if error.reach == .refused, !wasRefused {
             wasRefused = true
             return .retry(after: .zero, isTransparent: true)

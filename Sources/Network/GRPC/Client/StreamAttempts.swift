@@ -34,7 +34,6 @@ final class StreamAttempts: Sendable {
     private let policy: GRPCRetryPolicy
     private let state: Locked<State>
 
-    /// Starts the first attempt once a connection is ready.
     init(_ client: GRPCClient, _ head: GRPCCallHead, _ policy: GRPCRetryPolicy) async throws {
         self.client = client
         self.head = head
@@ -212,7 +211,6 @@ extension MessagePipe {
         }
     }
 
-    /// Enqueues a message without waiting for room.
     fileprivate func put(_ message: ByteBuffer, isCompressed: Bool) {
         let posts = state.withLock { state in
             guard state.failure == nil, !state.isEnded else { return false }

@@ -17,8 +17,8 @@ final class Subchannel: @unchecked Sendable {
     private let core: ClientCore
     private let loop: any EventLoop
     private var state = State.idle
-    /// The number of the current connection attempt. Each connection remembers the attempt that opened it. If one from
-    /// an earlier attempt becomes ready late, its number no longer matches, and it is ignored.
+    /// The number of the current connection attempt. One attempt may try several addresses of a host name concurrently.
+    /// If a connection from an earlier attempt becomes ready late, its number no longer matches, and it is ignored.
     private var attempt = 0
     private var connected: (any Channel)?
     private var failures = 0

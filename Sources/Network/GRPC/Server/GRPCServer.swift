@@ -22,13 +22,15 @@ public final class GRPCServer: Service {
     private let hasRun = Locked(false)
     private let running = Locked<ServerCore?>(nil)
 
+    /// Creates a server. To let other protocols share its port, pass `otherwise`.
+    ///
+    /// A plaintext connection counts as HTTP/2 if it starts with the HTTP/2 preface, and a TLS connection if ALPN
+    /// selects `h2`. On a shared port, ALPN prefers `http/1.1`. gRPC clients still get `h2`, as they offer only that.
+    ///
     /// - Parameters:
     ///   - middleware: runs for every call, in order.
-    ///   - otherwise: lets other protocols share the port. For each connection that is not HTTP/2, this closure runs
-    ///     on the event loop and adds the channel handlers; if it throws, the connection is closed. A plaintext
-    ///     connection is HTTP/2 if it starts with the HTTP/2 preface, and a TLS connection if ALPN selects `h2`. The
-    ///     server prefers `http/1.1` in ALPN, which does not affect gRPC clients because they offer only `h2`.
-    ///     Connections of other protocols count towards `maxConnections`. On shutdown they get a
+    ///   - otherwise: adds the channel handlers for a connection that is not HTTP/2. It runs on the event loop. If it
+    ///     throws, the connection is closed. These connections count towards `maxConnections`. On shutdown they get a
     ///     `ChannelShouldQuiesceEvent`, and are closed after `drainTimeout`.
     public init(
         services: [GRPCService], settings: GRPCServerSettings = GRPCServerSettings(),

@@ -31,8 +31,8 @@ public struct GRPCServerSettings: Sendable {
     public var maxReceiveBytes = 4 * 1024 * 1024
     /// The maximum size of a sent message.
     public var maxSendBytes = Int(Int32.max)
-    /// The maximum bytes that one connection may buffer. Incomplete unary requests and unread responses are counted
-    /// separately. A call fails with RESOURCE_EXHAUSTED if it needs a buffer that is over this limit.
+    /// The maximum bytes of incomplete unary requests that one connection may buffer. The same limit applies separately
+    /// to its unread responses. Beyond the limit, calls fail with RESOURCE_EXHAUSTED.
     public var maxHeldBytes = 128 * 1024 * 1024
     /// The budget for buffered requests and responses over all connections. While it is used up, calls that need
     /// buffering fail with RESOURCE_EXHAUSTED. A response below 1 MiB is still sent if its connection's queue is empty.

@@ -56,7 +56,6 @@ extension ServerConnection {
         }
     }
 
-    /// Rejects a request that is not gRPC, with an HTTP status.
     private func rejectHTTP(_ stream: HTTP2Stream, _ headers: HTTP2Headers) {
         var fields = HTTP2Headers()
         let isPost = headers.has(.method, "POST")

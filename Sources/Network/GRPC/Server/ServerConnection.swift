@@ -21,7 +21,6 @@ final class ServerConnection: HTTP2Driver, @unchecked Sendable {
     var heldBytes = 0
     /// The buffered bytes that this connection has currently charged to the server's `GRPCMemoryBudget`.
     private var reportedBytes = 0
-    /// The number of handlers that have not returned yet.
     var running = 0 { didSet { unregisterWhenDone() } }
     private var isOver = false
     /// Keeps this object alive until its last handler returns, even after the closed channel has dropped its reference.
@@ -139,8 +138,8 @@ final class ServerConnection: HTTP2Driver, @unchecked Sendable {
         reportedBytes = bytes
     }
 
-    /// Returns the bytes to charge to the memory budget while a response travels from its handler to the event loop.
-    /// Responses smaller than `GRPCMemoryBudget.step` are not charged.
+    /// Returns the bytes that a finished response adds to the server's memory budget until the event loop picks it up.
+    /// The budget is only tracked in steps of 1 MiB, so a smaller response counts as 0.
     static func counted(_ result: Result<ByteBuffer, any Error>) -> Int {
         guard case .success(let bytes) = result, bytes.readableBytes >= GRPCMemoryBudget.step else { return 0 }
         return bytes.readableBytes

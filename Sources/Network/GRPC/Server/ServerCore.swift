@@ -4,7 +4,6 @@ import Logging
 import NIOCore
 import NIOSSL
 
-/// The state that the connections of one server share.
 final class ServerCore: Sendable {
     let settings: GRPCServerSettings
     let methods: MethodTable
@@ -150,7 +149,6 @@ final class ServerHandle: Sendable {
     }
 }
 
-/// A message to a connection from another thread.
 enum ServerPost: Sendable {
     /// A unary handler has returned.
     case response(ServerStream, Result<ByteBuffer, any Error>)

@@ -6,9 +6,9 @@ import NIOCore
 extension MessagePipe {
     /// Takes the complete messages from `decoder`, to which `count` bytes have just been added.
     ///
-    /// To slow down the peer, a queued message keeps its share of the HTTP/2 flow-control window until it is read.
-    /// An incomplete message keeps its share too, but only while a message is queued before it. With an empty queue,
-    /// no read would ever free the window, so the peer might be unable to send the rest.
+    /// In HTTP/2, the peer can send more only as we give received bytes back to its flow-control window. To slow the
+    /// peer down, bytes are held back while messages are queued, and are given back as those messages are read. If the
+    /// queue is empty, nothing is held back. Otherwise the peer might never be able to finish an incomplete message.
     ///
     /// - Returns: the number of bytes to give back to the window now.
     func feed(_ decoder: inout MessageDecoder, _ count: Int) throws(GRPCError) -> Int {
@@ -35,8 +35,9 @@ extension MessagePipe {
         }
     }
 
-    /// A message is a slice of a read buffer, so a small queued message can keep a large buffer alive. It is copied out
-    /// if the buffer is more than this many times as large as both the message and the chunk that completed it.
+    /// A message is a slice of a read buffer, so a small queued message can keep a large buffer alive. To free the
+    /// buffer, the message is copied if the buffer is over this many times larger than it. If the last received chunk
+    /// is larger than the message, the chunk's size is compared instead.
     static let storageRatio = 16
 
     /// Hands a message to the waiting reader and returns true, or queues the message and returns false. `count` is the

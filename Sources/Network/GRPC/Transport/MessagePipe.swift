@@ -43,7 +43,6 @@ final class MessagePipe: Sendable {
         var outgoing: [Outgoing] = []
         var outgoingBytes = 0
         var isPosted = false
-        /// Whether this stream's HTTP/2 send queue is full.
         var isFull = false
         var isEnded = false
         var failure: GRPCError?

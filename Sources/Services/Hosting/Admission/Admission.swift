@@ -12,7 +12,6 @@ final class Admission: Sendable {
         case call(String)
     }
 
-    /// The deadline and priority of a request, which default to those of the current task.
     struct Terms {
         var deadline: Deadline? = .current
         var priority: RequestPriority = .current
@@ -155,8 +154,9 @@ final class Admission: Sendable {
         record(.rejected(by: .loadShedding, ResilienceError(code: .overloaded, message: message, policy: name)))
         var retryAfter: Duration = rejection.retryAfter
         if rejection.isFlood, connection?.hasEnded == false, delayed.withLock({ $0 < Self.maxDelayed }) {
-            // `isFlood` suggests that clients ignore `Retry-After`. An early retry on the same connection is made to
-            // wait, but a client can avoid that by reconnecting. So hold back this 503, which slows such clients too.
+            // So many requests are being rejected that clients are probably ignoring `Retry-After`. Slow them down by
+            // delaying this 503. Delaying only their next request is not enough: that delay is tracked per connection,
+            // so a client could avoid it by reconnecting.
             delayed.withLock { $0 += 1 }
             defer { delayed.withLock { $0 -= 1 } }
             try await time.sleep(until: min(now + retryAfter, halfway))

@@ -8,8 +8,8 @@ import DequeModule
 struct AdmissionQueue<Request: AnyObject> {
     struct Rejection {
         let retryAfter: Duration
-        /// Whether all retry times up to `maxRetryAfter` are taken. Each rejected request is given a later retry time
-        /// than the previous one. The times run out when clients ignore `Retry-After` and are rejected again and again.
+        /// Whether clients seem to be ignoring `Retry-After`. To spread out the retries, each rejected request is asked
+        /// to come back later than the previous one. This flag is set once that delay exceeds `maxRetryAfter`.
         let isFlood: Bool
     }
 
@@ -64,9 +64,9 @@ struct AdmissionQueue<Request: AnyObject> {
         if let throughput, ahead > limit.limit, Double(ahead) > throughput * maxWait.seconds { return nil }
         var evicted: Request?
         if waiting >= maxWaiting {
-            // The queue is full. For fairness, evict a request of the client with the `longest` queue, if that queue
-            // exceeds `own` by two or more. The first condition is only a shortcut: it fails if the other clients have
-            // too few requests in total for any queue to be that long.
+            // The queue is full. For fairness, make room at the expense of the client with the most waiting requests.
+            // That client must have at least two more than this one has (`own`). The first condition is only an
+            // optimization: it skips the search when no client can have that many.
             guard waiting - own - (clients.count - min(own, 1)) > own,
                 let longest = rotation.max(by: { clients[$0]?.count ?? 0 < clients[$1]?.count ?? 0 }),
                 let count = clients[longest]?.count, count > own + 1

@@ -47,7 +47,8 @@ extension ServiceResponder {
     /// Waits until a request that bypasses Hummingbird's request loop is admitted, and then calls `reply` with nil. If
     /// the request is rejected, `reply` gets the error instead.
     ///
-    /// Handling a request allocates large async frames. Waiting here, before `reply` starts that work, saves memory.
+    /// `reply` needs much memory for its async stack frames. It is called only after the wait, so that queued requests
+    /// do not hold that memory.
     @inline(never)
     func whenAdmitted(
         _ request: DirectRequest, on channel: any Channel, _ control: ConnectionControl,
@@ -75,7 +76,6 @@ extension ServiceResponder {
         }
     }
 
-    /// Returns the `Admission` that queues this request, or nil if the request never waits.
     private func admission(of head: HTTPRequest, isUpload: Bool) -> Admission? {
         guard !Self.unlimitedPaths.contains(URI(head.path ?? "").path) else { return nil }
         return admissions[isUpload ? .upload : Self.isRead(head) ? .read : .write]
@@ -83,8 +83,8 @@ extension ServiceResponder {
 
     private static func isRead(_ head: HTTPRequest) -> Bool { [.get, .head, .options].contains(head.method) }
 
-    /// Returns the key that identifies a client for fair queuing. The headers are not verified, so a client can forge a
-    /// new key for each request. It then gets no larger share than it would in a first-come, first-served queue.
+    /// Returns the key that identifies a client for fair queuing. The headers are not verified, so one client can pose
+    /// as many. At worst, that makes the queue behave as first come, first served.
     private static func client(of head: HTTPRequest, at address: SocketAddress?) -> Int {
         let fields: HTTPFields = head.headerFields
         return (fields[.authorization] ?? fields[RequestRules.forwardedFor] ?? address?.ipAddress).hashValue

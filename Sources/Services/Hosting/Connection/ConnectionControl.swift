@@ -44,8 +44,8 @@ final class ConnectionControl: Sendable {
         set { state.withLock { $0.waitsForBody = newValue } }
     }
 
-    /// The task that serves direct requests. These go from the event loop straight to their handler, bypassing the
-    /// Hummingbird framework's request loop. The connection waits for this task before ending.
+    /// The task that runs the handlers of requests on the fast path, which bypasses the Hummingbird framework's request
+    /// loop. The connection does not end until this task has finished.
     var directTask: Task<Void, Never>? {
         get { state.withLock { $0.directTask } }
         set { state.withLock { $0.directTask = newValue } }

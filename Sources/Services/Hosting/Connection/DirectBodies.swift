@@ -32,7 +32,7 @@ struct DirectBodies: Sendable {
         let body = Locked<RequestBody?>(nil)
         let loop = HTTP1Channel { request, _, _ in
             body.withLock { $0 = request.body }
-            // Throwing ends Hummingbird's request loop, which then closes the channel.
+            // This loop runs only to obtain one body. Throw to end it, which also closes the dummy channel.
             throw ClientDisconnected()
         }
         await loop.handle(value: parts, logger: logger)

@@ -6,7 +6,6 @@ import Logging
 import NIOCore
 import ServiceLifecycle
 
-/// Runs the HTTP server, and limits its graceful shutdown to the `drainTimeout`.
 struct DrainingServer: Service {
     let server: Server<ServiceChannel>
     let inProcess: InProcessListener?

@@ -22,7 +22,6 @@ final class OpenConnections: Sendable {
 
     var count: Int { state.withLock { $0.channels.count } }
 
-    /// Asks each connection to close after its current requests.
     func quiesce() { broadcast(ChannelShouldQuiesceEvent()) }
 
     func broadcast(_ event: some Sendable) {

@@ -31,16 +31,16 @@ extension RequestGate {
         }
     }
 
-    /// Starts the request's handler. With `directRoutes`, it always runs on the global pool. Otherwise a connection's
-    /// handlers start on the event loop until one of them suspends (`hasWaited`). Later ones run in a worker task.
-    ///
-    /// Work on the event loop is queued, not run inline. A busy loop thus reads all requests, then runs all handlers,
-    /// then writes all responses. System calls between the handlers would evict their data from the CPU's caches.
+    /// Starts the request's handler. A connection's handlers start on the event loop until one of them suspends, which
+    /// sets `hasWaited`. Later ones run in a worker task.
     func serve(_ head: HTTPRequest, body: ByteBuffer, _ context: ChannelHandlerContext) {
         let request = DirectRequest(head, body: body, arrival: service.responder.arrival(of: head, isDirect: true))
+        // `directRoutes` is set only if `requestsOnEventLoop` is off, so no handler may start on the event loop.
         guard service.directRoutes == nil else { return startOnPool(request, context) }
         guard hasWaited else {
             direct = .starting
+            // Queue the handler instead of calling it now. A busy loop then reads all requests first, and runs their
+            // handlers back to back. System calls between the handlers would evict their data from the CPU's caches.
             return context.eventLoop.assumeIsolatedUnsafeUnchecked().execute { self.start(request, context) }
         }
         if let worker = idleWorker.take() {
@@ -93,7 +93,8 @@ extension RequestGate {
     private func startWorker(with first: DirectRequest, _ context: ChannelHandlerContext) {
         let loop = context.eventLoop
         let bound = NIOLoopBound((gate: self, context: context), eventLoop: loop)
-        // Box the first request, so that the task does not retain it for the lifetime of the connection.
+        // The task lives as long as the connection, and so would a request that it captured. So pass the first request
+        // in a box, which the task empties.
         let first = Locked<DirectRequest?>(first)
         control.directTask = Task.detached { [service, control, peer, channel = context.channel] in
             var next = first.withLock { $0.take() }

@@ -92,8 +92,8 @@ final class RequestGate: ChannelDuplexHandler {
     var reading = Reading.idle
     var exchange: Exchange?
     var direct: Direct?
-    /// Whether a `direct` handler on this connection has ever suspended. A suspended handler resumes on the global
-    /// thread pool, so starting on the event loop gained little. Later handlers therefore start on that pool.
+    /// Whether a `direct` request's handler has ever suspended on this connection. Handlers start on the event loop
+    /// until then. That helps only if they never suspend, so later ones start on the global thread pool.
     var hasWaited = false
     var idleWorker: IdleWorker?
     var isDraining = false
@@ -127,7 +127,7 @@ final class RequestGate: ChannelDuplexHandler {
             maxTargetBytes: limits.targetBytes, maxHeaderBytes: limits.headerBytes, maxBodyBytes: limits.bodyBytes)
     }
 
-    /// Starts Hummingbird's request loop, unless it is already running. `Direct` requests do not need that loop.
+    /// Starts Hummingbird's request loop for this connection, unless it is already running.
     func beginConversation(on channel: any Channel) throws {
         guard !hasConversation else { return }
         hasConversation = true
@@ -265,11 +265,12 @@ final class RequestGate: ChannelDuplexHandler {
         if lingeringSince != nil { return context.close(mode: .all, promise: nil) }
         guard let exchange else { return finish(context) }
         if reading == .paused {
-            // The client has probably gone, but may still be reading. So cancel the handler only after a grace period.
+            // The client sent its whole request, and then closed its sending side. Usually it has disconnected, but
+            // some clients do this and still read the response. So cancel the handler only after a grace period.
             let grace = exchange.isFromService ? limits.serviceCloseGrace : limits.halfCloseGrace
             context.eventLoop.scheduleTask(in: grace) { [control] in control.clientDisconnected() }
-            // Do not forward `inputClosed` during a `direct` request. Hummingbird's request loop does not know about
-            // that request, so it would close the connection.
+            // A `direct` request bypasses Hummingbird's request loop. That loop then thinks the connection is idle, and
+            // would close it on `inputClosed`. So do not forward the event during such a request.
             if reader.bufferedBytes == 0, direct == nil {
                 context.fireUserInboundEventTriggered(ChannelEvent.inputClosed)
             }

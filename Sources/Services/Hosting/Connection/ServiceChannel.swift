@@ -8,9 +8,9 @@ import NIOCore
 
 /// Sets up and serves the connections of a service.
 ///
-/// Requests reach their handlers through Hummingbird's request loop (`HTTP1Channel`), because only the request bodies
-/// created there support all of Hummingbird's API: see `DirectBodies`. With `HostSettings.requestsOnEventLoop` or
-/// `servesMethodsDirectly`, `RequestGate` bypasses that loop for requests that arrive complete.
+/// Requests normally reach their handlers through Hummingbird's request loop (`HTTP1Channel`), because parts of
+/// Hummingbird's API need a request body that was created there. Two settings let a request bypass that loop if it
+/// arrives complete: `HostSettings.requestsOnEventLoop` and `servesMethodsDirectly`.
 final class ServiceChannel: ServerChildChannel {
     /// A source of requests for one run of Hummingbird's request loop: an HTTP/1.1 connection, or an HTTP/2 stream.
     struct Conversation: Sendable {

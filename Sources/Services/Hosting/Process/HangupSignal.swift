@@ -51,8 +51,9 @@ package enum HangupSignal {
         }
     }
 
-    /// Sends SIGTERM to this process if it loses its terminal around the time of a SIGHUP. A job detached with the
-    /// shell's `disown` loses its terminal without a SIGHUP, so it keeps running.
+    /// Sends SIGTERM to this process when its terminal is closed. That takes two signs: the terminal is gone, and a
+    /// SIGHUP arrived at about the same time. A SIGHUP alone only asks for a reload. A lost terminal alone means that
+    /// the job was detached with the shell's `disown`, and should keep running.
     private static func stopWithTerminal(lastSignal: Locked<ContinuousClock.Instant?>) async throws {
         var lastSeen: ContinuousClock.Instant = .now
         while terminalError != ENXIO, terminalError != EIO {

@@ -54,8 +54,8 @@ final class HostClaim: Sendable {
         }
     }
 
-    /// Returns the settings to listen with. Only one listener in the process can bind the port in `PORT`. If that is
-    /// another listener, the result has port 0, which selects any free port.
+    /// Returns the settings to listen with. Only one listener in the process can bind the port in `PORT`. A host that
+    /// asks for that port but does not get it receives port 0 instead, which selects any free port.
     func resolvingPort(of settings: HostSettings) -> HostSettings {
         guard settings.processVariables.providesPort else { return settings }
         let isOwner: Bool = Self.entries.withLock { entries in

@@ -6,8 +6,8 @@ package import Logging
 import Metrics
 public import ServiceLifecycle
 
-/// Reloads a configuration when the process gets SIGHUP. The handler is active only while it runs as a service,
-/// anywhere in a process that was started by `runServer`, `ServiceHost.runService` or `AppProcess.run`.
+/// Reloads a configuration when the process gets SIGHUP. Run the handler as a service. The process must have been
+/// started by `runServer`, `ServiceHost.runService` or `AppProcess.run`, which listen for the signal.
 ///
 /// ```swift
 /// host.add(ReloadHandler("prices") { try prices.replace(with: PriceList(file: path)) })
@@ -64,7 +64,6 @@ public final class ReloadHandler: Service {
         }
     }
 
-    /// Whether the last reload succeeded; nil before the first.
     package var isSuccessful: Bool? { lastResult.withLock { $0 } }
 
     /// Keeps the handler registered for SIGHUP until graceful shutdown or cancellation.

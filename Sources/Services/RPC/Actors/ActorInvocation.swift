@@ -15,7 +15,6 @@ struct ActorCall: Codable {
     let address: ActorAddress
     /// The mangled name of the method.
     let target: String
-    /// The JSON encoding of each argument.
     let arguments: [Data]
 }
 

@@ -66,8 +66,8 @@ package final class BatchQueue<Input: Sendable, Output: Sendable>: BatchHolding 
     package func release() {
         state.withLock { state in
             state.holds -= 1
-            // Start the open batch even if other holds remain. Waiting for `holds` to reach zero could take forever,
-            // because holds can keep overlapping.
+            // Each `hold()` delays the batch that is collecting calls (`open`). Start it at the first release. On a
+            // busy server the holds can keep overlapping, so their count might never reach zero.
             if let batch = state.open { schedule(batch) }
         }
     }

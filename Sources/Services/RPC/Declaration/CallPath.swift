@@ -52,8 +52,10 @@ extension RPCSignature {
 }
 
 extension RPCService {
-    /// A copy of this service that a gateway can hide from outside clients. Each call is also checked against the
-    /// gateway's rules under the path "/internal/Service/Method". So a rule that denies `/internal` blocks the call.
+    /// A copy of this service that outside clients cannot call through a gateway that denies `/internal`.
+    ///
+    /// A gateway sends its rules for allowed paths along with each request. The copy checks each call against those
+    /// rules as if its path were "/internal/Service/Method".
     package var internalOnly: RPCService {
         replacingBodies { method, body in
             let paths = [CallPath(method: "POST", path: "/internal/\(method.service)/\(method.method)", isREST: false)]

@@ -49,7 +49,6 @@ package struct GatewayRules: Sendable {
         }
     }
 
-    /// Runs `body` so that the calls which it dispatches are checked against `rules`.
     package static func applying<Value>(_ rules: GatewayRules?, to body: () async throws -> Value) async rethrows
         -> Value
     {

@@ -1,6 +1,5 @@
 import SwiftProtobuf
 
-/// A method with its types, for tools that describe a service.
 package struct RPCMethodOutline: Sendable {
     package let signature: RPCSignature
     package let input: any (Codable & Sendable).Type

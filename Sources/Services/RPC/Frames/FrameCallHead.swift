@@ -15,7 +15,6 @@ struct FrameCallHead: Equatable, Sendable {
     private let trace: TraceContext?
     private var token: BearerToken?
 
-    /// Creates the head of a call with the context of the current task.
     init(_ method: String, on time: TimeSource) {
         self.method = method
         timeoutMilliseconds =

@@ -6,7 +6,8 @@ import ApusResilience
 public import NIOCore
 public import NIOPosix
 
-/// One connection to a `FrameServer`, which all calls share. Use `ServiceClient` to reconnect or find servers by name.
+/// A client that sends all its calls over one connection to a `FrameServer`. It does not reconnect or find servers by
+/// name; use `ServiceClient` for that.
 ///
 ///     let client = FrameClient(host: "127.0.0.1", port: 9090)
 ///     let product = try await client.call(Arith.multiply, Factors(a: 6, b: 7))
@@ -149,7 +150,8 @@ public final class FrameClient: Sendable {
         _ kind: Frame.Kind, _ head: FrameCallHead, _ input: ByteBuffer, fingerprint: UInt64?, mayShareFrame: Bool
     ) async throws -> (call: FrameClientHandler.Call, output: ByteBuffer) {
         var call: FrameClientHandler.Call?
-        // Keep `handler` alive so that it can fail the call if the connection ends. Its `inbox` holds it only weakly.
+        // If the connection ends, `handler` has to fail this call. Posting to `handler.inbox` does not retain
+        // `handler`, so keep it alive until the call is over.
         defer { withExtendedLifetime(handler) {} }
         do {
             let output = try await Waiter<ByteBuffer>.wait { waiter in

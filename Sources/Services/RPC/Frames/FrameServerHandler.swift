@@ -28,9 +28,8 @@ final class FrameServerHandler: ChannelDuplexHandler, @unchecked Sendable {
     /// input would reset the TCP connection, and the client could lose the last responses.
     private static let linger = TimeAmount.milliseconds(500)
 
-    /// The maximum size of one socket write. The server disconnects a client that seems to have stopped reading, but
-    /// it sees progress only when the channel becomes writable again. After one huge write, that would take so long
-    /// that a slow client would be disconnected while it is still reading.
+    /// The maximum size of one socket write. The server disconnects a client if the channel stays unwritable for too
+    /// long. One huge write to a slow client would cause that, even though the client is still reading.
     private static let chunkBytes = 256 * 1024
 
     private let server: FrameServer
@@ -163,12 +162,12 @@ final class FrameServerHandler: ChannelDuplexHandler, @unchecked Sendable {
     private func beginEnvelope(_ frame: Frame) throws(Problem) {
         let calls = try FrameEnvelope.calls(in: frame.payload)
         let found = Result { () throws(Problem) in try server.methods.find(calls[0].head.method, withStreams: false) }
-        // An envelope holds several calls of one method. If that method processes its calls in batches, these calls
-        // should end up in the same batch. So pause the method's queue until this function returns. Also start the
-        // calls directly on the event loop, so that they are all in the queue by then.
+        // An envelope holds several calls of one method. If the method processes calls in batches, these calls should
+        // share a batch. So hold the method's queue until all of them are in it.
         let queue = try? found.get().batchQueue
         queue?.hold()
         defer { queue?.release() }
+        // A call that starts on the event loop enters the queue immediately. On another thread it could come too late.
         let onEventLoop = server.settings.handlersOnEventLoop || queue != nil
         for (offset, call) in calls.enumerated() {
             // `&+` avoids a trap on overflow. If the call ID wraps around, `admits` rejects it as out of order.

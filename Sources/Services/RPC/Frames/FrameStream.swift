@@ -10,7 +10,6 @@ final class FrameStream: RPCStreamPayload {
     /// The minimum credit that a value costs, in bytes. With this minimum, `window` also limits the number of values.
     static let minCost = 1024
 
-    /// The error that `send` throws after the call has ended.
     struct Ended: Error {}
 
     private struct Credit {
@@ -59,8 +58,9 @@ final class FrameStream: RPCStreamPayload {
             let left = credit.withLock { credit -> Int? in
                 guard credit.ours > 0 else { return nil }
                 credit.ours -= Self.cost(of: bytes)
-                // Post under the lock, so that values are sent in the order in which they were charged. Otherwise the
-                // value that uses up the credit could arrive first, and the peer would reject the value after it.
+                // The last value that we send may overdraw our flow-control credit. If it overtook an earlier value,
+                // the peer would see the earlier one arrive without credit, and reject it. So post under the lock,
+                // which keeps the values in order.
                 post(Frame(.value, call, bytes))
                 return credit.ours
             }
@@ -77,7 +77,6 @@ final class FrameStream: RPCStreamPayload {
 
     // MARK: Called by the connection's channel handler
 
-    /// Handles a `value`, `credit` or `end` frame, and throws if the peer exceeds its credit.
     func receive(_ frame: Frame) throws(Problem) {
         switch frame.kind {
         case .value:

@@ -1,10 +1,11 @@
 import Foundation
 import NIOCore
 
-/// An extra first field of a gRPC message that holds the whole value as JSON. A peer whose field numbers differ from
-/// ours decodes this copy by field name.
+/// An extra first field of a gRPC message that holds the whole value as JSON.
 ///
-/// The field's number is in protobuf's reserved range, so other gRPC programs and older Apus releases skip the field.
+/// Protobuf identifies fields by number, so a peer with another version of the schema could misread the message. Such a
+/// peer decodes the JSON instead, which identifies fields by name. The extra field's number is in protobuf's reserved
+/// range, so other gRPC programs and older Apus releases skip it.
 enum NamedField: UInt32 {
     /// The encoded protobuf tags of field 19,000 (requests) and field 19,001 (replies). The tags differ because a
     /// server may echo a request's unknown fields, and the client must not mistake its own JSON for the reply.
@@ -31,7 +32,6 @@ enum NamedField: UInt32 {
         return bytes
     }
 
-    /// Returns the JSON, or nil if the message does not begin with this field.
     func json(in message: ByteBuffer) -> Data? {
         guard let start = message.peekInteger(as: UInt32.self), start >> 8 == rawValue else { return nil }
         var rest: ByteBuffer = message

@@ -21,7 +21,7 @@ public struct GoInterface: Codable, Sendable {
         registry.withLock { $0.add(type, name) }
     }
 
-    /// Sets `value` to nil, because only gob sends the concrete type. Gob decoding does not call this initializer.
+    /// Sets `value` to nil. Only formats other than gob call this, and they do not say which type to decode.
     public init(from decoder: any Decoder) throws { value = nil }
 
     public func encode(to encoder: any Encoder) throws {

@@ -82,7 +82,6 @@ private struct GobPlanBuilder {
 
     init(nextID: Int) { self.nextID = nextID }
 
-    /// Adds a node for `schema` to the plan, and returns the node's index.
     mutating func add(_ schema: TypeSchema) throws(TypeSchema.Unknown) -> Int {
         if schema == GoInterface.leafSchema { return add(.interface, GobTypes.interface) }
         switch schema {

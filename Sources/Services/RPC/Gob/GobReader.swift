@@ -14,7 +14,8 @@ final class GobReader {
     let types: GobTypes
     /// The stack of values being decoded, with one entry for each nested `init(from:)` call in progress.
     @exclusivity(unchecked) var frames: [Frame] = []
-    /// The index and byte offset of each field seen so far in the structures that are being decoded, outermost first.
+    /// The byte offset of each field found so far, for a type that decodes its fields out of wire order. The entries
+    /// form a stack: those of a nested structure follow those of its parent.
     @exclusivity(unchecked) var positions: [(field: Int, position: Int)] = []
     @exclusivity(unchecked) var depth = 0
     private var memory: Int
@@ -87,7 +88,6 @@ final class GobReader {
         return try decodingItself(type, id, nil)
     }
 
-    /// Returns the zero value that stands for an omitted field.
     func zero<Value: Decodable>(_ type: Value.Type) throws -> Value {
         if let scalar = type as? any GobScalar.Type { return try scalar.zero() as! Value }
         if let container = type as? any SchemaContainer.Type { return container.empty as! Value }

@@ -1,7 +1,7 @@
 import Foundation
 
-/// A gob stream declares the `kind` of each field in advance. The kinds are inferred from what a type decodes, but the
-/// type may encode something else. That would corrupt the stream, so each `write` throws if its value does not fit.
+/// A gob stream declares each field's type (`kind`) before any value. Apus infers these types from `init(from:)`. A
+/// hand-written `encode(to:)` may write other types and corrupt the stream. So `write` throws on a mismatch.
 extension GobScalar {
     func misfit(_ writer: GobWriter, _ kind: GobPlan.Kind) -> EncodingError {
         writer.error(self, "\(Self.self) where the type decodes \(kind)")

@@ -3,7 +3,6 @@
 /// A gob stream is a sequence of messages. A type definition inside a value can end the current message, and the value
 /// then continues in the next one. So `run` can stop there, and resume when the next message has arrived.
 struct GobScanner {
-    /// The maximum nesting of structures, lists, maps and interfaces.
     static let maxDepth = 100
 
     private enum Step {

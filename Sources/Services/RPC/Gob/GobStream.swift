@@ -61,7 +61,7 @@ struct GobInput {
     /// Reads a message's type ID. If the message is a definition, registers it and returns the ID zero.
     private mutating func begin(_ content: ByteBuffer) throws(GobMalformed) -> (id: Int, position: Int) {
         var types = GobTypes()
-        // Move `self.types` into a local variable, so that adding a definition does not trigger a copy-on-write.
+        // Take the table out of `self` while it changes. With a second reference to it, each change would copy it.
         swap(&types, &self.types)
         defer { swap(&types, &self.types) }
         let result = content.withCursor { (cursor) throws(GobMalformed) in
@@ -88,7 +88,7 @@ struct GobInput {
 
     private mutating func resume() throws(GobMalformed) -> GobValue? {
         var (value, scanner, position) = open!
-        // Move `self.types` into a local variable, so that the scanner adds definitions without a copy-on-write.
+        // The scanner may add type definitions. Take the table out of `self`, so that adding them does not copy it.
         var types = GobTypes()
         swap(&types, &self.types)
         let result = value.bytes.withCursor { (cursor) throws(GobMalformed) in

@@ -45,7 +45,6 @@ struct GobTypes: Sendable {
     private static let maxSearchedTypes = 256
 
     static let (bool, int, uint, float, bytes, string, complex, interface) = (1, 2, 3, 4, 5, 6, 7, 8)
-    /// The lowest ID that a stream may define.
     static let firstID = 64
     private static let known: [GobType?] = [
         nil, .bool, .int, .uint, .float, .bytes, .string, .complex, .interface,

@@ -21,7 +21,6 @@ package final class JSONRPCConnection: ChannelDuplexHandler {
     private var begun = 0
     /// The number of running calls plus unwritten responses.
     private var inFlight = 0
-    /// Whether a socket read is postponed until `hasRoom` becomes true.
     private var isReadDeferred = false
     private var isInputClosed = false
     /// Queues finished responses for the event loop, so that responses that are ready together share a write.
@@ -75,7 +74,7 @@ package final class JSONRPCConnection: ChannelDuplexHandler {
         case is ChannelShouldQuiesceEvent:
             isEnding = true
         case is IdleStateHandler.IdleStateEvent where calls.isEmpty:
-            // The client is idle, or is not reading its responses.
+            // No call is running and no bytes have moved. The client is idle, or has stopped reading its responses.
             return context.close(promise: nil)
         default: return context.fireUserInboundEventTriggered(event)
         }

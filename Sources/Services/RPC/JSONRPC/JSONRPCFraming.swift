@@ -13,7 +13,6 @@ struct JSONRPCFraming {
 
     private let maxBytes: Int
     private var buffer = ByteBuffer()
-    /// The number of buffered bytes that have been scanned.
     private var seen = 0
     /// The stack of closing brackets that are still expected.
     private var open: [UInt8] = []
@@ -32,7 +31,6 @@ struct JSONRPCFraming {
         buffer.writeBuffer(&bytes)
     }
 
-    /// Returns the next text, or nil if it needs more bytes.
     mutating func next() throws(Failure) -> [UInt8]? {
         if open.isEmpty { try skipToStart() }
         guard let length = end() else {
@@ -52,7 +50,6 @@ struct JSONRPCFraming {
         guard first == UInt8(ascii: "{") || first == UInt8(ascii: "[") else { throw .notJSONRPC }
     }
 
-    /// Returns the length of the first text, or nil if it is incomplete.
     private mutating func end() -> Int? {
         let view = buffer.readableBytesView
         var index = view.startIndex + seen

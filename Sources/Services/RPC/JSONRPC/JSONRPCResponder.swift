@@ -4,7 +4,6 @@ package import NIOCore
 /// Serves JSON-RPC 2.0 (jsonrpc.org/specification): turns the bytes of a request or batch into a response.
 package struct JSONRPCResponder: Sendable {
     package static let maxBatch = 1_000
-    /// How many calls of a batch run at a time.
     package static let maxConcurrent = 16
 
     /// Converts a handler's error to the problem that the caller receives.

@@ -4,7 +4,8 @@ import NIOCore
 enum NetRPCCodec {
     case gob(NetRPCGob)
     case json(NetRPCJSON)
-    /// Stored in `self` while a method mutates the codec, so that the codec's buffer has one owner and is not copied.
+    /// A placeholder while a method mutates the codec. If `self` still held the codec, copy-on-write would copy its
+    /// buffer at each mutation.
     case busy
 
     mutating func append(_ bytes: ByteBuffer) {

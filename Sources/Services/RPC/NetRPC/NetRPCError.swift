@@ -1,6 +1,5 @@
 import ApusResilience
 
-/// A net/rpc error, which is only a string.
 struct NetRPCError: Error, Equatable {
     let text: String
 

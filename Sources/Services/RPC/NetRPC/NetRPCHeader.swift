@@ -34,7 +34,6 @@ struct NetRPCHeader: Equatable {
 
     static func definition(isResponse: Bool) -> [UInt8] { isResponse ? responseDefinition : requestDefinition }
 
-    /// Decodes a header, and ignores unknown fields.
     init(_ value: GobValue) throws(GobMalformed) {
         let fields = try value.fields(["serviceMethod", "seq", "error", BearerToken.fieldName])
         if case .text(let text)? = fields[0] { method = text }

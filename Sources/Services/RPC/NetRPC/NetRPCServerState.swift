@@ -33,7 +33,6 @@ struct NetRPCServerState {
     init(settings: NetRPCSettings) { self.settings = settings }
 
     var takesCalls: Bool { callsInFlight < settings.maxCalls }
-    /// Whether the connection can close once its output is written.
     var isOver: Bool { isClosed && callsInFlight == 0 }
     var heldBytes: Int { output.readableBytes }
 

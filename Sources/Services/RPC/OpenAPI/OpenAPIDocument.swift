@@ -135,8 +135,9 @@ package enum OpenAPIDocument {
         return (parameters, body(object, isRequired: rest.contains { !$0.isOptional }))
     }
 
-    /// Describes a parameter. A list of scalars becomes a repeated parameter. Other compound values become JSON
-    /// strings. OpenAPI has the `content` field for those, but the supported generators cannot send it in a query.
+    /// Describes a parameter. A list of scalars becomes a repeated parameter. Any other list or object is described as
+    /// a string that contains JSON. OpenAPI's `content` field is meant for this case, but the supported client
+    /// generators cannot send such a parameter in a query.
     private static func parameter(
         _ name: String, _ location: JSONValue, _ schema: TypeSchema?, isRequired: Bool, _ schemas: inout OpenAPISchemas
     ) -> JSONValue {

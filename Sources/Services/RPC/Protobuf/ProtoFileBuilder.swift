@@ -85,8 +85,8 @@ struct ProtoFileBuilder {
     // MARK: Messages
 
     private mutating func message(_ shape: ProtobufShape.Pointer) -> String {
-        // `key` identifies a message, so that it is declared only once. It leaves out the fields of nested messages,
-        // because messages can contain each other. An expanded key would depend on which of them was visited first.
+        // Declare each message only once, and recognize it by its name and its own fields. Do not descend into nested
+        // messages. Two messages can contain each other, and the key would then depend on which was visited first.
         let key = "\(shape.pointee.name):" + shape.pointee.fields.map(\.layout).joined(separator: ",")
         if let name = known[key] { return name }
         let name = name(for: shape.pointee.name)

@@ -107,7 +107,6 @@ enum ProtoText {
         return text
     }
 
-    /// Converts "OrderState" to "ORDER_STATE".
     static func upperSnake(_ name: String) -> String {
         var text = ""
         var last: Character = "_"

@@ -1,6 +1,5 @@
 struct ProtobufDecoder: Decoder {
     let reader: ProtobufReader
-    /// The message or single value that is being decoded.
     let field: ProtobufField.Pointer
     /// The index of the value's `ProtobufSlot` on the reader's stack. For a message, the slots of its fields follow.
     let own: Int
@@ -135,8 +134,8 @@ private struct ProtobufSingleReader: SingleValueDecodingContainer {
     func decodeNil() -> Bool { slot.count == 0 }
 
     func decode<Value: Decodable>(_ type: Value.Type) throws -> Value {
-        // A wrapper type can decode a whole message as its single value. `decoder` has already scanned the fields of
-        // that message, so pass it on to the wrapped type.
+        // The type being decoded may only wrap a message of type `Value`. Both then stand for the same bytes, which
+        // `decoder` has already scanned. So decode `Value` with the same decoder.
         if decoder.field.pointee.form == .message { return try Value(from: decoder) }
         return try decoder.reader.value(type, decoder.field, slot)
     }

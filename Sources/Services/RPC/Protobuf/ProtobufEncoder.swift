@@ -127,7 +127,8 @@ private struct ProtobufSingleWriter: SingleValueEncodingContainer {
     }
 
     func encode<Value: Encodable>(_ value: Value) throws {
-        // `value` is a message inside a single-value wrapper. Its field is already open, so do not open it again.
+        // A wrapper type can encode itself as the message that it wraps (`value`). The writer has already opened the
+        // field for the wrapper, and `writer.value` would open it a second time. So encode `value` directly.
         if field.pointee.form == .message {
             try value.encode(to: ProtobufEncoder(writer: writer, field: field))
         } else {

@@ -1,7 +1,9 @@
 import Synchronization
 
-/// Maps the coding keys of a message to field indices. A synthesized `CodingKeys` enum is one byte in memory, so that
-/// byte can index a lookup table. Keys of other types have to be searched by name.
+/// Maps the coding keys of a message to field indices.
+///
+/// Finding a field by its name takes a linear search. But a key is usually a synthesized `CodingKeys` enum, which is a
+/// single byte in memory. For such keys, this class builds a table that is indexed by that byte.
 final class ProtobufKeys: Sendable {
     private struct Table {
         let type: ObjectIdentifier
@@ -47,8 +49,8 @@ final class ProtobufKeys: Sendable {
     static func byte<Key: CodingKey>(of key: Key) -> Int { Int(unsafeBitCast(key, to: UInt8.self)) }
 }
 
-/// Looks up a message's fields by coding key. It is not generic, because instantiating a generic type with a key type
-/// that is only known at run time costs a metadata lookup.
+/// Looks up a message's fields by coding key. Only its methods are generic over `Key`. If the struct itself were
+/// generic, Swift would have to look up its type metadata at run time, which is slow.
 struct ProtobufKeyed {
     let fields: ProtobufField.Pointer
     private let shape: ProtobufShape.Pointer

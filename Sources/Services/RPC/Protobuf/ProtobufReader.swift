@@ -131,8 +131,8 @@ final class ProtobufReader {
                 debugDescription: "it is not written as \(field.pointee.schema.word)."))
     }
 
-    /// Decodes a message whose fields `scan` has already located. `own` is the index of the message's slot on the
-    /// reader's stack. The slots of its fields start at `own + 1`.
+    /// Decodes a message. The caller must first call `scan`, which pushes the value or location of each field onto the
+    /// reader's stack. `own` is the stack index of the message itself, and its fields follow from `own + 1`.
     private func fields<Value: Decodable>(
         _ type: Value.Type, _ field: ProtobufField.Pointer, _ own: Int
     ) throws -> Value {
@@ -221,7 +221,6 @@ final class ProtobufReader {
         return try Value(from: ProtobufDecoder(reader: self, field: field, own: own))
     }
 
-    /// Calls `body` for each value of a list, or entry of a map.
     func each(
         _ slot: ProtobufSlot, _ field: ProtobufField.Pointer,
         _ body: (ProtobufSlot, ProtobufField.Pointer) throws -> Void

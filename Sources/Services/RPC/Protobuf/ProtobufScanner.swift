@@ -36,7 +36,6 @@ struct ProtobufScanner {
         let start: UnsafeRawPointer
     }
 
-    /// The address of the next unread byte.
     private(set) var at: UnsafeRawPointer
     let end: UnsafeRawPointer
 

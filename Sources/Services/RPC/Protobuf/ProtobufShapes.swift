@@ -1,6 +1,5 @@
 import ApusPrimitives
 
-/// Computes and caches the protobuf message layouts (`ProtobufShape`) of types.
 struct ProtobufShapes {
     // Safe: a shape never changes once it is built, so threads can share this pointer.
     private struct Known: @unchecked Sendable {

@@ -2,8 +2,9 @@ import Foundation
 
 /// A header value with parameters, such as `Content-Type` or `Content-Disposition` (RFC 9110, section 5.6.6).
 ///
-/// Parsing is lenient, because some clients do not escape file names: a quote closes a value only if a semicolon or the
-/// end of the header follows it, and a backslash is an escape only before a quote or another backslash.
+/// Some clients do not escape quotes and backslashes in file names, so parsing is lenient:
+/// - A quote closes a value only if a semicolon or the end of the header follows it.
+/// - A backslash is an escape only before a quote or another backslash.
 package struct HeaderValue {
     /// The text before the parameters, in lower case.
     package let essence: String

@@ -12,7 +12,6 @@ package struct RESTMethod: Sendable {
     private let call: @Sendable (any RPCPayload) async throws -> ByteBuffer
     private let schema: TypeSchema?
 
-    /// Returns nil for a streaming method, which REST does not support.
     init?(_ handler: RPCHandler) {
         guard case .unary(let call) = handler.body else { return nil }
         self.call = call
@@ -115,8 +114,8 @@ package struct RESTMethod: Sendable {
     private func members(_ pairs: [(name: String, value: String)]) throws -> [(name: String, value: JSONFragment)] {
         var (names, values): ([String], [String: [String]]) = ([], [:])
         for (name, value) in pairs {
-            // A repeated parameter is rejected below unless it is a list. Parameters that the schema does not know must
-            // not fail the request, so drop their repeats here.
+            // Keep only the first value of a parameter that is not in the schema. Such parameters are allowed, but a
+            // second value would fail the request with a "given 2 times" error.
             if values[name] != nil, schema != nil, field(name) == nil { continue }
             if values[name] == nil { names.append(name) }
             values[name, default: []].append(value)

@@ -3,7 +3,6 @@ enum RESTValue {
     /// The name of the query parameter for an input that has no properties, such as a number or a list.
     static let name = "value"
 
-    /// Returns whether values of this schema are written as plain text instead of JSON.
     static func isPlain(_ schema: TypeSchema?) -> Bool {
         switch schema {
         case .bool, .integer, .float, .double, .string, .bytes, .date, .decimal, .enumeration, nil: true

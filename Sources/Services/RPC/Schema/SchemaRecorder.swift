@@ -23,8 +23,8 @@ final class SchemaRecorder {
     }
 
     @TaskLocal private static var hasMetClass: Locked<Bool>?
-    /// Whether a schema lists the cases of an enum even if the enum is not `CaseIterable`. It stays false for protobuf,
-    /// where newly listed cases would change the type of existing `.proto` fields from an integer to an enum.
+    /// Whether to list the cases of enums that are not `CaseIterable`. It must be false for protobuf. Existing `.proto`
+    /// files declare such an enum as an integer, and listing its cases would change that field's type.
     @TaskLocal static var findsAllCases: Bool = false
 
     /// Returns whether `type` and everything that it decodes are value types; false if that cannot be determined.
@@ -50,7 +50,8 @@ final class SchemaRecorder {
         } catch let error as TypeSchema.Unknown {
             throw TypeSchema.Unknown(place: "\(recorder.name).\(error.place)", reason: error.reason)
         } catch {
-            // Decoding stopped early, so the remaining fields are unknown. To be safe, assume that one is a class.
+            // `hasOnlyValues` must return false if any field is a class. Decoding failed before it had visited all
+            // fields, so assume that one of the remaining fields is a class.
             Self.hasMetClass?.withLock { $0 = true }
             let example = (type as? any SchemaExample.Type)?.schemaExample
             guard example != nil || recorder.schema == .array(.json) && !needsValue else {

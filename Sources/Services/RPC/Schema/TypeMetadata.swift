@@ -39,7 +39,6 @@ package enum TypeMetadata {
         }
     }
 
-    /// Returns the types of the stored properties of a struct or a class, by name.
     package static func storedProperties(of type: any Any.Type) -> [String: any Any.Type] {
         guard type is AnyClass || metadata(of: type).load(as: UInt.self) == structKind else { return [:] }
         var properties: [String: any Any.Type] = [:]
@@ -60,7 +59,6 @@ package enum TypeMetadata {
         metadata(of: type).load(fromByteOffset: 8, as: UnsafeRawPointer.self)
     }
 
-    /// Follows a relative pointer.
     private static func target(of pointer: UnsafeRawPointer) -> UnsafeRawPointer? {
         let offset = Int(pointer.load(as: Int32.self))
         return offset == 0 ? nil : pointer + offset

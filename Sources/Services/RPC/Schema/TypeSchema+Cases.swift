@@ -6,13 +6,14 @@ extension TypeSchema {
         do {
             return try decode()
         } catch var problem as Problem where problem.detail?.contains("Cannot initialize") == true {
-            // The standard library's error does not include the enum's type, so find it by the field's path.
+            // The error names the invalid field, such as "items[0].size", but not its enum type. To find the enum's
+            // cases, follow that path through the schema of `Value`, one key at a time.
             let field: String = problem.extensions["field"]?.stringValue ?? ""
             var outer: [String: TypeSchema] = [:]
             var schema: TypeSchema? = TypeSchema.withAllCases(Value.self)
             for key in field.split(whereSeparator: { ".[]".contains($0) }) {
-                // If the whole input is a single enum value, `field` is only a label, such as "params[0]". Its keys
-                // must not be followed as a path, so stop as soon as the schema is an enum.
+                // Stop at the enum, even if keys remain. Keys remain if `Value` itself is the enum: `field` is then
+                // just a name for the whole input, such as "params[0]".
                 if case .enumeration? = schema { break }
                 if case .reference(let name)? = schema { schema = outer[name] }
                 if case .structure(let structure)? = schema { outer[structure.name] = schema }

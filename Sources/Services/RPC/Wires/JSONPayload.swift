@@ -1,6 +1,5 @@
 import NIOCore
 
-/// The payload of a REST or JSON-RPC call.
 struct JSONPayload: RPCPayload {
     var input: JSONFragment
     /// The field name that errors report if the input is a single value, such as the path parameter "id".

@@ -92,7 +92,7 @@ private final class LocalMethods: Sendable {
     private static let skipped: any Error = Problem(status: 500, detail: "A middleware did not run the call.")
 
     private let methods: RPCMethodTable
-    /// An array, because a linear search by input and output type is faster than hashing the method's name.
+    /// The methods that need no encoding. Searching this array by type is faster than hashing a method's name.
     private let direct: [Direct]
 
     init(_ services: [RPCService]) {
@@ -121,8 +121,8 @@ private final class LocalMethods: Sendable {
         return values
     }
 
-    /// Runs a call with the task-local values that it would have if it came over the network. The handler receives the
-    /// caller's bearer token, but does not inherit `Caller.current` or `PartitionRoute.current`.
+    /// Runs a call as if it came over the network. A plain function call would leak the caller's task-local values to
+    /// the handler. So this method clears the caller's identity and partition route, and passes on its bearer token.
     @inline(never)
     func runIsolated<Output>(
         _ name: String, _ input: some Encodable, returning output: Output.Type

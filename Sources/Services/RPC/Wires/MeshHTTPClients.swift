@@ -2,15 +2,17 @@ import ApusHTTP
 import ApusPrimitives
 import AsyncHTTPClient
 
-/// Keeps a separate HTTP client for each peer identity in the service mesh. A client pools connections by address, so a
-/// shared client could send a request over a connection to another workload that had the same address.
+/// Keeps a separate HTTP client for each peer identity in the service mesh.
+///
+/// An HTTP client pools its connections by address, but an address can pass from one workload to another. With a shared
+/// client, a request could reuse a connection that was authenticated for the wrong workload.
 final class MeshHTTPClients: Sendable {
     static let maxIdentities = 1_024
 
     private let clients = Locked<[String: HTTPClient]>([:])
 
     deinit {
-        // Shutting down is safe: a call in flight would keep the `ServiceClient`, and so this object, alive.
+        // No call is in flight at this point, because a call keeps this object's owner alive.
         for client in clients.withLock({ Array($0.values) }) {
             client.shutdown { _ in withExtendedLifetime(client) {} }
         }

@@ -18,14 +18,13 @@ extension Problem {
         .badGateway("The response of another service could not be decoded: \(reason).")
     }
 
-    /// Returns a 503 for a call that this client did not send.
     static func notSent(_ detail: String, policy: String, retryAfter: Duration?) -> Problem {
         var problem = Problem.unavailable(detail, policy: policy, retryAfter: retryAfter)
         problem.isBeforeWork = true
         return problem.markedAsNotSent
     }
 
-    /// A copy with `wasNotSent` set. A circuit breaker still counts the failure, unless `isBeforeWork` is set too.
+    /// A copy that is marked as never sent to the service. This mark does not make circuit breakers ignore the failure.
     var markedAsNotSent: Problem {
         var problem = self
         problem.wasNotSent = true
@@ -35,8 +34,8 @@ extension Problem {
 
 /// A `Problem` together with its HTTP headers, which the JSON of a `Problem` leaves out.
 struct WholeProblem: Codable {
-    /// The `ActorCall.Reply.errorType` that marks a `Problem`. Older peers expect this exact text, so it must keep the
-    /// name of the module that `Problem` used to be in.
+    /// The type name under which an actor's reply reports a thrown `Problem`. `Problem` has since moved out of ApusRPC,
+    /// but older peers expect this exact text.
     static let typeName: String = "ApusRPC.Problem"
 
     private let problem: Problem

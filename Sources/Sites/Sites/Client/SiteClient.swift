@@ -60,8 +60,8 @@ public final class SiteClient: Sendable {
     /// Sends `request`, trying each gateway at most once. The time limit is the current `Deadline`, if there is one, or
     /// else `SiteClientSettings.timeout`.
     ///
-    /// - Returns: The first response other than 502 or 503. A 502 or 503 is returned if there is no other response, or
-    ///   if the request is not repeatable and may have been processed.
+    /// - Returns: The first response other than 502 or 503. After a 502 or 503, the next gateway is tried, unless the
+    ///   request is not repeatable and may have been processed. If no gateway does better, the 502 or 503 is returned.
     /// - Throws: `SiteError` with `.invalidRequest`, with `.outcomeUnknown` if the request is not repeatable and may
     ///   have arrived, or otherwise with `.unreachable`; `CancellationError`.
     public func send(_ request: SiteRequest) async throws -> SiteResponse {

@@ -12,7 +12,6 @@ struct GatewayFailure: Error {
     let wasSent: Bool
 }
 
-/// Sends HTTP requests to one gateway URL of a site.
 struct SiteGateway: Sendable {
     /// The HTTP client is shared by the whole process, so that no `SiteClient` needs a shutdown.
     private static let http: HTTPClient = .make {

@@ -42,8 +42,8 @@ final class LinkHandshakeObserver: ChannelInboundHandler {
         guard case TLSUserEvent.handshakeCompleted = event else { return context.fireUserInboundEventTriggered(event) }
         do {
             try completed()
-            // `completed` has added the RPC server to the pipeline. This event makes that server send its greeting
-            // without waiting for input from the client, which saves a round trip.
+            // `completed` has added the RPC server to the pipeline. That server sends its greeting when a read
+            // completes. Simulate a read, so that it does not wait a round trip for the client's input.
             context.fireChannelReadComplete()
         } catch {
             context.close(promise: nil)

@@ -1,8 +1,10 @@
 import ApusPrimitives
 
 /// Publishes a key-value table as numbered changes, which other sites read in pages. Only each key's latest change is
-/// kept, so an offline reader causes no backlog. The feed is never persisted, and gets a new random ID at each start.
-/// So even after a restore from a backup, readers cannot mistake new changes for ones that they have already seen.
+/// kept, so an offline reader causes no backlog.
+///
+/// The feed is kept only in memory, so its numbers start over at each restart. It then also gets a new random ID. That
+/// tells readers to read from the beginning, instead of skipping numbers that they have seen before.
 struct ChangeFeed: Sendable {
     struct Cursor: Sendable, Equatable {
         /// The random ID of the feed that was read. If the feed now has another ID, reading restarts at the beginning.
@@ -33,7 +35,6 @@ struct ChangeFeed: Sendable {
     private var head = Cursor(feed: .random(in: 1 ... .max))
     private var entries: [Bytes: (number: UInt64, value: Bytes?)] = [:]
 
-    /// Records the differences from the previous table as new changes.
     mutating func publish(_ table: [Bytes: Bytes]) {
         for key in Set(table.keys).union(entries.keys).filter({ table[$0] != entries[$0]?.value }).sorted() {
             head.number += 1

@@ -38,7 +38,6 @@ final class FeedExchange: Sendable {
         }
     }
 
-    /// How far this site's copy lags behind each of the other sites.
     var peers: [ReplicationProgress.Peer] {
         let (applied, now) = (state.withLock { $0.applied }, network.time.now())
         return network.otherSites.map {

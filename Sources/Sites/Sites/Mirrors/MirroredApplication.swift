@@ -6,7 +6,8 @@ import Crypto
 /// Synchronizes one application's settings between this site's store and the other sites. A `SettingRecord` in the
 /// store holds each setting's version.
 ///
-/// A transaction succeeds only if its keys are unchanged since they were read, so several endpoints may share a store.
+/// Several site endpoints may do this on the same store concurrently. That is safe, because each write is conditional:
+/// it fails if its keys have changed since they were read.
 struct MirroredApplication: Sendable {
     private struct Step {
         let entry: Bytes
@@ -61,8 +62,9 @@ struct MirroredApplication: Sendable {
         return true
     }
 
-    /// Returns the next transaction to run, or nil if there is nothing to do. If there are local changes, it gives them
-    /// versions. Otherwise it applies any newer settings from `others`, which holds the other sites' newest versions.
+    /// Returns the next transaction to run, or nil if there is nothing to do. Settings that were changed at this site
+    /// come first, and each gets a new version. If there are none, the transaction stores the newer settings from
+    /// `others`, which holds the other sites' latest versions.
     ///
     /// `wasWatched` means that the previous read of the store was moments ago, so any change found since is recent.
     func next(

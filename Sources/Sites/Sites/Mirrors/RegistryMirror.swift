@@ -15,7 +15,8 @@ struct RegistryMirror: Sendable {
         exchange = FeedExchange(EndpointMethods.registry, network: network)
     }
 
-    /// The replication progress. It reports no unreplicated keys, because a lost site's instances need no recovery.
+    /// The replication progress. Other stores also report the keys that would be lost if this site failed. The registry
+    /// reports none, because the instances of a failed site do not need to be recovered.
     var progress: ReplicationProgress { ReplicationProgress(store: "registry", peers: exchange.peers) }
 
     func run() async {

@@ -25,7 +25,6 @@ extension SettingVersion {
     }
 }
 
-/// A setting as sites exchange it.
 struct SharedSetting: Sendable {
     var version: SettingVersion
     /// Nil if the setting is deleted.

@@ -5,21 +5,22 @@ import ApusResilience
 
 /// Replicates the settings of some applications between sites. For each key, the greatest `SettingVersion` wins.
 ///
-/// Each round compares the store with full copies of the other sites' tables. A store that was emptied or restored from
-/// a backup therefore needs no special handling: the round finds the differences and repairs them.
+/// This site keeps a full copy of every other site's settings. A periodic `round` compares the local store with those
+/// copies, and repairs the differences. This also repairs a store that was emptied or restored from a backup.
 struct SettingsMirror: Sendable {
     private struct State {
         var fetched: [String: FeedExchange.Fetched] = [:]
         var uncopied: [String] = []
-        /// Whether the store was unavailable since the last `round`, and so may have been restored from a backup.
+        /// Whether the local store has been unavailable since the last merge. It may have been restored from a backup
+        /// in that time, so the next merge must not assume that the changes it finds are recent.
         var hasGap: Bool = false
     }
 
     private struct Work {
         var applications: [MirroredApplication]
         var clock: SharedClock
-        /// The position in each other site's feed up to which the last `round` merged changes. Nil if that round
-        /// failed, which makes the next round compare all settings again.
+        /// For each other site, the position in its change feed that has been merged into the local store. It is nil
+        /// after a failed merge, which makes the next merge compare all settings again.
         var settled: [String: ChangeFeed.Cursor]?
     }
 
@@ -102,8 +103,8 @@ struct SettingsMirror: Sendable {
         _ application: inout MirroredApplication, others: [Bytes: SharedSetting], lead: Int64, wasWatched: Bool
     ) async throws {
         for _ in 0..<Self.maxTransactions {
-            // `next` uses `now` to timestamp the changes found in the store, so `now` must not be older than they are.
-            // Each iteration ends by reading the store again, so the clock must be read again too.
+            // `application.next` timestamps the changes that the last read of the store found. Every iteration reads
+            // the store again, so it needs a new `now`. An earlier one could be older than those changes.
             let now = SharedClock.Reading(lead: lead)
             guard let request = try application.next(site: site, others: others, at: now, wasWatched: wasWatched) else {
                 return

@@ -18,8 +18,7 @@ struct SharedClock: Sendable {
         init(lead: Int64) { shared = machine &+ lead }
     }
 
-    /// One second, in microseconds. A clock offset of at most this size counts as zero. The offsets are persisted only
-    /// when one of them changes by more than this.
+    /// The largest clock difference that is ignored: one second, in microseconds.
     private static let tolerance: UInt64 = 1_000_000
 
     private let key: Bytes
@@ -39,6 +38,7 @@ struct SharedClock: Sendable {
             let offset = site.clockOffset.map { $0.nanoseconds / 1000 } ?? stored?[site.name] ?? 0
             offsets[site.name] = offset.magnitude > Self.tolerance ? offset : 0
         }
+        // Write the offsets to the store only if one of them has changed noticeably.
         if offsets.contains(where: { ($0.value &- (stored?[$0.key] ?? 0)).magnitude > Self.tolerance }) {
             let value = try ConfigLayout.encode(offsets)
             _ = try await Deadline.within(StorePrefixCache.timeout) { [key] in try await store.put(key, value) }

@@ -9,9 +9,9 @@ public struct SiteMirror: Sendable {
     let registry: Bool
 
     /// - Parameters:
-    ///   - namespaces: The applications whose overrides and published files are shared, in all environments. Each is
-    ///     the `namespace` of a `ConfigCenter`, or `team/application` for a `ConfigScope` outside the default
-    ///     namespace.
+    ///   - namespaces: The applications whose settings (overrides and published files, in all environments) are shared.
+    ///     Name an application as you do in the `namespace` of its `ConfigCenter`. If it belongs to a team other than
+    ///     the default one (`ConfigScope.namespace`), write `team/application`.
     ///   - registry: Whether to copy the service instances of each other site to `instancePrefix(of:)` in this store.
     public init(settings namespaces: [String] = [], registry: Bool = true) {
         (self.namespaces, self.registry) = (namespaces, registry)

@@ -39,7 +39,6 @@ struct StorePrefixCache: Sendable {
         return .put(PutRequest(key: prefix + entry, value: value))
     }
 
-    /// Returns how many leading values fit into one transaction, given their sizes.
     static func batch(of sizes: some Sequence<Int>) -> Int {
         var (count, bytes) = (0, 0)
         for size in sizes.prefix(batchKeys) {

@@ -46,9 +46,9 @@ extension DrillReport {
     /// Updates the report from `survey`. `sinceOrder` is the time from the drill command to the start of that survey.
     fileprivate mutating func take(_ survey: SiteSurvey, sinceOrder: Duration, elapsed: Duration) {
         guard let status = survey[site]?.status else {
-            // The site is unreachable, so its unreplicated (`uncopied`) keys count as lost. Other sites keep the last
-            // health report that it sent them. Use that report only if it is newer than the drill command. An earlier
-            // one can be very old, because a site serves no reports during a `.fail` drill.
+            // The site is unreachable, so the keys that it had not replicated (`uncopied`) count as lost. Take them
+            // from the last health report that another site `kept`, if that report was made after the drill command. An
+            // earlier report can be very old, because a site serves none during a `.fail` drill.
             let kept = survey[site]?.lastReport.flatMap { $0.ageMilliseconds < sinceOrder.milliseconds ? $0 : nil }
             lost = kept?.report.uncopied ?? uncopied
             return waitingFor = ["\(site) no longer responds"]
@@ -64,8 +64,8 @@ extension DrillReport {
             if !status.report.isReady {
                 copying.append("\(site) is not ready, so its report may omit unreplicated keys")
             }
-            // Nothing is left to copy, but new writes can arrive until every site sees this one as draining. So return
-            // early while some are `disagreeing`, without recording in `copiedMilliseconds` that copying is done.
+            // The `disagreeing` sites do not yet see this site as draining, so they may still send it writes. An empty
+            // `copying` list is then not final. Return early, so that `copiedMilliseconds` is not set yet.
             if copying.isEmpty, !disagreeing.isEmpty { return waitingFor = disagreeing }
         case nil:
             // If no other site is alive, do not measure catching up: the returning site has no peer to sync with.

@@ -4,9 +4,11 @@ import ApusResilience
 
 /// Suspends the background work of a process while all sites are idle, and resumes it when data changes at any site.
 ///
-/// A process that has changed data sets a flag in its health probes. The site endpoints repeat the flag in their probe
-/// responses to all other processes, so a change wakes every process within two probe intervals. The sites count as
-/// idle only while all of them are up and respond promptly, because a flag could otherwise be lost.
+/// Every process sends periodic health probes to the sites' endpoints. After it changes data, it sets a flag in those
+/// probes. The endpoints then set the flag in their responses to every process. A change thus wakes all processes
+/// within two probe intervals.
+///
+/// A flag can be lost if a site is down or slow, so the sites never count as idle then.
 public final class SiteActivity: Sendable {
     /// Runs the iterations of one background loop, and suspends them while the sites are idle.
     public struct Gate: Sendable {
@@ -33,7 +35,6 @@ public final class SiteActivity: Sendable {
         var recorded: MonotonicTime
         /// When an incoming health probe last reported that its sender had changed data.
         var relayed: MonotonicTime
-        /// When this process was last woken, for any reason.
         var woken: MonotonicTime
         /// The most recent idle period that has ended.
         var idlePeriod: ClosedRange<MonotonicTime>?
@@ -103,7 +104,7 @@ public final class SiteActivity: Sendable {
         wake()
     }
 
-    /// Wakes this process's loops. Other sites are not notified, or the sites would keep waking each other forever.
+    /// Wakes this process's loops only. If a wake-up were passed on, the sites would keep waking each other forever.
     func wake() {
         let wakeUp: Signal<Void>? = state.withLock { state in
             let now: MonotonicTime = time.now()

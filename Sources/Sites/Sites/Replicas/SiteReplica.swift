@@ -91,9 +91,9 @@ public final class SiteReplica: Service {
     /// Returns a service that replicates the `CRDTStore`, but pauses while all sites are idle. Run this service instead
     /// of running the store itself.
     ///
-    /// This service wakes all sites whenever the store is updated. A process that does not run this service may update
-    /// the data too. The sites then wake only when a `SiteReport` shows unreplicated keys. So if there is such a
-    /// process, include `State.progress` in the report.
+    /// An update in this process wakes all sites. An update in a process that does not run this service goes unnoticed.
+    /// If you have such a process, include `State.progress` in the site's `SiteReport`. The sites then wake when that
+    /// report shows unreplicated keys.
     public func replication() -> any Service {
         sleepsWhenIdle.withLock { $0 = true }
         return ClosureService(replicate)
@@ -153,8 +153,8 @@ public final class SiteReplica: Service {
 
     /// Waits until the instance may serve a read for which outdated data is better than an error.
     ///
-    /// This method waits for the replica to be ready, but only until `SiteTiming.silence` (4 s by default) has passed
-    /// since the replica was created. That is the time needed to detect a partition.
+    /// A replica that is partitioned from the other sites may never become ready. So this method waits only until a
+    /// partition would have been detected: `SiteTiming.silence` (4 s by default) after the replica was created.
     ///
     /// - Throws: `Problem` 503 during a failure drill.
     public func admitStaleRead() async throws {

@@ -20,9 +20,9 @@ struct ACMESchedule: Codable, Sendable {
     /// The earliest time for the next renewal. If the local clock is ahead, every new certificate looks due for
     /// renewal, and without this delay the gateway would exhaust the authority's rate limits.
     private var renewAfter: Int64 = 0
-    /// The earliest time to replace a certificate whose file is missing. A file that is lost once should be replaced
-    /// immediately, but repeated losses must not exhaust the authority's rate limits. So this time is counted from the
-    /// order before the latest one, and delays a replacement only if there were two recent orders.
+    /// The earliest time to replace a certificate whose file is missing. Each new certificate sets this to the old
+    /// `renewAfter`, which has normally passed. So the first loss is repaired immediately. If the file is soon lost
+    /// again, the next order has to wait, so that it does not exhaust the authority's rate limits.
     private var replaceAfter: Int64 = 0
 
     /// Whether the certificate is missing, is in the last third of its lifetime, or becomes valid in more than a day.
@@ -33,8 +33,8 @@ struct ACMESchedule: Codable, Sendable {
     }
 
     func isDue(at now: Int64) -> Bool {
-        // No wait is ever set to more than `seconds`. An `end` that is further away was stored while the clock was
-        // wrongly ahead. Ignore it, or it would block orders for too long.
+        // A genuine wait lasts at most `seconds`. If `end` is further away, the clock was wrong when `end` was stored.
+        // Ignore such a wait, or it would block orders for too long.
         func waits(until end: Int64, atMost seconds: Int64) -> Bool { now < end && end <= now + seconds }
         return needsCertificate(at: now) && !waits(until: notBefore, atMost: Self.maxRetryAfter.components.seconds)
             && !waits(until: validity == nil ? replaceAfter : renewAfter, atMost: Self.day)

@@ -76,8 +76,9 @@ struct AccessFilter: RequestFilter, Sendable {
 }
 
 extension Request {
-    /// Returns a header's values as the client sent them, for access checks. Filters may edit `head`, and every edit
-    /// also removes untrusted `X-Forwarded-*` headers. If a check read `head`, a client could hide those headers from
-    /// it by making a filter edit the request.
+    /// Returns a header's values as the client sent them. Access checks must use this instead of `head`.
+    ///
+    /// When a filter edits a request, the gateway also removes untrusted `X-Forwarded-*` headers from `head`. A client
+    /// could provoke such an edit, and so hide those headers from a check that reads `head`.
     func receivedHeaders(_ name: String) -> [String] { (received ?? head).values(of: name) }
 }

@@ -27,8 +27,8 @@ struct AccessState: Sendable {
         return filters
     }
 
-    /// Returns the state for a new configuration. It reuses the existing rate limit counters, which are still in use.
-    /// Their new limits therefore apply only later, when `takeOver` is called on the new state.
+    /// Returns the state for a new configuration, without affecting the running one. The two states share their rate
+    /// limit counters. So changed limits are not applied here, but in `takeOver`, once the new configuration is live.
     func prepared(for routes: GatewayPolicy, _ settings: GatewaySettings, logger: Logger) throws(GatewayError) -> Self {
         var next = AccessState(time: time)
         next.identityHeaders.formUnion(routes.listenerPolicies.providers.values.flatMap(\.check.reservedHeaders))

@@ -26,8 +26,8 @@ public struct AddressRules: Hashable, Sendable {
     /// Returns whether the rules allow the request. `client` is the address that `client(of:)` returned for it.
     func admits(_ client: IPAddress?, of request: Request) -> Bool {
         guard trustedProxies.isEmpty, request.forwarded?.isListed == false else { return admits(client) }
-        // No list of trusted proxies is configured, so `client` comes from a header that any peer can forge. Check it
-        // only against `deny`. The `allow` list must match the address of the connection itself.
+        // No trusted proxies are configured, so `client` comes from a header that anyone can forge. A forged address
+        // must not grant access. So admit by the connection's own address, and use `client` only to deny.
         return admits(IPAddress(request.peer.address)) && !denies(client)
     }
 

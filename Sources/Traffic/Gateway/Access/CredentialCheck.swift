@@ -59,7 +59,6 @@ struct CredentialCheck: Sendable {
         return .failure(Self.invalidToken(TokenError.issuer.detail))
     }
 
-    /// Checks the scopes, and sets the headers that identify the caller to the service.
     func authorize(_ principal: Principal, for request: Request) throws(Problem) {
         guard let fields = principal.fields(claimHeaders: rules.claimHeaders) else {
             throw Self.invalidToken("a claim cannot be passed on in a header")

@@ -63,10 +63,10 @@ final class ForwardedClient {
         }
     }
 
-    /// Parses the `name=value` pairs of a `Forwarded` element.
+    /// Parses the `name=value` pairs of a `Forwarded` element, and simply drops any quotes.
     ///
-    /// Quotes are simply dropped, which is safe because valid values contain no separators. If quotes were honored, a
-    /// client could leave one open. The entry that a proxy appends would then become part of the client's value.
+    /// Honoring quotes would be unsafe. A client could send `for="x` with no closing quote, and so swallow the entry
+    /// that a proxy appends after it. Dropping them loses nothing, because valid values contain no separators.
     private static func parameters(_ element: String) -> [String: String] {
         var found: [String: String] = [:]
         for pair in element.utf8.filter({ !" \t\"".utf8.contains($0) }).split(separator: UInt8(ascii: ";")) {

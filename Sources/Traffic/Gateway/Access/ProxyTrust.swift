@@ -33,13 +33,14 @@ struct ProxyTrust {
     /// Sets `request.forwarded` from a trusted proxy's headers. Call it before routing, and again once the route's
     /// `access` policy is known, since that policy may trust other proxies.
     func identifyClient(of request: Request, on access: AccessPolicy? = nil) {
-        // `role` is set only in a sidecar. There, the mesh's policy decides which proxies are trusted. Also, a sidecar
-        // must ignore the local service's `X-Forwarded-*` headers: they describe an earlier request to that service.
+        // Skip this in a sidecar (`role` is set), where the mesh's policy decides which proxies are trusted. The
+        // sidecar's own service is not a proxy either. Any `X-Forwarded-*` headers that it sends describe a request
+        // that it received, not the one that it is making.
         guard request.peer.role == nil else { return }
         let own = access?.addresses.trustedProxies ?? []
         let peer = IPAddress(request.peer.address)
-        // Accept the client's address from a trusted proxy, or from a peer in this route's `own` list of proxies. That
-        // list applies even if the gateway-wide `trustForwarded` setting is off.
+        // The route may list its `own` trusted proxies. They may report the client's address even if the gateway's
+        // `trustForwarded` setting is off. `isFromTrustedProxy` does not cover that case, so check `own` too.
         guard request.isFromTrustedProxy || peer.map({ peer in own.contains { $0.contains(peer) } }) == true else {
             return request.forwarded = nil
         }
@@ -61,7 +62,8 @@ struct ProxyTrust {
 
     /// Returns whether only a trusted proxy may send the header `name`. Spellings such as `X_Real_IP` count too,
     /// because CGI-style servers read them as `X-Real-IP`.
-    /// The caller must check headers that the parser already recognizes (any `FieldKind` but `.plain`) separately.
+    ///
+    /// Call it only for headers of kind `.plain`, which are those that the HTTP parser gives no special meaning.
     static func reserves(_ name: UnsafeRawBufferPointer) -> Bool {
         guard name.count >= 9,
             starts.contains(where: { start in

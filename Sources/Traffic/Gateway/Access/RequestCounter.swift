@@ -38,7 +38,6 @@ final class RequestCounter: Sendable {
         self.time = time
     }
 
-    /// Counts a request, and returns the rejection if it exceeds the limit.
     func rejection(for bucket: Bucket) -> Problem? {
         let status = quota?.status
         do throws(ResilienceError) {
@@ -72,7 +71,8 @@ final class RequestCounter: Sendable {
             state.limit = limit
             guard let quota, state.sharing == nil else { return }
             let group = ServiceGroup(services: [quota], logger: logger)
-            // The quota is shared until `retire` is called, even during a shutdown. So it runs in a detached task.
+            // The quota must keep running after this configuration reload and during a shutdown, until `retire` stops
+            // it. A detached task allows that, because it does not inherit the caller's graceful shutdown.
             state.sharing = (group, Task.detached { try await group.run() })
         }
     }

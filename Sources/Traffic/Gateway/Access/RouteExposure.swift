@@ -40,8 +40,8 @@ final class RouteExposure {
         let target = traffic.pathAtService(rule.match.path)
         own = table.guards[rule.route]
         isCatchAll = target?.isSpecific != true
-        /// Returns header entries for `path`. If this rule rewrites `path`, the service sees a different path than the
-        /// client sent, so the result has an entry for the rewritten path too.
+        /// Returns the header entries that name `path`. This route may rewrite paths before it forwards them. If that
+        /// affects `path`, a second entry names the rewritten path, which is what the service sees.
         func spellings(_ path: TextMatch) -> [GatewayRulesHeader.Rule] {
             var spellings = [GatewayRulesHeader.Rule(path)]
             if traffic.pathRewrite != nil, let target, path.bytes.count > rule.match.path.bytes.count,
@@ -59,8 +59,9 @@ final class RouteExposure {
             let (route, isOpen) = (policy.routes[other.route].traffic, own.covers(table.guards[other.route]))
             let path = route.pathAtService(other.match.path) ?? other.match.path
             let isRewritten = route.pathRewrite != nil
-            // A route that rewrites paths for a different service usually says nothing about this service, so skip it.
-            // Keep it only if it has additional access checks (`isOpen` is false) and rewrites to a specific path.
+            // The header needs only the paths that matter to this service. So skip `other` if it rewrites paths and
+            // leads to a different service. The exception is a route with extra access checks (not `isOpen`) that
+            // rewrites to a specific path.
             if isRewritten, isOpen || !path.isSpecific, !route.clusters.contains(where: traffic.clusters.contains) {
                 continue
             }
@@ -89,8 +90,10 @@ final class RouteExposure {
         }
     }
 
-    /// Returns the header's value, or nil if `request` needs no header. Only two kinds of request need one. A POST may
-    /// be an RPC call. A request through a catch-all rule may reach one of the service's built-in endpoints.
+    /// Returns the header value that lists the hidden and protected paths, or nil if `request` does not need it.
+    ///
+    /// A POST needs it, because it may be an RPC call that reaches a method without using its REST path. A request that
+    /// matched a catch-all rule needs it, because it may reach one of the service's built-in endpoints.
     func header(for request: Request) -> String? {
         guard isCatchAll || request.head.method == .post else { return nil }
         return fixed
@@ -137,8 +140,8 @@ extension RequestMatch {
 }
 
 extension TrafficRoute {
-    /// Returns the pattern of the paths that the service receives for requests that match `path`, after this route's
-    /// rewrite. Returns nil if that is unknown, because the rewrite uses a regex or is set on a destination.
+    /// Applies this route's path rewrite to the pattern `path`, which gives the paths that the service receives.
+    /// Returns nil if they are unknown: the rewrite uses a regex, or the route's destinations have their own rewrites.
     func pathAtService(_ path: TextMatch) -> TextMatch? {
         switch (pathRewrite, path.kind) {
         case (nil, _): pathRewrites.isEmpty ? path : nil

@@ -63,9 +63,9 @@ struct CacheFilter: RequestFilter {
         guard request.head.method == .get, left > .zero, waits < Self.maxWaits, !control.has("no-cache"),
             control.seconds("max-age") != 0
         else { return forward(request, lookup) }
-        // Other requests will wait for this one's fetch, so its response must be useful to the cache. If the client's
-        // conditional headers are forwarded, the service may send a 304 with no body to store. Fetching is safe if
-        // the client sent none, or if the stored response has `conditions` of its own, which replace the client's.
+        // On a miss, one request fetches the response and the others wait for it to be cached. A request with
+        // conditional headers is a bad choice for that, because it may get a 304 with no body to cache. It may still
+        // fetch if there is a stored response with `conditions`, because `forward` sends those instead of the client's.
         let mayFetch =
             lookup.stored?.conditions.isEmpty == false || Self.conditions.allSatisfy { request.header($0) == nil }
         let key = lookup.key

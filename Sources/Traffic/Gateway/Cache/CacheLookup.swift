@@ -156,8 +156,8 @@ final class CacheLookup: ExchangeObserver {
         for name in response.varies { response.selectors.updateValue(head.joinedValues(of: name), forKey: name) }
         cache.store(response, as: url, version: version)
         let (none, now) = (CacheControl(nil), cache.now())
-        // Other requests for the same `key` may be waiting for this response, so wake them. A response that is already
-        // stale is of no use to them, unless the cache may serve it while revalidating it.
+        // Wake the other requests that are waiting for this response. They can reuse it only if it is fresh, or if the
+        // cache may serve it stale while revalidating it.
         cache.endFill(
             of: key,
             isReusable: response.isFresh(for: none, now: now) || response.servesWhileRevalidating(for: none, now: now))

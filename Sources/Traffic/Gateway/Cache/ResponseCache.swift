@@ -8,8 +8,8 @@ public final class ResponseCache: Sendable {
         var fills: CacheFills = CacheFills()
         /// The total size of the response bodies that are still being received, and are not yet in `table`.
         var arrivingBytes = 0
-        /// The number of writes to each URL, indexed by the URL's hash. If a write happens while a response is being
-        /// fetched, that response may already be outdated. So it is stored only if its URL's count has not changed.
+        /// How often each URL has been invalidated (by a successful POST, say), indexed by the URL's hash. A response
+        /// is not stored if its URL's count changed while it was being fetched, because it may already be outdated.
         var writes = [Int](repeating: 0, count: ResponseCache.writeCounters)
     }
 
@@ -104,7 +104,6 @@ public final class ResponseCache: Sendable {
     private static func counter(_ url: String) -> Int { url.hashValue & (writeCounters - 1) }
 }
 
-/// Caches are compared by identity.
 extension ResponseCache: Hashable {
     public static func == (left: ResponseCache, right: ResponseCache) -> Bool { left === right }
 

@@ -26,8 +26,9 @@ struct StoredResponse: Sendable {
     var scope = ""
     /// The fields that `Vary` names, with their values in the original request.
     var selectors: [String: String?] = [:]
-    /// Whether the response may also be served to requests with credentials. That requires `public` or `s-maxage`.
-    /// RFC 9111, section 3.5, also accepts `must-revalidate`. This cache does not, because personalized pages use it.
+    /// Whether the response may also be served to requests with credentials. That requires `public` or `s-maxage`. RFC
+    /// 9111, section 3.5, also accepts `must-revalidate`. But personalized pages use that directive too, so accepting
+    /// it could show one user's page to another.
     private(set) var isPublic: Bool = false
     /// The cache directives in force: from a header such as `CDN-Cache-Control` if present, else from `Cache-Control`.
     private var control = CacheControl(nil)
@@ -63,7 +64,6 @@ struct StoredResponse: Sendable {
 
     var varies: [String] { CacheControl.elements(of: self["vary"]?.lowercased()) }
 
-    /// An estimate of the response's size in memory.
     var bytes: Int {
         body.capacity + 512 + fields.reduce(0) { $0 + $1.name.utf8.count + $1.value.utf8.count + 64 }
             + selectors.reduce(0) { $0 + $1.key.utf8.count + ($1.value?.utf8.count ?? 0) + 64 }
@@ -84,7 +84,6 @@ struct StoredResponse: Sendable {
             && age + (request.seconds("min-fresh") ?? 0) < lifetime ?? 0
     }
 
-    /// Returns the seconds until the response becomes stale; negative if it is stale already.
     func timeToLive(now: Int64) -> Int64 { (lifetime ?? 0) - age(at: now) }
 
     /// Returns whether the response may be served while it is revalidated in the background (RFC 5861, section 3).

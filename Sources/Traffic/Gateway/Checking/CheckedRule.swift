@@ -53,8 +53,8 @@ struct CheckedRule {
             && path.includes(other.path, start: "/")
     }
 
-    /// Returns whether this rule captures requests meant for `other`, as the prefix `/api` does for `/api/admin`. A
-    /// rule with a narrower path than `other` does not count, because it is presumably a deliberate exception.
+    /// Returns whether this rule captures requests meant for `other`, as the prefix `/api` does for `/api/admin`.
+    /// The reverse does not count: a rule for `/api/admin` is presumably a deliberate exception to one for `/api`.
     func intrudes(on other: CheckedRule) -> Bool {
         if let methods, let others = other.methods, methods.isDisjoint(with: others) { return false }
         guard !conditions.contains(where: { other.conditions.contains(where: $0.contradicts) }) else { return false }

@@ -2,7 +2,6 @@ import ApusHTTP
 import NIOCore
 
 extension ClientHandler {
-    /// Consumes as much of the buffered input as the current state allows.
     func process() {
         guard !isProcessing else { return }
         isProcessing = true

@@ -49,7 +49,7 @@ final class ClientHandler: ChannelDuplexHandler, AlarmTarget, BatchReader {
     var writer: DirectSocket?
     var responseIsChunked = false
     /// Whether the response has no length, so that closing the connection marks its end. If such a response is cut
-    /// short, the connection must be reset. After a normal close, the client would take the body for complete.
+    /// short, the connection must be reset. A normal close would tell the client that the body is complete.
     var responseEndsWithClose: Bool = false
     var outputIsShut = false
     var unsentWatch = UnsentWatch()

@@ -71,12 +71,12 @@ final class HTTP2ClientStream: Downstream {
         if let request { request.timerFired(at: now) } else { truncate(.cancel) }
     }
 
-    /// Returns whether the client is still reading the queued response, however slowly. If the stream's flow-control
-    /// window is used up, only this stream's queue shows progress. Otherwise the stream is just waiting behind other
-    /// streams, so any bytes that the connection sends count as progress.
+    /// Returns whether the client is still reading the queued response, however slowly.
     private func outputMoves(at now: NIODeadline) -> Bool {
         guard request == nil || !isWritable else { return false }
         let limit = request?.stallTimeout ?? restTimeout ?? connection.worker.timeouts.stall
+        // If this stream's flow-control window is used up, watch its own queue. Otherwise the stream is only waiting
+        // behind other streams, so watch the bytes that the whole connection has sent.
         let position = connection.http2.bytesAwaitingWindow(of: id) ?? connection.http2.dequeuedBytes
         return unsentWatch.hasMoved(to: position, at: now, within: limit)
     }

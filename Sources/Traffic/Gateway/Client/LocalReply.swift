@@ -3,7 +3,6 @@ import ApusJSON
 import ApusObservability
 import ApusResilience
 
-/// A complete response that the gateway generates itself.
 struct LocalReply: Sendable {
     var status: Int
     var reason: String

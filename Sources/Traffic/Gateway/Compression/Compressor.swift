@@ -10,7 +10,6 @@ extension ResponseCompression: RequestFilter {
     }
 }
 
-/// Compresses one response as it streams through, if it is eligible.
 final class Compressor: ExchangeObserver {
     /// The maximum number of encoders in the process, at 256 KiB each. Beyond it, responses are sent uncompressed.
     static let maxEncoders = 256

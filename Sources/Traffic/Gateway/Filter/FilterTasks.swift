@@ -12,8 +12,8 @@ final class FilterTasks: Sendable {
         cancellations.withLock { $0[id] = { promise.fail(CancellationError()) } }
         Task {
             let value = await work()
-            // Hold the lock across the check and `execute`. Otherwise `abandon` could run between the two, and the
-            // event loop could shut down before it receives the result.
+            // At shutdown, `abandon` takes this lock and removes all entries, and then the event loop stops. Call
+            // `execute` while holding the lock, so that the loop cannot stop between the check and that call.
             cancellations.withLock {
                 guard $0.removeValue(forKey: id) != nil else { return }
                 promise.futureResult.eventLoop.execute { promise.succeed(value) }

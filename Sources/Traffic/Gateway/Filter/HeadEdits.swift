@@ -9,7 +9,6 @@ struct HeadEdits: Sendable {
     var add: [(name: String, value: String)] = []
     /// The new path and query of a request.
     var target: String?
-    /// The new `Host` of a request.
     var authority: String?
     /// The templates from which `set` and `add` are computed for each request; nil if no value has a variable.
     var templated: HeaderChanges?

@@ -22,7 +22,6 @@ extension Request {
         observers.append(observer)
     }
 
-    /// Runs `work` in a task, and passes its result to the `then` closure on the event loop.
     func decide<Value: Sendable>(
         _ work: @escaping @Sendable () async -> Value, then: @escaping (Value) -> Verdict
     ) -> Verdict {
@@ -47,8 +46,8 @@ extension Request {
         }
     }
 
-    /// Whether the `X-Forwarded-*` headers in `head` can be trusted and forwarded. The first `edit` removes those of an
-    /// untrusted peer, and sets `received`. So if `received` is set, any such headers that remain can be trusted.
+    /// Whether the `X-Forwarded-*` headers in `head` can be trusted and forwarded. They can if a trusted proxy sent
+    /// them. They also can after any `edit` (`received` is then set), because an edit removes the untrusted ones.
     var trustsForwarded: Bool { received != nil || isFromTrustedProxy }
 
     private func rewritten(by edits: HeadEdits) -> ByteBuffer {

@@ -45,10 +45,11 @@ final class CertificateMonitor {
         if hasArrived { try await gateway.update(routing: nil, settings: nil) }
     }
 
-    /// Reloads changed certificates. Returns true if the gateway must also apply its configuration again: a closed
-    /// listener can now open, a listener's failed TLS setup now succeeds, or an upstream TLS file has changed.
+    /// Reloads changed certificates. Returns whether the gateway must also apply its configuration again.
     private static func reload(_ current: Gateway.Configuration, logger: Logger) -> Bool {
         for setup in current.setups { setup.tls?.reloadCertificates() }
+        // That is needed if a listener was waiting for a certificate and now has one, or if its failed TLS setup now
+        // succeeds. It is also needed if a TLS file for the connections to services has changed.
         return current.closed.contains { $0.canOpen(under: current.routing.policy) }
             || current.setups.contains {
                 $0.fault != nil && (try? ListenerSetup($0.listener, waits: true, logger: logger))?.tls != nil

@@ -21,8 +21,8 @@ final class ParkedConnections {
     /// Free memory is returned to the system after this many connections have been parked.
     private static let releaseEvery = 256
 
-    /// A parked connection. It copies the fields of `Peer`, since live `Peer` objects would keep many heap pages from
-    /// being returned to the system.
+    /// A parked connection. A memory page can be returned to the system only if no object on it is still in use.
+    /// Keeping each connection's `Peer` object would hold on to many pages, so its fields are copied here instead.
     private struct Entry {
         let address: String
         let listener: String
@@ -112,8 +112,8 @@ final class ParkedConnections {
         forget(socket)
         var byte: UInt8 = 0
         let count = recv(socket, &byte, 1, CInt(MSG_PEEK))
-        // The socket was reported as readable. Close it on EOF or an error, but not on EAGAIN (no data yet). EAGAIN
-        // means that the report was meant for an earlier socket with the same descriptor number.
+        // Close the socket on EOF or an error. EAGAIN (no data) is not an error here: descriptor numbers are reused, so
+        // this wake-up may have been meant for an earlier socket that is now closed.
         guard count > 0 || count < 0 && errno == EAGAIN else {
             release(socket)
             return worker.core.connectionClosed(of: peer)

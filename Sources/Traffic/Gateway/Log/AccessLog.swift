@@ -56,7 +56,6 @@ final class AccessLogWriter: Sendable {
         if number == 1 { queue.asyncAfter(deadline: .now() + Self.batchTime) { self.writeBatch() } }
     }
 
-    /// Waits until all lines are written, but no longer than `limit`.
     func flush(within limit: TimeAmount, on loop: any EventLoop) async {
         let written = Locked<EventLoopPromise<Void>?>(loop.makePromise())
         let future = written.withLock { $0?.futureResult }

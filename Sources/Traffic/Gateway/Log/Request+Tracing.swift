@@ -13,11 +13,10 @@ extension Request {
         return NewTrace(under: caller, using: &worker.random)
     }
 
-    /// Ends the request's span, and returns it if it is recorded.
     func endSpan(took: TimeAmount) -> TraceContext? {
         guard TelemetryRecorder.isOn, let forwarding, var span = (exchange?.newTrace ?? makeSpan())?.context,
-            // A span is kept if it is sampled, failed or slow. A stream is long-lived and would count as slow, so
-            // record it only if it is sampled or has failed.
+            // A span that is not sampled is still recorded if it failed or was slow. A stream stays open for long, so
+            // it would always look slow. So record a stream only if it is sampled or has failed.
             !isStream || span.isSampled || callStatus >= 500
         else { return nil }
         span.origin = worker.core.origin

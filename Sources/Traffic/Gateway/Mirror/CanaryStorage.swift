@@ -73,9 +73,9 @@ final class CanaryStorage: Sendable {
                 if own.supersedes(stored) { try await write(JSONCoding.encode(own)) }
             } catch {
                 failure = "\(canary.id): \(error)"
-                // The stored state may say that the canary was stopped. So a failed read clears `isRead`, and a canary
-                // that is not loaded yet stays without traffic. "Permission denied" does not count as a failed read: a
-                // gateway without access to the store cannot have saved any state there.
+                // A canary gets no traffic until its stored state has been read, because that state may say that it was
+                // stopped. So record a failed read in `isRead`. "Permission denied" is an exception: a gateway without
+                // access to the store cannot have saved any state there.
                 if !hasRead, (error as? CoordinationError)?.code.rawValue != "permission denied" { isRead = false }
             }
         }

@@ -47,8 +47,8 @@ final class MirrorFilter: RequestFilter {
 private final class MirroredExchange: ExchangeObserver {
     private let filter: MirrorFilter
     private let request: Request
-    /// The request's head at the time this filter ran, and the client's original head (nil if nothing had edited it).
-    /// The copy is sent later, when other filters may have added credentials that only the real destination may see.
+    /// The request's head, saved when this filter runs. Later filters may add credentials for the real destination, and
+    /// the mirror must not see those. `received` is the head before any filter edited it, or nil if none did.
     private let heads: (current: RequestHead, received: RequestHead?)
     private let title: String
     private var body: ByteBuffer? = ByteBuffer()
@@ -103,7 +103,8 @@ private final class MirroredExchange: ExchangeObserver {
         var sample = mirrored.sample
         sample.difference = mirrored.difference(from: real, by: filter.record.rule.body).map { "\(title): \($0)" }
         filter.record.record(real: real.sample, mirrored: sample)
-        // The canary compares failure rates separately, so do not also report a failed response to it as a difference.
+        // A canary checks both the failure rate and the differences between responses. A failed response already counts
+        // as a failure, so do not count it as a difference too.
         if sample.isFailure || real.sample.isFailure { sample.difference = nil }
         filter.canary?.record(sample, at: filter.now(), core: request.worker.core)
     }

@@ -16,7 +16,7 @@ struct RecordedResponse {
     var isBroken = false
     /// Whether the client disconnected before the response ended.
     var isAbandoned = false
-    /// Whether the service rejected the request because it is a mirrored copy of a write.
+    /// Whether the mirror declined to carry out a copied write, for example because it shares data with production.
     var isRejectedCopy = false
 
     var sample: ResponseSample {

@@ -30,8 +30,10 @@ final class PartitionPools {
         return map != nil
     }
 
-    /// Returns the pool of the request's partition, or nil while no instance owns that partition. Without a `source`,
-    /// all requests go to partition 1. A request in which `source` finds no key goes to any partition.
+    /// Returns the pool of the request's partition, or nil while no instance owns that partition.
+    ///
+    /// - Parameter source: where to find the request's partition key. If `source` is nil, partition 1 is used. If the
+    ///   request has no key, any partition is used.
     func pool(for request: Request, by source: PartitionKeySource?) -> UpstreamPool? {
         guard let source else { return map?.owners[1] == nil ? nil : pools[1] }
         guard let key = source.key(of: request) else { return anyPool() }

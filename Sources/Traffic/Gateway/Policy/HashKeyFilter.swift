@@ -1,7 +1,6 @@
 import ApusPrimitives
 import ApusTraffic
 
-/// Finds the key by which consistent hashing chooses an instance.
 struct HashKeyFilter: RequestFilter {
     let key: UpstreamCluster.HashKey
 

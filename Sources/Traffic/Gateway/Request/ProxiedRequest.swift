@@ -10,7 +10,6 @@ final class Request {
     let peer: Peer
     let started: NIODeadline
     let isHTTP2: Bool
-    /// The head, with all edits so far.
     var head = RequestHead()
     /// The head as it was received; nil until `head` is edited.
     var received: RequestHead?
@@ -22,11 +21,11 @@ final class Request {
     var forwarded: ForwardedClient?
     /// The request ID. It is generated when a configured header value first refers to it.
     var id: String?
-    /// The access filters of other routes, which run before the filters of the request's own route. They are needed if
-    /// a service could interpret the request as matching those routes, for example because its path is ambiguous.
+    /// The access filters of other routes, which run before this route's own filters. The gateway and the service may
+    /// read an ambiguous path differently. So the request must pass the checks of the other routes that it could match.
     var otherGuards: [any RequestFilter] = []
-    /// Builds a header that tells the service which paths the gateway hides or protects; nil in a sidecar. The service
-    /// needs it to check calls that reach a method without using its REST path, for example over gRPC.
+    /// Builds a header that lists the paths that the gateway hides or protects; nil in a sidecar. A gRPC call does not
+    /// use its method's REST path, so it would bypass the rules for that path. The service checks it against this list.
     var exposure: RouteExposure?
     /// The OAuth scopes of the token or API key with which the request was authenticated.
     var scopes: [String] = []
@@ -34,7 +33,6 @@ final class Request {
     var user: String?
     /// Whether an external authorization service was asked about the request, whatever its response.
     var isAuthorizedExternally: Bool = false
-    /// The key for consistent hashing.
     var routingKey: Bytes?
     /// Extra time for filters beyond `worker.timeouts.stall`, such as for an injected delay or external authorization.
     var injectedDelay = TimeAmount.zero
@@ -47,10 +45,10 @@ final class Request {
     var downstream: (any Downstream)?
     var exchange: Exchange?
     var observers: [any ExchangeObserver] = []
-    /// The number of observers at the end of `observers` that must be skipped for the rest of the response.
+    /// The number of `observers`, counted from the end, that no longer see the response.
     ///
-    /// A response passes through `observers` from last to first. If one replaces the response, only those before it in
-    /// the array see the replacement. In a tunnel, all observers are skipped.
+    /// A response passes through `observers` from last to first. When one replaces the response, the replacement goes
+    /// only to the observers that are still to come. In a tunnel, no observer sees the data.
     var passedObservers = 0
     var replacement: LocalReply?
     /// The status of the response; 0 until the response has begun.
@@ -59,7 +57,8 @@ final class Request {
     var grpcStatus: Int?
     var hasResponseBody = false
     var responseBytes = 0
-    /// Whether to close the connection after the response, so that the rest of this request is not read as a new one.
+    /// Whether to close the connection after the response. A rejected or timed-out request may have unread bytes, which
+    /// would otherwise be parsed as the next request.
     var endsConnection = false
 
     var nextFilter = 0

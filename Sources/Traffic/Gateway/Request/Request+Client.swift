@@ -16,7 +16,6 @@ extension Request {
         return String(HostPort.split(authority[...]).host) + (port == defaultPort ? "" : ":\(port)")
     }
 
-    /// The port that the client connected to.
     var serverPort: Int {
         guard forwarded != nil else {
             return peer.proxied.map { Int($0.destinationPort) } ?? peer.localSocket?.port ?? peer.port

@@ -38,9 +38,9 @@ extension Request {
             authority: authority ?? "", isRead: isRead,
             checksHost: checksHost && !peer.isTLS && peer.loopbackPort != nil, header: header)
         guard let rejection else { return nil }
-        // A request looks cross-site if its `Origin` does not match its `Host`. A proxy that rewrites `Host` causes
-        // such a mismatch too, so allow requests that a trusted proxy forwarded. A page on another site cannot pose as
-        // a proxy, because browsers let it send `X-Forwarded-*` headers only after a successful CORS preflight.
+        // A proxy that rewrites `Host` makes it differ from `Origin`, so a legitimate request looks cross-site. Allow
+        // such a request if a trusted proxy forwarded it. A malicious page cannot pose as that proxy: it would have to
+        // send `X-Forwarded-*` headers, and browsers allow those only after a successful CORS preflight.
         if rejection == .crossSite, forwarding != nil, isFromTrustedProxy, forwarded != nil { return nil }
         if rejection == .crossSite, let cors = forwarding?.cors,
             head.withValue(of: "origin", { $0.map(cors.allows) }) == true

@@ -2,7 +2,6 @@ import ApusHTTP
 import NIOCore
 
 extension Request {
-    /// Sends a complete response that the gateway has generated itself.
     func respond(_ response: LocalReply) {
         guard downstream != nil else { return }
         let response = isGRPC ? response.forGRPC : response

@@ -63,9 +63,9 @@ extension RouteTable {
                 paths($0)
             }
         }
-        // `isUnrouted` means that some reading of the request matches no route, which normally rejects the request. One
-        // reading strips `;parameters`, as some servers do. That would block a rule for `/a;v=1` unless `/a` had a
-        // route too. So make an exception if the rule's own path contains `;`.
+        // Some servers strip `;parameters`, and so read `/a;v=1` as `/a`. If `/a` has no route, `isUnrouted` is now set
+        // and the request would be rejected. Allow it if the matched rule has a `;` in its own path. Otherwise a rule
+        // for `/a;v=1` could never be used without a route for `/a`.
         if isUnrouted, own.match.path.bytes.contains(UInt8(ascii: ";")), overrides.isEmpty { isUnrouted = false }
         guard !isUnrouted, !others.contains(where: { guards[$0].rejectsAll }) else {
             return .reply(.forbiddenReading, route: own.route)
@@ -73,9 +73,8 @@ extension RouteTable {
         return others.isEmpty ? resolution : .ambiguous(rule: index, routes: others)
     }
 
-    /// Returns the protected rules that match the path after the rule `own` has rewritten it. A rewrite must not let a
-    /// client bypass their access checks. Only rules for the same service that have no rewrite themselves count. Rules
-    /// that match `/` or the rewrite's configured target are left out, since that access is intended.
+    /// Returns the protected rules whose access checks a client could bypass through the path rewrite of `own`. For
+    /// example, `own` may rewrite `/public/admin` to `/admin`, which another rule protects.
     private func rulesReached(byRewriting head: RequestHead, _ view: RequestView, of own: RuleTable.Rule) -> [Int] {
         guard let guardedRules, case let rewrites = traffic[own.route].pathRewrites, !rewrites.isEmpty else {
             return []
@@ -91,8 +90,10 @@ extension RouteTable {
         return paths.compactMap { path in
             guard case .rule(let index) = view.withPath(path, guardedRules.match) else { return nil }
             let (other, route) = (rules.rules[index].match.path, traffic[rules.rules[index].route])
+            // Skip a rule that matches `/` or the rewrite's configured target (`named`). That access is intended.
             let isGeneral = named.withUnsafeBytes(other.matches) || Array("/".utf8).withUnsafeBytes(other.matches)
             let isSameService = route.clusters.contains(where: traffic[own.route].clusters.contains)
+            // Only a rule that sends this path unchanged to the same service protects the same resource.
             return !isGeneral && route.pathRewrite == nil && isSameService ? index : nil
         }
     }

@@ -22,8 +22,8 @@ final class RouteTable: Sendable {
     let hidden: HiddenPaths
     /// The access checks of each route, indexed like `traffic`.
     let guards: [RouteGuard]
-    /// A case-insensitive copy of `rules`, to find the restricted routes that a request could reach by changing the
-    /// case of its path, such as `/ADMIN` for `/admin`. It is nil if no route restricts access.
+    /// A case-insensitive copy of `rules`; nil if no route restricts access. A service may treat `/ADMIN` as `/admin`.
+    /// This copy finds the restricted route for such a path, so that its access checks cannot be bypassed.
     let guardedRules: RuleTable?
     let traffic: [TrafficRoute]
     private let servesPages: Bool
@@ -44,8 +44,8 @@ final class RouteTable: Sendable {
         defaultCORS = settings.cors
     }
 
-    /// Returns what routes match on in place of `header` when the peer is not a trusted proxy. Such a peer could forge
-    /// proxy headers. So a route that tests `X-Forwarded-Proto`, for example, tests the connection's real scheme.
+    /// Returns the value that a route tests in place of `header` if the peer is not a trusted proxy. Such a peer could
+    /// forge proxy headers. For example, `X-Forwarded-Proto` is replaced by the connection's real scheme.
     private static func asForwarded(_ header: String) -> RequestCondition.Subject {
         switch FieldKind(header) {
         case .forwardedProto: .scheme
@@ -88,8 +88,8 @@ final class RouteTable: Sendable {
         }
     }
 
-    /// Returns the path to route by. This is usually the normalized path, such as `/a/b` for `/a//b`. If a rule of
-    /// higher precedence matches the path with its `//` or `%2F` kept, that spelling is returned instead.
+    /// Returns the path to route by. A path such as `/a//b` can be read as normalized (`/a/b`), or literally, with its
+    /// `//` or `%2F` kept. The spelling that matches the earliest rule wins. In a tie, the normalized one wins.
     func spelling(of path: RoutingPath, in view: RequestView) -> [UInt8] {
         guard path.isIrregular else { return path.bytes }
         func rank(_ spelling: [UInt8]) -> Int {
@@ -131,8 +131,8 @@ final class RouteTable: Sendable {
         }
     }
 
-    /// Responds to a CORS preflight, with the policy of the route that matches its `Access-Control-Request-Method`.
-    /// Returns nil if the request is not a preflight, or if the route forwards preflights.
+    /// Responds to a CORS preflight, in which a browser announces the method of its next request. The policy comes from
+    /// the route for that method. Returns nil if the request is not a preflight, or if the route forwards preflights.
     private func preflight(_ head: RequestHead, _ view: RequestView) -> Resolution? {
         head.withValue(of: "access-control-request-method") { method in
             guard let method else { return nil }

@@ -92,8 +92,8 @@ final class Router {
             return forward(request, by: rule, of: table, on: listener)
         case .rejected(let fault): throw fault
         case .reply(let response, let route):
-            // No route forwards this request. In a sidecar, the host's routes may all be for other ports. They do not
-            // apply then, so use `outbound`, which handles destinations that have no configured route.
+            // No route forwards this request. A sidecar may have routes for this host, but only for other ports. The
+            // destination then counts as not configured, and `outbound` handles such destinations.
             if let outbound, peer.role != nil,
                 !table.hasPort(of: request.head, isTLS: request.isSecure, to: peer.destination)
             {

@@ -7,9 +7,9 @@ final class ZoneFailover {
     private let cluster: UpstreamCluster?
     /// One `Forwarding` for each group of zones ("tier"), in order of preference. There is always at least one.
     private let tiers: [Forwarding]
-    /// The service's instances at the last `refresh`. `occupied`, the tiers that have instances, is recomputed only
-    /// when this list changes.
+    /// The service's instances at the last `refresh`.
     private var registered: [ServiceInstance]?
+    /// The tiers that have instances. It is recomputed only when `registered` changes.
     private var occupied: [Forwarding] = []
 
     init(_ cluster: UpstreamCluster?, forwarding: (UpstreamCluster?) -> Forwarding) {

@@ -75,7 +75,8 @@ extension ClientHandler {
     }
 }
 
-/// Opens the tunnel as soon as the client's identity is verified, since in some protocols the server speaks first.
+/// Opens the tunnel as soon as the TLS handshake has verified the client's identity. Otherwise the tunnel would open
+/// only with the client's first data, which never comes in a protocol where the server speaks first.
 private final class HandshakeWatch: ChannelInboundHandler {
     typealias InboundIn = NIOAny
 

@@ -41,8 +41,8 @@ package enum InboundVerdict: Sendable {
 
 final class InboundFilter: RequestFilter {
     private let admit: @Sendable (InboundCall) -> InboundVerdict
-    /// An empty box for the result of an asynchronous (`.later`) check. Most calls are decided immediately and never
-    /// write to it, so they share it to save an allocation. A `.later` call keeps the box, and a new one is made.
+    /// The empty storage that each call gets as its `InboundCall.verdict`. Only an asynchronous (`.later`) check writes
+    /// to it. To save an allocation, calls share it until such a check takes it. It is then replaced.
     private var spare: Locked<MeshVerdict?> = Locked(nil)
 
     init(admit: @escaping @Sendable (InboundCall) -> InboundVerdict) { self.admit = admit }
@@ -70,7 +70,7 @@ final class InboundFilter: RequestFilter {
             return .pass
         case .deny(let problem):
             var response = LocalReply(problem)
-            // Repeat the detail in the reason phrase, because a gRPC client sees no body.
+            // A gRPC client gets no response body, only a `grpc-message` made from `reason`. So add the detail there.
             if request.isGRPC, let detail = problem.detail {
                 response.reason += ": " + detail.filter { $0.isASCII && $0 >= " " && $0 <= "~" && $0 != "%" }
             }

@@ -34,7 +34,6 @@ package struct SidecarHalf: Sendable {
     }
 }
 
-/// The purpose of a sidecar's listener.
 package enum SidecarRole: Hashable, Sendable {
     /// Accepts incoming HTTP requests for the local service, over mutual TLS or plaintext.
     case inbound

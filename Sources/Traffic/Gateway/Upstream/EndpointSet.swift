@@ -6,7 +6,6 @@ import NIOCore
 
 /// The endpoints of one service on one event loop, and the `EndpointTable` that balances between them.
 final class EndpointSet {
-    /// The maximum age of the cached list of instances.
     static let maxAge = TimeAmount.milliseconds(20)
 
     /// A lease on one instance for one request. Release it with `finish`.

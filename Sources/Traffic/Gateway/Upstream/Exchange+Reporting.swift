@@ -5,8 +5,8 @@ import ApusTraffic
 import Logging
 
 extension Exchange {
-    /// Returns the error response for a failure. The usual status is replaced with 500 if the service does not exist,
-    /// and with the route's `statusAfterReset` if the connection was lost.
+    /// Returns the error response for a failure. The status normally depends only on `failure`, with two exceptions. A
+    /// route to a nonexistent service gives 500, and a lost connection gives the route's `statusAfterReset`.
     func problem(for failure: ExchangeState.Failure, budgetError: ResilienceError?) -> Problem {
         let problem = Problem(failure, budgetError: budgetError)
         if failure == .unavailable, forwarding.isUndefined, pool.set.endpoints.allSatisfy({ $0.address == nil }) {

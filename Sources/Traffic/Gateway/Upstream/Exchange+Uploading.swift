@@ -2,9 +2,10 @@ import ApusHTTP
 import ApusTraffic
 import NIOCore
 
-// During an upload, only the side that the gateway is waiting for can time out: the client after `bodyTimeout`, or the
-// instance after the route's timeouts. Progress restarts these timeouts, so they do not limit the upload's total time.
-// If the client asked for a shorter timeout than the route's, that timeout is never restarted.
+// An upload can stall because the client stops sending, or because the instance stops reading. Only the side that
+// causes the stall times out: the client after `bodyTimeout`, the instance after the route's timeouts.
+// Progress restarts these timeouts, so an upload may take any time in total. The exception is a client that asked for a
+// shorter timeout than the route's. That timeout is never restarted.
 extension Exchange {
     private var isUploading: Bool { bodyDue != .distantFuture }
 
@@ -24,9 +25,10 @@ extension Exchange {
         restartInstanceTimeouts(at: now)
     }
 
-    /// Restarts the timeout of the side that is not to blame for a stalled upload. If the instance is not reading
-    /// (`holdsRequest`), the client cannot send, so the client's timeout restarts. Otherwise the instance's timeouts
-    /// restart. Returns true if an upload is in progress and no deadline is now overdue.
+    /// Keeps one side of an upload from timing out while it waits for the other. If the instance is not reading
+    /// (`holdsRequest`), the client has to wait, so its timeout restarts. Otherwise the instance's timeouts restart.
+    ///
+    /// - Returns: true if an upload is in progress and no deadline is overdue any more.
     func excusesWaitingSide(at now: NIODeadline) -> Bool {
         guard isUploading else { return false }
         if holdsRequest { bodyDue = now + forwarding.limits.body } else { restartInstanceTimeouts(at: now) }

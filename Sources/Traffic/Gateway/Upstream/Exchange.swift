@@ -11,8 +11,8 @@ final class Exchange {
     let forwarding: Forwarding
     let pool: UpstreamPool
     private(set) var usesHTTP2: Bool
-    /// The gateway's trace span, shared by all attempts. It is nil if the client sent its own trace (`traceparent`)
-    /// while telemetry is off, because the gateway then only passes that trace on.
+    /// The gateway's trace span, shared by all attempts. With telemetry off, a request that already has a `traceparent`
+    /// header gets no span. The gateway just forwards that header.
     let newTrace: NewTrace?
     /// Whether the route's timeout applies. If false, the client asked for a shorter timeout, whose expiry does not
     /// count as a failure of the instance.
@@ -78,7 +78,8 @@ final class Exchange {
 
     // MARK: The request
 
-    /// Whether reading the client's body must pause, because the instance or the `replay` buffer cannot take more.
+    /// Whether to stop reading the request body from the client. With a connection, that depends on whether the
+    /// instance keeps up. While connecting, the body is buffered in `replay`, so reading stops when that is full.
     var holdsRequest: Bool {
         if let upstream { return !upstream.isWritable }
         return state.phase == .connecting && replay?.readableBytes ?? 0 >= worker.settings.maxReplayBytes
@@ -100,7 +101,8 @@ final class Exchange {
     }
 
     private func facts(at now: NIODeadline) -> ForwardedFacts {
-        // Services are told the `timeLeft` in a header. A gRPC call needs none, as it has the client's `grpc-timeout`.
+        // With `hasDeadline`, the gateway tells the service in the `apus-timeout-ms` header how much time is left.
+        // A gRPC call does not need that header, because the client's own `grpc-timeout` covers the whole call.
         let hasDeadline = !request.isGRPC && (!deadlineIsOurs || forwarding.timeout != nil && !isLongUpload)
         return ForwardedFacts(
             clientAddress: request.peer.address, via: worker.settings.via, trustsForwarded: request.trustsForwarded,
@@ -169,8 +171,8 @@ final class Exchange {
         replay = nil
         (bodyDue, attemptDue) = (.distantFuture, .distantFuture)
         let isStream = head.status == 101 || request.isStream
-        // The head has arrived, so from now on `timeout` limits the pauses in the response body. On a TCP route,
-        // `timeout` is already an idle timeout, so it stays the same.
+        // So far, `timeout` has limited the wait for the response head. From now on it limits each pause in the body.
+        // A TCP route has no real head, and keeps the idle timeout that it started with.
         let limit = request.peer.isTCP ? timeout : isStream ? forwarding.limits.streamIdle : forwarding.limits.stall
         expectProgress(within: limit, at: now)
         if !request.responseBegan(head, isOwn: false), head.body != .none { responseEnded(nil, keep: nil) }

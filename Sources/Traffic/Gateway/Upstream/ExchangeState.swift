@@ -11,7 +11,6 @@ struct ExchangeState: Hashable {
         case finished
     }
 
-    /// How a connection to an instance failed.
     enum Loss: Hashable, CaseIterable {
         /// The connection was never established, so the instance has received nothing.
         case notConnected
@@ -126,8 +125,8 @@ struct ExchangeState: Hashable {
             phase = .finished
             return .truncate
         case (.connecting, _):
-            // If `isReconnecting`, the instance closed a pooled connection, and now the new one has failed too. That
-            // used two attempts on one unreachable instance, so give one back. A free resend has done so already.
+            // If `isReconnecting`, one unreachable instance has cost two attempts: one on a pooled connection, and one
+            // to reconnect. Count them as one. With `resendsForFree`, the extra attempt was already subtracted.
             if isReconnecting, !resendsForFree, attempts > 1 { attempts -= 1 }
             isReconnecting = false
             guard attempts < maxAttempts, retriesConnects else { return noInstanceAvailable() }
@@ -201,7 +200,6 @@ struct ExchangeState: Hashable {
         }
     }
 
-    /// Handles a response that has begun and then made no progress for too long.
     mutating func stalled() -> Verdict {
         guard phase == .responding else { return .ignore }
         phase = .finished

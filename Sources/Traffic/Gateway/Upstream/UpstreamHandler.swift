@@ -264,8 +264,8 @@ final class UpstreamHandler: ChannelDuplexHandler, UpstreamLink, BatchWriter, Ba
     }
 
     private func endResponse() {
-        // Reuse the connection only if it is in a known state: no bytes follow the response, no protocol upgrade was
-        // offered, no request bytes are backed up, and the response did not need repair.
+        // The connection is reused only if the request and the response clearly ended (`isClean`). Leftover bytes in
+        // either direction make that doubtful. So does an offered protocol upgrade, or a malformed response.
         let isClean = inbound.readableBytes == 0 && head.keepAlive && !offersUpgrade && isWritable && !repair.wasNeeded
         inbound = ByteBuffer()
         head.reset()

@@ -65,8 +65,10 @@ extension UpstreamPool {
         }
     }
 
-    /// Polls until the endpoint's host name is resolved, and then connects to its first address. A DNS lookup cannot be
-    /// cancelled. If it reported its result by a callback, that could arrive after the event loop has shut down.
+    /// Waits until the endpoint's host name is resolved, and then connects to its first address.
+    ///
+    /// A DNS lookup cannot be cancelled, so it may outlive the event loop. A callback would then have no loop to run
+    /// on. That is why this method polls for the result.
     private func dial(
         _ endpoint: Endpoint, afterLookupUntil deadline: NIODeadline, offersHTTP2: Bool,
         done: @escaping ((any Channel)?) -> Void

@@ -20,7 +20,6 @@ final class UpstreamPool {
     var users = 0
     /// Whether the newest configuration uses this pool. `users` can stay above 0 longer, until older requests finish.
     var isRouted: Bool = false
-    /// The reason why the latest connection attempt failed, for the log.
     var connectError: String?
     var requests = 0
     var retries = 0
@@ -33,8 +32,8 @@ final class UpstreamPool {
     convenience init(_ plan: UpstreamCluster, worker: Worker, seed: UInt64) {
         self.init(plan, worker: worker, seed: seed, partitions: PartitionPools(plan, worker: worker)) {
             [registered = worker.core.instances] _ in
-            // An instance that owns a partition belongs in that partition's pool, so leave it out of this one.
-            // `partitions` is refreshed only periodically, so this pool may still be in use when an owner registers.
+            // This pool is for a service without partitions. When an instance registers with a partition, the gateway
+            // takes a moment to switch to the per-partition pools. Keep such an instance out of this pool meanwhile.
             plan.instances { registered($0).filter { $0.partition == nil } }
         }
     }
@@ -71,15 +70,14 @@ final class UpstreamPool {
         if !exchange.needsNewConnection, let kept = endpoint.takeIdle(notIdleSince: now - age) {
             return exchange.attach(kept, kept: true, at: now)
         }
-        // At the connection limit, close an idle connection to make room. No request in `pending` is waiting for that
-        // connection: a waiting request would have taken it as soon as it became idle.
+        // At the connection limit, close an idle connection to make room for a new one. This does not jump the queue,
+        // because the requests in `pending` are served as soon as any connection becomes idle.
         if !hasRoom { set.endpoints.first { $0.hasIdle }?.closeOldest() }
         if hasRoom { return connect(exchange, to: endpoint) }
         guard pending.count < plan.limits.maxPendingRequests ?? Self.maxPending else { return exchange.overflowed() }
         pending.append(exchange)
     }
 
-    /// Removes an exchange that ended while it waited for a connection.
     func forget(_ exchange: Exchange) {
         pending.removeAll { $0 === exchange }
         exchange.endpoint?.awaitingHTTP2?.removeAll { $0 === exchange }

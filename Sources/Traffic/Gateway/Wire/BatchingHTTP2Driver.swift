@@ -16,7 +16,8 @@ class BatchingHTTP2Driver: HTTP2Driver, BatchWriter {
     final func willSend() {
         guard !hasBatch else { return }
         hasBatch = true
-        // Update the clock of `http2` first, so that its stalled-output timeout does not start from a stale time.
+        // `http2` reads no clock, and only knows the time of its last `tick`. Update that time now. Otherwise the new
+        // output would seem to have waited since then, and the timeout for unread output could fire early.
         http2.tick(now: TimeSource.continuous.now())
         batch.add(self)
     }

@@ -2,8 +2,8 @@ import NIOCore
 import NIOSSL
 
 extension Channel {
-    /// Closes the socket without sending TLS's `close_notify`. That alert would tell the peer that the data is
-    /// complete, and the close would have to wait for the peer's reply.
+    /// Closes the socket immediately, without TLS's `close_notify` alert. A normal TLS close sends that alert and waits
+    /// for a reply. The alert also tells the peer that the data is complete, which is wrong after a failure.
     func closeBelowTLS() {
         let tls = try? pipeline.syncOperations.context(handlerType: NIOSSLHandler.self)
         if let tls { tls.close(promise: nil) } else { close(promise: nil) }
@@ -17,7 +17,8 @@ extension Channel {
 }
 
 extension ChannelHandlerContext {
-    /// Closes once all pending writes are done. If the input is already closed, a plain `close` would drop them.
+    /// Closes once all pending writes are done. Use it if the peer may have closed its sending side (a half-close). On
+    /// such a channel, a plain `close` would drop the unwritten bytes.
     func closeAfterWrites(mode: CloseMode) {
         afterWrites { self.close(mode: mode, promise: nil) }
     }

@@ -14,10 +14,11 @@ protocol BatchReader: AnyObject {
     var takesInput: Bool { get }
 }
 
-/// Collects a connection's short writes, and sends them straight to the socket once all ready sockets have been read.
+/// Collects a connection's short writes, and sends them to the socket with one system call.
 ///
-/// This wakes the peer once for many messages, and avoids NIO's write queue, which costs as much as parsing a request.
-/// Long writes, and bytes that the socket cannot take, still use that queue. Under load, a `ReadBatch` does the reads.
+/// The send happens after the event loop has read all ready sockets, so the peer wakes once for many messages. It
+/// bypasses NIO's write queue, which costs as much as parsing a request. Long writes, and bytes that the socket cannot
+/// take, still use that queue. On a busy event loop, reads bypass NIO too (see `ReadBatch`).
 final class DirectSocket: ChannelOutboundHandler, BatchWriter {
     typealias OutboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer
@@ -96,21 +97,21 @@ final class DirectSocket: ChannelOutboundHandler, BatchWriter {
         batch.reads?.add(self)
     }
 
-    /// Removes the socket from the `ReadBatch`. Call it before closing if a duplicate of the descriptor stays open,
-    /// because epoll keeps watching a socket until all of its descriptors are closed.
+    /// Stops the `ReadBatch` from watching the socket with epoll. Closing the descriptor normally does that. It does
+    /// not if a `dup` of the descriptor stays open, so in that case call this before closing.
     func leaveReadBatch() {
         if isInReadBatch { batch.reads?.unregister(self) }
     }
 
-    /// Whether the last `receive` filled its buffer.
     var mayHaveMoreInput: Bool { input.writableBytes == 0 }
 
     /// Reads the socket once, if the reader asks for input.
     ///
     /// - Returns: whether there is something to `deliver`.
     func receive() -> Bool {
-        // epoll can report the same descriptor number twice in one batch: once for this socket, and once for a closed
-        // socket that a duplicate keeps registered. Check `awaitsDelivery`, or a second read would overwrite `input`.
+        // `awaitsDelivery` stops a second read from overwriting `input`. That read can happen if this socket has reused
+        // the descriptor number of a closed one. If a `dup` of the old descriptor is still open, epoll still watches
+        // the old socket, and can report the same number twice.
         guard !awaitsDelivery, channel.isActive, reader?.takesInput == true else { return false }
         let size = mayHaveMoreInput ? min(2 * input.capacity, Self.inputBytes.upperBound) : input.capacity
         input.moveWriterIndex(to: 0)
@@ -151,7 +152,8 @@ final class DirectSocket: ChannelOutboundHandler, BatchWriter {
         if promise == nil, unwrapOutboundIn(data).withUnsafeReadableBytes(append) { return }
         mayBeQueued = true
         guard !waiting.isEmpty else { return context.write(data, promise: promise) }
-        // Write the waiting and the new bytes together, so that a re-entrant write cannot come between them.
+        // The `waiting` bytes must go out before `data`. Join them into one write. With two writes, the first could
+        // trigger a callback that writes again, and its bytes would end up between them.
         var joined = ByteBuffer(bytes: batch.bytes(in: waiting))
         joined.writeImmutableBuffer(unwrapOutboundIn(data))
         waiting = 0..<0
@@ -174,7 +176,6 @@ extension Output {
         append { HeadWriter.write(to: &$0, body) }
     }
 
-    /// Flushes, bypassing the pipeline if `writer` accepts the bytes.
     func flush(to context: ChannelHandlerContext, or writer: DirectSocket?) {
         var isTaken: Bool = false
         append { pending in

@@ -3,8 +3,8 @@ import ApusPrimitives
 
 /// The IDs of the span that the gateway creates for a request.
 ///
-/// With telemetry on, the IDs are sent to the service in `traceparent`. With telemetry off, they are not sent, but a
-/// request that arrives without `traceparent` still gets them. The trace ID links an error response to its log line.
+/// With telemetry on, the gateway sends these IDs to the service in `traceparent`. With telemetry off, it creates them
+/// only for requests that have no trace yet, so that an error response and its log line can share a trace ID.
 struct NewTrace {
     private let high, low, span: UInt64
     /// The parent span's ID; 0 for none.

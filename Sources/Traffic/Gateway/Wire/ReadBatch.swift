@@ -9,12 +9,12 @@
 
     /// Reads the sockets of a busy event loop through a separate epoll instance, before NIO's selector gets to them.
     ///
-    /// Reading through NIO costs about as much as all of the gateway's other work on a request. Making all system calls
-    /// first and handling the input afterwards also keeps the handlers' code in the CPU's caches. The sockets stay
-    /// registered with NIO's selector, which handles the remaining cases: the end of a stream, the rest of a long
+    /// Reading through NIO costs about as much as all of the gateway's other work on a request. This class avoids that
+    /// cost. It also reads all sockets before it handles any input, which keeps the handlers' code in the CPU's caches.
+    ///
+    /// The sockets stay registered with NIO's selector. It still handles the end of a stream, the rest of a long
     /// message, and input that a handler does not accept yet.
     final class ReadBatch {
-        /// The most sockets that one call of `read` serves.
         static let maxSockets: Int = 64
 
         let epoll: CInt
@@ -54,8 +54,8 @@
 
         /// Reads the sockets that have new input, without waiting, and passes that input to their pipelines.
         ///
-        /// - Returns: the number of sockets that had input, or 0 to make the caller stop calling `read`. It is also 0
-        ///   if a socket filled its buffer and may have more input. NIO's selector then runs and reads the rest.
+        /// - Returns: the number of sockets that had input. A socket that filled its buffer may have more input, so
+        ///   then the result is 0 instead. On 0, the caller stops calling `read`, and NIO's selector reads the rest.
         func read() -> Int {
             for index in 0..<max(0, Int(epoll_wait(epoll, events, CInt(Self.maxSockets), 0))) {
                 let descriptor = Int(apus_epoll_socket(events + index))

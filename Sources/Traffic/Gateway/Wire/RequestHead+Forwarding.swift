@@ -1,7 +1,6 @@
 import ApusHTTP
 import NIOCore
 
-/// The information that the gateway adds to a forwarded request.
 struct ForwardedFacts {
     var clientAddress: String
     var via: String
@@ -82,7 +81,6 @@ extension RequestHead {
         out.writeLine(facts.isHTTP2 ? "via: 2 " : isHTTP10 ? "via: 1.0 " : "via: 1.1 ", facts.via)
     }
 
-    /// Copies the fields that only a trusted proxy may send, except `X-Forwarded-For`.
     private func writeProxyFields(to out: inout HeadWriter, _ bytes: UnsafeRawBufferPointer) {
         for field in fields where field.kind == .forwarded && !bytes[field.name].isText("x-forwarded-for") {
             out.writeBytes(bytes[field.line])

@@ -26,7 +26,6 @@ extension RequestHead {
         wantsUpgrade = elements(of: .connection).contains { $0.lowercased() == "upgrade" } && !upgradeOffers.isEmpty
     }
 
-    /// Returns whether a 101 response switches only to protocols that were offered.
     func acceptsSwitch(by response: ResponseHead) -> Bool {
         let offers = upgradeOffers.map { $0.lowercased() }
         return wantsUpgrade && response.upgradeProtocols.allSatisfy { offers.contains($0.lowercased()) }

@@ -12,8 +12,8 @@ struct ResponseRepair {
     /// The number of bytes that `headLength` has already searched for the blank line that ends the current head.
     private var scanned: Int = 0
 
-    /// Whether the current head has a line that ends with LF instead of CR LF. The proxy calls `headLength` only after
-    /// it has found such a line, and only that call raises `scanned` above zero.
+    /// Whether the current head has a line that ends with LF instead of CR LF. The proxy uses its strict scanner until
+    /// it meets such a line, and then switches to `headLength`. So a nonzero `scanned` shows that it has met one.
     var hasBareLineFeed: Bool { scanned > 0 }
 
     /// Returns the length of the head in `input`, whose lines may end with LF or CR LF; nil if it is incomplete.
@@ -47,8 +47,8 @@ struct ResponseRepair {
         return out
     }
 
-    /// Recovers the chunked decoder `body` after it has rejected a line that ends with LF alone, by feeding it CR LF.
-    /// Returns whether the recovery succeeded.
+    /// Repairs a line of a chunked body that ends with LF instead of CR LF. Call it after the decoder `body` has
+    /// thrown. If the rejected byte was LF, it feeds the decoder CR LF instead. Returns whether decoding can continue.
     mutating func endChunkLine(of body: inout BodyDecoder, after input: ByteBuffer) -> Bool {
         var consumed = input
         consumed.moveReaderIndex(to: input.readerIndex - 1)

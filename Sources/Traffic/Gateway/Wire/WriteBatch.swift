@@ -10,10 +10,10 @@ final class WriteBatch {
     /// The buffer's size, shared by all `DirectSocket`s. Bytes that do not fit are written through NIO's channels.
     static let capacity: Int = 256 << 10
 
-    /// The number of waiting writers from which the event loop counts as busy. On a busy loop, the batch also reads
-    /// the sockets itself after writing, because that is cheaper than reading through NIO.
+    /// The event loop counts as busy if at least this many writers are waiting. The batch then alternates between
+    /// writing and reading the sockets itself, which is cheaper than reading through NIO.
     static let busyWriters: Int = 4
-    /// The number of reads after which the batch's task yields, so that the event loop can serve timers and sockets.
+    /// The number of reads after which a busy batch stops, so that the event loop can serve timers and other sockets.
     static let maxReads: Int = 256
 
     let reads: ReadBatch? = ReadBatch()
@@ -64,7 +64,8 @@ final class WriteBatch {
         write()
         var total = 0
         while isBusy, total < Self.maxReads, let count = reads?.read() {
-            // A `count` of 0 means "stop reading", not "nothing was read". So write before checking it.
+            // `read` returns 0 when NIO should take over the reading. It may still have delivered input, which can
+            // produce output. So write first, and only then leave the loop.
             write()
             guard count > 0 else { break }
             total += count

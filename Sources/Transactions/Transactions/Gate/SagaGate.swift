@@ -38,8 +38,10 @@ extension SagaCoordinator {
         }
     }
 
-    /// Advances `clock` to the time stored in the database of `connection`. A resharding moves sagas here from that
-    /// database. Their due times were set by its clock, so they would run late if this clock were behind.
+    /// Advances this coordinator's `clock` to the time stored in another database, which `connection` belongs to.
+    ///
+    /// A resharding moves sagas here from that database. Their due times were computed from that database's time. If
+    /// `clock` were behind it, those sagas would run late.
     package func followClock(of connection: any SQLConnection, tables: some Sequence<String>) throws {
         if tables.contains(SagaStore.clockTable) { try clock.synchronize(in: connection, isNeeded: false) }
     }

@@ -8,13 +8,14 @@ extension SagaStore {
         var skipped: [String: String?] = [:]
     }
 
-    /// The minimum wait for the next due saga during a resharding. The table then holds copies of another partition's
-    /// sagas, which cannot be claimed. Without a minimum, the coordinator would wake up for each copy that becomes due.
+    /// The minimum wait between searches for due sagas while sagas are being moved between partitions. The table then
+    /// holds copies that this coordinator must not run. It would otherwise wake up in vain for each copy that is due.
     static let movingIntervalMilliseconds: Int64 = 50
 
     var gate: (any SagaGate)? { gating.withLock { $0.gate } }
 
-    /// Returns the first `limit` due sagas that `gate` admits, however many rejected sagas are due before them.
+    /// Returns up to `limit` due sagas that this coordinator may run. `gate` rejects the sagas of other partitions.
+    /// Those may fill the front of the queue, so this method fetches more IDs until it has enough or none are left.
     ///
     /// - Parameter due: takes a count, and returns the IDs of at least that many due sagas (or of all), oldest first.
     func admit(_ limit: Int, by gate: any SagaGate, in connection: any SQLConnection, due: (Int) throws -> [String])

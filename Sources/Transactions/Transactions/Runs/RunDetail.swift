@@ -23,7 +23,6 @@ package struct RunDetail: Sendable, Codable {
     /// The error that made a saga start compensating, or made it stuck.
     package var cause: String?
     package var steps: [Step]
-    /// The number of earlier steps that `steps` leaves out.
     package var omittedSteps: Int = 0
     /// The past actions of operators, oldest first.
     package var interventions: [RunIntervention]

@@ -1,4 +1,3 @@
-/// Something that an operator can do to a run.
 package struct RunAction: Hashable, Sendable, Codable {
     package enum Kind: String, Sendable, Codable {
         case retry, resolve, signal, cancel
@@ -34,7 +33,8 @@ package struct RunRequest: Sendable, Codable {
     package let payload: String
     package let by: String
     package let reason: String
-    /// Whether to reject the request unless the run is still stuck. Bulk actions set it, as they may use a stale list.
+    /// Whether to reject the request if the run is no longer stuck. A bulk action first lists the stuck runs and then
+    /// acts on each. It sets this flag, because a run may have recovered in between.
     package var requiresStuck: Bool?
 
     package init(requestID: String, run: RunReference, action: RunAction, payload: String, by: String, reason: String) {
@@ -69,11 +69,11 @@ package struct RunRequest: Sendable, Codable {
     }
 }
 
-/// The record of an operator's action.
+/// The record of an operator's action on a run.
 ///
-/// It is stored in the signals table, which avoids a schema migration. Its name begins with `keyPrefix`, so no step
-/// mistakes it for a signal. Like any signal, the row is purged with its run, and moves with it to another partition.
-/// The instance that executes the run never overwrites the row.
+/// The database already has a table for the signals that are sent to runs. The record is stored there, which avoids a
+/// schema migration. Its name begins with `keyPrefix`, so no step mistakes it for a signal. Like a signal, it is purged
+/// or moved to another partition with its run, and the instance that executes the run never overwrites it.
 package struct RunIntervention: Hashable, Sendable, Codable {
     static let keyPrefix: String = "apus.intervention/"
     /// The maximum number of records for each run. Beyond it, the oldest is deleted.

@@ -14,8 +14,8 @@ extension SagaRecord {
         case .retry where phase == .stuck:
             try requireResumption()
         case .retry where isSkipped:
-            // A process could not run this saga, and marked it as skipped. Saving the record clears that mark, so all
-            // processes try the saga again. The retry is thus useful even if no step is waiting, so ignore that error.
+            // A process could not run this saga, and marked it as skipped. A retry clears that mark, so that all
+            // processes try again. That helps even if no step is waiting, in which case this call throws.
             try? retryWaitingSteps(.init(kind: .retried, by: request.by, reason: request.reason, at: request.at))
         case .retry:
             try retryWaitingSteps(.init(kind: .retried, by: request.by, reason: request.reason, at: request.at))
@@ -75,12 +75,13 @@ extension SagaRecord {
             }
         }
         for index in open where steps[index].phase == .running || steps[index].hasCompensation {
-            // `isUncertain` means that the step may have taken effect, so it will be compensated. Leave it false for a
-            // pending step that is missing from `plans`, because this program version has no code to compensate it.
+            // The step may already have taken effect, so set `isUncertain` to have it compensated. The exception is a
+            // pending step that this program version does not define in `plans`, and so could not compensate.
             steps[index].isUncertain = steps[index].phase != .pending || plans[steps[index].name] != nil
             steps[index].end(.failed, at: now)
-            // A saga that keeps crashing its process is stopped, and its step's error says so. That error is needed
-            // later to reset the crash count. So if the saga was not executing, do not overwrite an existing error.
+            // A saga that keeps crashing its process becomes stuck, and its step's error says so. When the saga next
+            // runs, that error makes the coordinator reset its count of crashes. So keep an existing error if the saga
+            // was stuck or skipped (`mayBeInFlight` is false).
             if mayBeInFlight || steps[index].error == nil { steps[index].error = Self.cancellation }
         }
         phase = .compensating
@@ -99,7 +100,8 @@ extension SagaRecord {
 }
 
 extension SagaMachine.Plan {
-    /// Whether starting this step rules out cancelling the saga, because the step is retried forever and has no undo.
+    /// Whether the saga can no longer be cancelled once it reaches this step. That is true of the confirm in a
+    /// try-confirm-cancel, and of an ordinary step that has no compensation and is retried forever.
     var isPointOfNoReturn: Bool {
         role == .confirm || role == nil && !hasCompensation && retry.maxAttempts == .max && deadline == nil
     }
@@ -138,7 +140,7 @@ extension RunDetail.Step {
             name: step.name, role: step.role?.rawValue, status: status, attempts: step.attempts,
             compensationAttempts: step.compensationAttempts, startedAt: step.startedAt,
             endedAt: status.isUnfinished ? nil : step.endedAt,
-            // A step that awaits a signal has a `retryAt` even if it can wait forever. Do not show that as a due time.
+            // A wait for a signal sets `retryAt` even without a timeout. That is not a real due time, so hide it.
             dueAt: step.awaitsSignal ? nil : step.retryAt,
             error: [.running, .waiting].contains(status) ? nil : step.error, failedAttempts: step.failedAttempts ?? [])
     }

@@ -2,9 +2,9 @@ import ApusSQL
 
 /// Stores notes for operators on a workflow run: its failed attempts, and the operators' actions. Replay ignores them.
 ///
-/// Notes share the table `apus_workflow_signals` with real signals, and are told apart by their empty name. A signal's
-/// `taken_at_ms` is the time when the run consumed it. A note sets it to the far future. That way the note is neither
-/// counted as a waiting signal nor purged as an old one. It is purged together with the run.
+/// A note is stored like a signal, as a row of `apus_workflow_signals`, but with an empty name. Its `taken_at_ms`
+/// column, which says when a signal was consumed, is set to the far future. So a note does not look like a waiting
+/// signal, and the purge of old signals skips it. It is purged together with the run.
 extension WorkflowRow {
     private static let attemptsPrefix: String = "apus.attempts/"
 

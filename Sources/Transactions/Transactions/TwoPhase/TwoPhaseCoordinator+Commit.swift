@@ -122,9 +122,9 @@ extension TwoPhaseCoordinator {
                 if let isLive = try? await self.log.commit(decisions, in: run) {
                     if isLive { return true }
                     self.giveUp(run)
-                    // The log rejects writes from this run, because it was evicted. The first write may still have
-                    // succeeded, so look for the decision. If it is missing, the outcome is unknown: recovery may have
-                    // committed the branches already and then deleted the decision.
+                    // This coordinator was evicted, so the log rejects its writes. An earlier attempt may have stored
+                    // the decision before that, so look it up. A missing decision does not prove a failure, because
+                    // recovery deletes a decision once its branches have committed.
                     return try await !self.log.view(of: decisions.map(\.branch)).decided.isEmpty
                 }
                 try await self.time.sleep(for: Self.decisionRetryInterval)

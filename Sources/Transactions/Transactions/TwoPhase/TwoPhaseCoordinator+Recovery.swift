@@ -30,7 +30,8 @@ extension TwoPhaseCoordinator {
     /// - Returns: the `status` after the search.
     @discardableResult
     public func recover() async -> [TwoPhaseStatus] {
-        // `monitor` reports a mistake if the program never calls `run`. Calling this method instead is also valid.
+        // A health check fails if the program never starts this coordinator. A program may call `recover` itself
+        // instead of `run`, so count this call as a start.
         monitor.markStarted()
         await withDiscardingTaskGroup { group in
             for participant in participants { group.addTask { await self.recover(participant) } }
@@ -100,18 +101,19 @@ extension TwoPhaseCoordinator {
             suspect((try? decided.get()) ?? [], in: participant)
             throw error
         }
-        // `active` holds the transactions that this coordinator is still running. Any other prepared branch is in
-        // doubt. Read `active` after listing the branches, or a transaction that began in between would look abandoned.
+        // A prepared branch is in doubt unless its transaction is `active`, that is, still running in this process.
+        // Read `active` only now, after listing the branches. An earlier copy would lack the transactions that have
+        // begun since, and their branches would look abandoned.
         let (own, active) = state.withLock { ($0.run, $0.active) }
         let now = time.now()
         var doubtful: [(name: String, run: TwoPhaseRun)] = []
-        // `watched` branches are shown in `status`, but are not recovered. The first kind was prepared in a different
-        // database (`identity`) that had this participant's name.
+        // Recovery must leave the `watched` branches alone, and only reports them in `status`. Start with those that
+        // were prepared in a different database under this participant's name.
         var watched = ((try? decided.get()) ?? []).filter { $0.identity != found.identity }.map(\.branch)
         for name in found.branches {
             guard let id = TwoPhaseID(branch: name, besides: run) else { continue }
             if let began = active[id] {
-                // The second kind of `watched` branch is still in use, but has exceeded the timeout.
+                // The transaction is still running and will end this branch itself. Report the branch if it is overdue.
                 if now - began > settings.timeout { watched.append(name) }
             } else {
                 doubtful.append((name, id.run))

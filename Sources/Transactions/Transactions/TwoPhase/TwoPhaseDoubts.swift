@@ -43,8 +43,8 @@ struct TwoPhaseDoubts {
     /// running in the local coordinator when `view` was read from the log.
     ///
     /// - Parameters:
-    ///   - run: identifies the coordinator that created the branch.
-    ///   - isOwn: whether that is the local coordinator. If so, the transaction is over, and its decision is final.
+    ///   - run: the registration of the coordinator that created the branch.
+    ///   - isOwn: whether the local coordinator still has that registration. If so, no further decision can arrive.
     mutating func step(
         for branch: String, of run: Int64, isOwn: Bool, view: TwoPhaseLog.View, takeOverAfter: Duration,
         at now: MonotonicTime

@@ -91,8 +91,9 @@ struct TwoPhaseLog: Sendable {
         }
     }
 
-    /// Returns up to `batch` decisions for the database `name` with this `identity`, followed by up to `batch` for a
-    /// different database that had the same name. Recovery reports the second group and never deletes it.
+    /// Returns the decisions for the database `name`: up to `batch` with this `identity`, then up to `batch` others.
+    /// The others were made when `name` referred to a different database. Recovery cannot finish their branches, so it
+    /// only reports them, and never deletes them.
     func decisions(in name: String, identity: String?) async throws -> [Decision] {
         try await database.read { connection in
             let (named, identity): (SQLQuery, String) = (

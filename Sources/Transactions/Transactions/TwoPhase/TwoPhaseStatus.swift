@@ -8,7 +8,7 @@ public struct TwoPhaseStatus: Hashable, Sendable {
     }
 
     /// A prepared transaction, which holds its locks until it is committed or rolled back. While its database is
-    /// unavailable, recovery cannot check on it, so it stays listed even if it has already ended.
+    /// unavailable, the status cannot be refreshed. It may then still list a branch that has already ended.
     public struct Branch: Hashable, Sendable {
         /// The transaction's `gid` in PostgreSQL's `pg_prepared_xacts`.
         public let name: String

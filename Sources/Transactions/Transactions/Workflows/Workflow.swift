@@ -47,8 +47,9 @@ public struct WorkflowSignal<Payload: Codable & Sendable>: Sendable {
 
 /// A handle to a workflow run that another run has started.
 public struct WorkflowChild<Output: Sendable>: Sendable {
-    /// The child's run ID: `<parent>/<createdAt>/<generation>/<workflow>/<n>` for the parent's nth child of this
-    /// workflow. An ID of more than 1,000 bytes is replaced by its prefix and a hash.
+    /// The child's run ID, `<parent>/<createdAt>/<generation>/<workflow>/<n>`. The first three parts come from the
+    /// parent's `WorkflowStatus`. `n` numbers the parent's children of this workflow. An ID of more than 1,000 bytes is
+    /// replaced by its prefix and a hash.
     public let id: String
     let coding: WorkflowCoding<Output>
     /// The child's name in the parent's history.
@@ -58,9 +59,11 @@ public struct WorkflowChild<Output: Sendable>: Sendable {
 /// The information that each attempt of a workflow step receives.
 public struct WorkflowStepContext: Hashable, Sendable {
     public let workflowID: String
-    /// A key that is the same for each attempt of a step. For the nth step of a name, it is
-    /// `<workflowID>/<createdAt>/<generation>/<step>/<n>` (see `WorkflowStatus`). In an `App`, the key is replaced by
-    /// its digest if it has over 255 bytes, or any character other than visible ASCII.
+    /// A key that is the same for each attempt of a step, so that a service can recognize a repeated call.
+    ///
+    /// It is `<workflowID>/<createdAt>/<generation>/<step>/<n>`. The first three parts come from the run's
+    /// `WorkflowStatus`. `n` numbers the steps that have this name. If the workflow runs in an `App`, a key with over
+    /// 255 bytes, or with any character other than visible ASCII, is replaced by its digest.
     public let idempotencyKey: String
     /// The number of this attempt, from 1. It also counts attempts that a crash interrupted.
     public let attempt: Int

@@ -11,8 +11,8 @@ struct WorkflowDefinition: Sendable {
         /// The worker is stopping, and another worker may continue the run immediately.
         case yields
         case stuck(String)
-        /// The worker interrupts a body by throwing an error from its steps, but this body keeps catching the error and
-        /// calling more steps. To end that loop, its task is suspended forever, which leaks the task's memory.
+        /// The body cannot be stopped. The worker stops a body by making its steps throw, but this body catches the
+        /// errors in an endless loop. Its task is therefore suspended forever, which leaks the task's memory.
         case runaway
         /// A save failed or the task was cancelled, so the run has to be replayed from what the database holds.
         case abandoned(any Error)
@@ -40,9 +40,9 @@ struct WorkflowDefinition: Sendable {
 
     var partName: String { "the workflow '\(name)'" }
 
-    /// Replays `history`, and continues from its end.
+    /// Runs `body` from the start. Steps that are in `history` return their recorded results. Later steps are executed.
     ///
-    /// - Parameter execution: nil to only check the code against `history`. No step runs, and nothing is continued.
+    /// - Parameter execution: Pass nil to only check that `body` matches `history`. It then stops where `history` ends.
     func play(_ history: WorkflowHistory, in execution: WorkflowExecution?) async -> Pass {
         let task = Locked<Task<Void, Never>?>(nil)
         return await withTaskCancellationHandler {
@@ -68,7 +68,7 @@ struct WorkflowDefinition: Sendable {
     }
 }
 
-/// The progress of a run since its last commit. It is saved with the next commit, and always before a side effect.
+/// The changes to a run that are not in the database yet. They are always saved before the run's next side effect.
 struct WorkflowProgress: Sendable {
     /// The number of events that are already stored.
     var position: Int

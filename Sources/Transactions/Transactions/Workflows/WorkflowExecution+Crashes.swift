@@ -10,12 +10,13 @@ extension WorkflowExecution {
     func playUnlessParked(_ definition: WorkflowDefinition) async throws -> WorkflowDefinition.Pass {
         let past: CrashLog.History = claim.fencingToken > 1 ? await crashes.history(of: crashName) : .init()
         let history: WorkflowHistory = try await worker.history(of: claim.id)
-        // A parked run must wait for an operator, but a worker claims all stuck runs at startup, even parked ones. So
-        // park such a run again instead of executing it. Parking also resets its crash count.
+        // At startup, a worker retries all stuck runs, including parked ones. But a parked run must wait for an
+        // operator. So if this run is already parked, mark it as stuck again instead of executing it.
         let isParked: Bool =
             history.status.phase == .stuck && history.status.error.map(CrashLog.isParkingReason) == true
         if let reason = isParked ? history.status.error : past.parkingReason {
             try await worker.store.markStuck(claim, because: reason)
+            // Reset the crash count, so that the run is not parked again as soon as an operator resumes it.
             await crashes.forget(crashName)
             logger.error("the workflow is stuck", metadata: ["error": "\(reason)"])
             return WorkflowDefinition.Pass(ending: .parked, unsaved: WorkflowProgress(position: history.events.count))

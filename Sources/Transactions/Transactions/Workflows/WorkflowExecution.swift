@@ -140,8 +140,8 @@ struct WorkflowExecution: Sendable {
         case .stuck(let reason):
             try await markStuck(pass, reason, until: retry)
         case .runaway:
-            // The workflow's code catches every error in an endless loop. It may have begun a wait, which releases the
-            // claim. `write` would then fail, so mark the run as stuck directly in the store.
+            // The workflow's code is in an endless loop that catches every error. `write` cannot record that, as it
+            // requires this worker's claim on the run. The claim is already released if the code has begun a wait.
             logger.error("the workflow is stuck", metadata: ["error": "\(Self.runaway)"])
             try await worker.store.markStuck(claim, because: Self.runaway)
         case .abandoned(let error):

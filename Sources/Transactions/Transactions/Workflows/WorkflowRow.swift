@@ -2,8 +2,8 @@ import ApusSQL
 
 /// Reads and changes one run inside a transaction.
 ///
-/// No wake-up is lost, because transactions are serializable: the one that suspends a run first checks for the awaited
-/// signal or child result, and the one that delivers a signal or result also wakes the run.
+/// A run can be suspended to wait for a signal or a child's result. Transactions are serializable, so it cannot miss
+/// one. If the delivery commits first, the run sees it and is not suspended. Otherwise, the delivery wakes the run.
 struct WorkflowRow {
     typealias Event = WorkflowHistory.Event
 

@@ -7,8 +7,8 @@ public struct WorkflowStatus: Hashable, Sendable, Codable {
         case running
         /// The run waits for a timer, a signal, a child or the next attempt of a step, and occupies no worker.
         case waiting
-        /// The run cannot continue with the deployed code or the worker's size limits, and is retried periodically. A
-        /// run that keeps crashing its process, or a job that has used up its attempts, waits for an operator instead.
+        /// The run cannot continue. If the cause is the deployed code or a size limit, the run is retried periodically.
+        /// If the run keeps crashing its process, or is a job with no attempts left, it waits for an operator.
         case stuck
         case completed
         /// The workflow's body threw an error.

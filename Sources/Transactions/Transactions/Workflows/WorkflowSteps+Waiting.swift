@@ -65,8 +65,10 @@ extension WorkflowSteps {
     }
 
     /// Restarts the workflow with `input` and an empty history. Use it for loops that never end. The run keeps its ID
-    /// and its unconsumed signals. The old input may have been stored by another version of the program, with JSON
-    /// fields that `Input` does not have. Those fields are copied to the new input.
+    /// and its unconsumed signals.
+    ///
+    /// Another version of the program may have stored extra JSON fields in the old input. They are copied to the new
+    /// input, so that version does not lose them.
     ///
     /// - Parameter input: must have the workflow's input type, or the run becomes stuck.
     public func startOver<Input: Codable & Sendable>(with input: Input) async throws -> Never {
@@ -121,8 +123,8 @@ extension WorkflowSteps {
         return event
     }
 
-    /// Encodes `value` as JSON. If that fails, marks the run as stuck. If `execution` is given, JSON that exceeds the
-    /// worker's size limit also counts as a failure.
+    /// Encodes `value` as JSON, and checks the worker's size limit if `execution` is given. If either fails, the run
+    /// becomes stuck, and `role` describes the value in the error message.
     private func stored(_ value: some Codable & Sendable, as role: String, in execution: WorkflowExecution?) throws
         -> String
     {

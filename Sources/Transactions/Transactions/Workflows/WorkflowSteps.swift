@@ -161,7 +161,8 @@ public final class WorkflowSteps {
     /// Reports the outcome of this execution, once the workflow's body has returned or thrown.
     func finish(_ ending: WorkflowDefinition.Ending) {
         var ending = interruption ?? verified(ending)
-        // Cancelling the task can make the body throw. That must not fail the run, so abandon it for a later replay.
+        // If this task was cancelled, the body's error may be just a result of that. So do not record the run as
+        // failed. `.abandoned` leaves it unfinished, and it is replayed later.
         if case .failed = ending, Task.isCancelled { ending = .abandoned(CancellationError()) }
         end(WorkflowDefinition.Pass(ending: ending, unsaved: progress))
     }

@@ -28,8 +28,8 @@ struct WorkflowStore: Sendable {
     let owner: String
     /// The clock for due times. `takeOver` and `claim` synchronize it with the time stored in the database.
     var clock: SteadyClock?
-    /// The ID under which this worker is recorded when it skips a run that its code cannot continue. Unlike `owner`,
-    /// the ID changes at each restart. The restarted worker may have new code, so it should try such runs again.
+    /// A random ID for this process. When the worker's code cannot continue a run, it marks the run with this ID and
+    /// skips it. A restart may bring new code. It also brings a new ID, so the worker then tries those runs again.
     let process: String = UUID().uuidString
 
     /// The prefixes of the errors that another version of the code may fix. Keep the LIKE patterns in `claim` in sync.
@@ -89,18 +89,19 @@ struct WorkflowStore: Sendable {
         if let problem = violation(ofName: name) { throw WorkflowError(.invalid, "\(role) \(problem)") }
     }
 
-    /// Returns the SQL condition for runs whose claim lasts beyond `time`. The `+ 0` keeps SQLite from using the index
-    /// on `due_at_ms`, where it would have to scan all ended and delayed runs.
+    /// Returns the SQL condition for runs whose claim lasts beyond `time`. Ended and delayed runs also have a late
+    /// `due_at_ms`, so the index on that column would be slow here. The `+ 0` keeps SQLite from using it.
     static func isClaimed(after time: Int64) -> SQLQuery { "owner IS NOT NULL AND due_at_ms + 0 > \(time)" }
 
     /// Claims up to `limit` due runs of the workflows in `names`, oldest first.
     ///
-    /// A run can be stuck because another worker's code did not match its history. This worker may have a different
+    /// A run can be stuck because another worker's code could not replay or decode it. This worker may have a different
     /// version of the code, so it also claims each such run that it has not tried yet.
     ///
     /// - Parameters:
     ///   - active: runs that this worker is still executing. They are not claimed, even if a clock jump made them due.
-    ///   - skippedBefore: a run that this worker skipped (see `SkipMark`) at or before this time is claimed again.
+    ///   - skippedBefore: this worker skips the runs that its code has failed to continue. It tries such a run again if
+    ///     the run was due at or before this time.
     /// - Returns: the claims, and when the next run is due.
     func claim(
         _ names: [String], except active: Set<String>, limit: Int, at now: Int64, until expiry: Int64,
@@ -121,8 +122,8 @@ struct WorkflowStore: Sendable {
             LIMIT \(limit)
             """
         }
-        // `isRunning` selects the runs that count toward concurrency limits: the claimed ones and the `active` ones.
-        // A run loses its claim when it is cancelled or replaced, but it stays `active` while this worker executes it.
+        // Concurrency limits must count every run that is still executing. A cancelled or replaced run has lost its
+        // claim, but this worker may not have stopped it yet. So count this worker's `active` runs too.
         let isRunning: SQLQuery = """
             id IN (SELECT id FROM apus_workflows WHERE \(Self.isClaimed(after: now))
                 UNION SELECT id FROM apus_workflows WHERE id IN (\(list: active)))
@@ -220,8 +221,8 @@ struct WorkflowStore: Sendable {
         }
     }
 
-    /// Deletes up to `limit` runs that ended before `time` and that no parent refers to, and returns their number. It
-    /// also deletes the idempotency keys of the signals that were consumed before `time`.
+    /// Deletes up to `limit` runs that ended before `time`, and returns their number. A run that still has a parent is
+    /// kept. Signals that were consumed before `time` are deleted too, and with them their idempotency keys.
     func purge(before time: Int64, limit: Int) async throws -> Int {
         try await database.purge(
             "apus_workflow_signals", keys: ["run", "number"], by: "taken_at_ms", where: "taken_at_ms < \(time)")

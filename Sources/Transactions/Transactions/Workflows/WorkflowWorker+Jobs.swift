@@ -43,8 +43,8 @@ extension WorkflowWorker {
                 "UPDATE apus_workflows SET token = token + 1, pending = NULL, ended_at_ms = NULL WHERE id = \(id)")
         }
         if delay > .zero { _ = try row.park(until: moment(after: delay)) }
-        // Make the worker check for due runs now, although the caller's transaction has not committed yet. The check
-        // normally blocks until that commit. If it does not, it misses this run, and the next regular poll finds it.
+        // Wake the worker, although the caller has not committed the run yet. SQLite allows only one writer, so there
+        // the worker's query waits for the commit. If the query runs too early, the next regular poll finds the run.
         wake()
     }
 
@@ -59,7 +59,6 @@ extension WorkflowWorker {
         try row(id, connection).status()
     }
 
-    /// Returns the output of a run, or nil unless the run has completed.
     package func output<Input, Output>(
         of workflow: Workflow<Input, Output>, id: String, in connection: any SQLConnection
     ) throws -> Output? {

@@ -74,7 +74,6 @@ struct Hello: Equatable {
 /// The response to a `Hello`.
 struct Welcome: Equatable {
     let rejection: String?
-    /// Whether the connecting node was removed from the cluster.
     let isRemoved: Bool
 
     private enum Verdict: UInt8 {

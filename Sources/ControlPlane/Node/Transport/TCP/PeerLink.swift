@@ -188,8 +188,8 @@ final class PeerLink {
     /// Handles a misconfiguration that an operator must fix: logs it once, and raises the backoff to its maximum.
     private func needsCorrection(_ what: Logger.Message, _ reason: String) {
         failures = 30
-        // Log only on the connection for Raft messages, so that the three connections to a peer do not all report the
-        // error. To detect a repeat, compare only `what`: the same fault can give a different `reason` at each attempt.
+        // A peer has three connections (lanes), which would all report the same error. So only one of them logs it.
+        // `reason` can vary between attempts even for the same fault, so only `what` is used to detect a repeat.
         if lastWarning != "\(what)", lane == .messages {
             lastWarning = "\(what)"
             hub.logger.error(what, metadata: ["node": "\(hub.id)", "peer": "\(peer)", "reason": "\(reason)"])

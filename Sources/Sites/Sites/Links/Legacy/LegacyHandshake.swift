@@ -76,7 +76,7 @@ final class LegacyHandshake: Sendable {
 
 struct LegacyHandshakeStatus: Sendable, Codable {
     var isOn: Bool
-    /// The sites that the reporting process has called with the legacy handshake.
+    /// The sites to which the reporting process last connected with the legacy handshake.
     var callees: [String]
     /// The number of authenticated incoming connections that use the legacy handshake.
     var callers: Int

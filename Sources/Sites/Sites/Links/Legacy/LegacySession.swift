@@ -5,7 +5,8 @@ import NIOCore
 
 /// The server side of one connection between sites that uses the legacy handshake instead of TLS.
 ///
-/// The handshake does not authenticate the caller, because it could be a replay. The first valid encrypted call does.
+/// An attacker could record a valid handshake and send it again. So the caller counts as authenticated only once it has
+/// also made a correctly encrypted call.
 struct LegacySession: Sendable {
     private struct State {
         var cipher: LinkCipher?

@@ -2,8 +2,10 @@ import ApusPrimitives
 import ApusRPC
 import ApusResilience
 
-/// The client side of a connection between sites that uses the legacy handshake instead of TLS. Only the payloads are
-/// encrypted, so the client trusts nothing else in a response, and sends no deadline or trace context.
+/// The client side of a connection between sites that uses the legacy handshake instead of TLS.
+///
+/// Only payloads are encrypted. Everything else could be read or forged on the way. So the client sends no deadline or
+/// trace context, and trusts only the payload of a response.
 struct LegacyTransport: LinkTransport {
     /// The peer's frame limit, less space for the header, the call number and the cipher's authentication tag.
     private static let maxMessageBytes = FrameSettings().maxMessageBytes - 64

@@ -68,7 +68,7 @@ struct ExternalAuthorizationFilter: RequestFilter {
                 check.reserves($0.name) && request.header($0.name) == nil
             }
         }
-        // `MeshRequest` takes the host that was used for routing. It ignores `X-Forwarded-Host`, which may be forged.
+        // Describe the request with the host that it was routed by. A client could forge `X-Forwarded-Host`.
         var described = MeshRequest(request)
         described.sourceAddress = request.provenClientAddress
         return ExternalCheck.Subject(described, scheme: request.isSecure ? "https" : "http", headers: headers)

@@ -10,7 +10,6 @@ final class EndpointLocator {
     private let worker: Worker
     /// The key of the cluster's results in the `HealthTable`; nil without a health check.
     let healthScope: HealthTable.Scope?
-    /// Whether any of the latest instances had a DNS name as its host.
     private(set) var hasNames: Bool = false
     /// Whether all endpoints are unhealthy, but get requests anyway because the health check sets `failsOpen`.
     private(set) var isFailingOpen: Bool = false
@@ -48,7 +47,9 @@ final class EndpointLocator {
         let ipv6: [IPAddress] = all.filter { !$0.isIPv4 }
         let addresses: [IPAddress] = ipv6.count == all.count ? all : all.filter(\.isIPv4)
         if !plan.zoneShares.isEmpty, !addresses.isEmpty {
-            // Split the instance's weight among its addresses, so that more addresses do not raise its zone's share.
+            // The weights are set so that each zone gets its configured share of the traffic. Each address becomes an
+            // endpoint, so divide the weight among them. Otherwise more addresses would mean more traffic for this
+            // zone.
             target.instance.weight = (instance.weight + addresses.count - 1) / addresses.count
         }
         return addresses.enumerated().compactMap { index, address in
@@ -60,8 +61,9 @@ final class EndpointLocator {
 
     private func isNamed(_ instance: ServiceInstance) -> Bool { !plan.isPassthrough && HostPort.isName(instance.host) }
 
-    /// Adds the SPIFFE ID that the endpoint must present in mutual TLS. Returns nil to exclude the endpoint: it does
-    /// not satisfy the cluster's `meshPeers`, or the gateway has no certificate yet.
+    /// Adds the identity (SPIFFE ID) that the endpoint must present in mutual TLS.
+    /// - Returns: nil if the endpoint must not be used. Either it lacks an identity that the cluster requires
+    ///   (`meshPeers`), or the gateway has no certificate of its own yet.
     private func identified(_ target: UpstreamTarget) -> UpstreamTarget? {
         guard let tls = worker.settings.mutualTLS else { return plan.meshPeers == nil ? target : nil }
         var identity: String? = target.instance.metadata[MutualTLS.metadataKey]

@@ -33,8 +33,8 @@ final class HealthChecker: AlarmTarget {
         // Start monitors for new endpoints, but do not stop those of removed endpoints yet. Other event loops may still
         // be using the old pools, which need those monitors. The next periodic `sync` stops them.
         _ = startMonitors()
-        // If an endpoint was already being checked, its new monitor has just published the last known health. Reload
-        // the endpoint sets, so that they pick up that health immediately.
+        // A changed health check gets a new monitor, which starts with the endpoint's result from the old check. Reload
+        // the pools' endpoints, so that they see that result immediately.
         for set in pools.flatMap(\.allSets) { set.reload(at: .now()) }
         schedule()
     }

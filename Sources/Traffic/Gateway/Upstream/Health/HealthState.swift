@@ -13,7 +13,6 @@ struct HealthState: Hashable, Sendable {
         failure = previous?.failure
     }
 
-    /// Records a probe's result, where a nil `failure` means that the probe passed.
     mutating func record(failure: String?, by check: UpstreamHealthCheck) {
         let passed = failure == nil
         self.failure = failure

@@ -3,8 +3,8 @@ import ApusTraffic
 
 /// The results of a gateway's health checks. One event loop writes them, and all event loops read them.
 final class HealthTable: Sendable {
-    /// The settings that determine a probe's result. Pools with equal scopes, such as those of different routes,
-    /// subsets or failover tiers of one service, share the probes of an endpoint.
+    /// The settings that determine a probe's result. A service can have several connection pools, for example for
+    /// different routes. Pools with an equal `Scope` share their probes, so that an endpoint is not probed by each.
     struct Scope: Hashable, Sendable {
         let service: String
         let check: UpstreamHealthCheck
