@@ -1,5 +1,5 @@
-/// The work that `Raft.takeReady()` returns for the caller to perform. The fields may be processed in any order, but
-/// the elements of each field must be processed in order.
+/// The work that `Raft.takeReady()` returns for the caller to perform. The fields may be processed in any order, except
+/// that `restore` must come before `committed`. Within each field, process the elements in order.
 ///
 /// It is safe to send `messages` before `write` is on disk. `Raft` itself waits for `Raft.persisted(through:)` before
 /// it emits a vote or an acknowledgement, or counts its own copy of an entry towards a majority. A leader can therefore
@@ -42,8 +42,9 @@ public struct Ready: Hashable, Sendable {
         /// The follower that needs the chunk.
         public let to: NodeID
         public let snapshot: SnapshotMetadata
+        /// Where to start reading. If this is already the end of the file, respond with an empty chunk marked as last.
         public let offset: UInt64
-        /// The maximum bytes to read. At the end of the file, respond with an empty last chunk.
+        /// The maximum number of bytes to read.
         public let maximumBytes: Int
 
         public init(to: NodeID, snapshot: SnapshotMetadata, offset: UInt64, maximumBytes: Int) {

@@ -126,10 +126,10 @@ final class CallResponder: MethodMiddleware {
         let timeout = ownTimeout ?? settings.requestTimeout
         let left = Deadline.current?.remaining(at: start)
         let isHurried = left.map { $0 < min(ServiceResponder.minFairTimeout, timeout) } ?? false
-        // `policy.run` enforces the caller's deadline, and counts a miss as overload. Add our own deadline if:
-        // - The caller has no deadline, or the host's `timeout` ends before it.
-        // - The caller's deadline is unfairly short (`isHurried`). A miss then does not mean overload. The inner `run`
-        //   rethrows it as an ordinary error, so that `policy` does not count it.
+        // `policy` counts a missed deadline as overload. The call goes through `run(_:until:isHurried:)` in two cases:
+        // - The caller's deadline is missing or later than `timeout`. The method then enforces `timeout`.
+        // - The caller's deadline is unfairly short (`isHurried`), so missing it does not mean overload. The method
+        //   then only converts the deadline error into an ordinary error, which `policy` does not count.
         let needsDeadline = isHurried || left.map { $0 > timeout } ?? true
         return try await policy.run { _ in
             metrics.inFlight.increment()

@@ -92,7 +92,7 @@ struct HostRegistration: Service {
             if mesh == nil { metadata[LocalEndpoint.metadataKey] = local?.token }
         }
         let advertised: String = host.settings.advertisedHost ?? reachable(address)
-        // Other machines may read the registry. Record whose loopback address this is, so that they do not call it.
+        // Tag the instance with this machine's network ID, so that other machines skip its loopback address.
         if host.settings.sharedRegistry != nil, SocketAddress.isLoopback(advertised) {
             metadata[ServiceInstance.networkKey] = ServiceInstance.localNetwork
         }

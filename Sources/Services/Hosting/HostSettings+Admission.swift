@@ -32,8 +32,8 @@ extension HostSettings {
         return settings
     }
 
-    /// The default of `maxConcurrentRequests` in an `App`. It is also a threshold: with a lower setting, in-process
-    /// calls must pass the admission queue. Otherwise they skip it, being part of a request that was already admitted.
+    /// The default of `maxConcurrentRequests` in an `App`.
+    /// In-process calls count toward `maxConcurrentRequests` only if it is set below this value.
     package static let applicationConcurrency: Int = 1_024
     static let waitingRequests: ClosedRange<Int> = 0...1_000_000
     static let connections = 1...1_000_000

@@ -31,7 +31,7 @@ public struct HostSettings: Sendable {
     /// - The task-local values of `ServiceHost.run` are not inherited.
     /// - A response body with a known length of at most 64 KiB is collected before it is sent.
     /// - Hummingbird's `consumeWithInboundCloseHandler` and `consumeWithCancellationOnInboundClose` falsely report a
-    ///   disconnect. Event streams must detect real ones, so requests that accept `text/event-stream` are exempt.
+    ///   disconnect. So requests that accept `text/event-stream` always start on the global thread pool.
     public var requestsOnEventLoop = false
     /// The host name or address that is registered for callers to connect to; nil to use `host`.
     public var advertisedHost: String?

@@ -138,8 +138,8 @@ extension ServiceHost {
         let channel = ServiceChannel(
             responder: responder, tls: tls, directBodies: directBodies, directRoutes: directRoutes,
             connections: connections, logger: logger)
-        // A gateway in this process can connect in memory instead of through a socket. That requires plaintext, and
-        // that requests for all routes may bypass the request loop. A non-nil `directRoutes` would allow only some.
+        // A gateway in this process can connect in memory instead of through a socket. Such a connection is plaintext
+        // and calls handlers directly. `directBodies` enables direct calls, and a nil `directRoutes` means all routes.
         let inProcess =
             directBodies != nil && directRoutes == nil && tls == nil && settings.mesh == nil
             ? InProcessListener(channel, all: connections, logger: logger) : nil

@@ -29,7 +29,8 @@ struct TargetSpelling: Sendable {
         return Request(head: head, body: request.body)
     }
 
-    /// Returns nil if the target needs no normalization, which is the usual case.
+    /// Returns `target` (a URL's path and query) with its percent-encoding rewritten to the form that the router
+    /// expects. For example, `/%61bc` becomes `/abc`. Returns nil if `target` contains neither `%` nor `+`.
     private func respelled(_ target: String) throws -> String? {
         guard Self.hasEscapes(target) else { return nil }
         let end = target.utf8.firstIndex(of: UInt8(ascii: "?")) ?? target.endIndex

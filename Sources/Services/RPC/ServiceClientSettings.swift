@@ -33,12 +33,13 @@ public struct ServiceClientSettings: Sendable {
     /// How long an attempt must have run before a missed deadline counts as a failure of the instance. This keeps
     /// callers with very short deadlines from opening the circuit breaker of a healthy instance.
     public var blameAfter = Duration.milliseconds(500)
-    /// The partition that this client belongs to, if any.
+    /// The partition that this client runs in, if any.
     ///
-    /// A call to a partitioned service goes to the partition that `PartitionRoute.current` selects. Without a route it
-    /// goes to this partition, or to partition 1 if this is nil.
+    /// `PartitionRoute.current` selects the partition for each call to a partitioned service. The default is the
+    /// client's own partition, or partition 1 if this property is nil.
     ///
-    /// Another process may take this partition over. The client never sends the partition's calls to that new owner.
+    /// If another process takes over the client's own partition, calls to that partition do not follow. They still go
+    /// to the old instances, and fail with a 503 once those have stopped.
     public var partition: PartitionAnnouncement?
     /// The mutual TLS settings for calls to instances in the mesh.
     package var mutualTLS: MutualTLS?

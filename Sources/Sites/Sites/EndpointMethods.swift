@@ -16,7 +16,8 @@ enum EndpointMethods {
         var drill: SiteDrill?
         /// The endpoint's wall-clock time, in microseconds since 1970.
         var microseconds: Int64
-        /// Whether the endpoint knows of a recent data change in any process. Nil if it runs version 0.1.0.
+        /// Whether a process at any site recently changed replicated data. If true, the receiver wakes its idle
+        /// background loops. Version 0.1.0 sends nil, which counts as true.
         var hasChange: Bool?
     }
 

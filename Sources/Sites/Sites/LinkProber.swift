@@ -90,9 +90,9 @@ struct LinkProber: Sendable {
                 return wasSilent
             }
             if endsSilence || pulse.hasChange != false { network.activity.wake() }
-            // During an outage, TCP waits longer and longer between retransmissions, so an old connection can stay
-            // stalled after the network recovers. That is likely here, because the first response came over a new probe
-            // connection. So replace the connection that carries calls too.
+            // TCP backs off during an outage, so old connections can stay stalled after the network recovers. Here the
+            // endpoint was silent until a new probe connection got through, so the old ones are probably stalled.
+            // `link` has a separate connection for RPC calls. Replace that one, as it is probably stalled too.
             if endsSilence, connection.responses == 1 { link.renew() }
         } catch {
             let isCurrent = state.withLock { state in

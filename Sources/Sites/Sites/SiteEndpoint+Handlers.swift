@@ -6,7 +6,8 @@ import ApusResilience
 import ApusSiteHealth
 
 extension SiteEndpoint {
-    /// The methods still served during a simulated outage (`.fail` drill). Probes from other sites are still rejected.
+    /// The methods that stay available during a simulated outage (`.fail` drill).
+    /// The `probe` handler has its own check: during the outage, it responds only to probes from this site.
     private static let drillMethods = [
         EndpointMethods.probe.signature, EndpointMethods.status.signature, EndpointMethods.drill.signature,
     ].map(\.name)

@@ -30,7 +30,8 @@ public final class SiteEndpoint: Service {
         var lastReady: MonotonicTime?
     }
 
-    /// The time limit of the health check. The site also counts as not ready once its last report is this old.
+    /// The timeout for the `report` closure, which checks this site's health. It is also the maximum age of the
+    /// closure's last result: with an older result, the site counts as not ready.
     private static let reportTimeout = Duration.seconds(5)
 
     let network: SiteNetwork

@@ -18,9 +18,9 @@ public final class SiteNetwork: Service {
     struct State {
         var health: SiteHealth
         var drill: SiteDrill?
-        /// When the probe that reported `drill` (a failover exercise) was sent. Responses can arrive out of order, so
-        /// those to earlier probes must not change `drill`. If this process has an endpoint, that endpoint sets `drill`
-        /// itself. This time is then the distant future, so that no probe overrides it.
+        /// The send time of the probe that reported `drill` (a failover exercise). Only a later probe may change
+        /// `drill`, because responses can arrive out of order. While this process hosts a `SiteEndpoint` itself,
+        /// `drill` is set directly, and `drillAsked` is `.distantFuture` so that no probe overrides it.
         var drillAsked = MonotonicTime(nanoseconds: .min)
         /// The error of each endpoint whose last probe failed.
         var failures: [DoorID: String] = [:]
@@ -92,7 +92,8 @@ public final class SiteNetwork: Service {
 
     var otherSites: [String] { map.sites.map(\.name).filter { $0 != local } }
 
-    /// Updates the state and the drill of a local endpoint. `endpointState` is nil once the endpoint has closed.
+    /// Records the state of an endpoint that this process hosts. `endpointState` is nil if the endpoint has closed.
+    /// `drill` is the site's current failover exercise. `.fail` simulates an outage, so the endpoint appears closed.
     func announce(_ endpointState: DoorState?, drill: SiteDrill?, of endpoint: DoorID) {
         state.withLock { state in
             (state.drill, state.drillAsked) = (drill, endpointState == nil ? time.now() : .distantFuture)

@@ -68,9 +68,11 @@ public struct GatewaySettings: Sendable {
     /// How long a WebSocket, a tunnel or a gRPC call may be silent in both directions. `maxBodyBytes` and `bodyTimeout`
     /// do not apply to them.
     public var streamIdleTimeout: Duration = .seconds(3600)
-    /// How long to keep reading from a connection after its last response. Closing a socket with unread input causes a
-    /// TCP reset, which can make the client lose the response. If the client is still sending, reading continues for up
-    /// to 30 seconds, or until the client pauses for more than 5 seconds.
+    /// How long to wait for more input before closing a connection after its last response. Closing a socket with
+    /// unread input causes a TCP reset, which can make the client lose the response.
+    ///
+    /// If input does arrive, the wait is extended to 5 seconds after the latest input, but not beyond 30 seconds after
+    /// the response. These two values are fixed, and they never shorten the wait.
     public var lingerTimeout: Duration = .seconds(1)
     /// How long the gateway goes on serving at a graceful shutdown while `/readyz` fails, so that load balancers can
     /// take it out of rotation. `drainTimeout` begins afterwards.

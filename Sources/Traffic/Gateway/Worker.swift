@@ -32,7 +32,8 @@ final class Worker {
     /// the gateway would not notice for a long time that the peer has stopped reading.
     static let unsentLimit = NIOBSDSocket.Option(rawValue: TCP_NOTSENT_LOWAT)
 
-    /// How often the gateway checks that a slow client, whose deadline has passed, is still reading its response.
+    /// The extra time that a client gets when a timeout expires while it is still reading its response. The extension
+    /// is repeated for as long as the client keeps reading.
     static let outputCheck = TimeAmount.milliseconds(250)
 
     /// The maximum number of failed requests that one event loop logs in a second.

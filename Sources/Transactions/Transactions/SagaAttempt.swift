@@ -143,8 +143,8 @@ final class SagaAttempt: Sendable {
             switch outcome {
             case .waits, .unreadable, .failed(_, .retry), .notSent: return outcome
             case .succeeded, .aborted, .failed:
-                // The wait has timed out, so close the signal, which rejects later sends. Closing fails if the signal
-                // has arrived since the lookup above. The step then runs again immediately to receive it.
+                // Without a signal, the body keeps waiting until its timeout. So these outcomes mean that time is up.
+                // Call `close` to reject late signals. If one has just arrived, run the step again to receive it.
                 let isClosed = try await coordinator.store.close(signal: step, for: context.sagaID)
                 return isClosed ? outcome : .waits(reason: "the signal has just come", pause: .zero)
             }

@@ -40,7 +40,7 @@ extension SagaCoordinator {
         try await store.overdue(limit: min(max(limit, 1), 1_000), known: Set(names), at: clock.now())
     }
 
-    /// Retries a compensation, cancel or confirm now, regardless of its backoff and the retry budget.
+    /// Immediately retries a step's compensation, or its cancel or confirm operation. Ignores backoff and retry budget.
     ///
     /// - Parameters:
     ///   - step: the name of the step, as the status shows it.

@@ -17,8 +17,8 @@ extension SagaCoordinator {
         monitor.markStarted()
         defer { metrics.stopped() }
         await withGracefulShutdownHandler {
-            // A coordinator is paused by cancelling `run`, and resumed by calling it again. If it is resumed during a
-            // shutdown, run one last `session()`, so that the remaining sagas still get a chance to finish.
+            // `isStopping` means that a shutdown has begun, which normally skips the loop. But an earlier `run` may
+            // have been cancelled (paused) with sagas unfinished. `wasPaused` then forces one pass to finish them.
             var wasPaused: Bool = active.withLock { $0.isStopping && $0.hasRun }
             while exchange(&wasPaused, with: false) || !isStopping, !Task.isCancelled {
                 do {
@@ -47,9 +47,8 @@ extension SagaCoordinator {
 
     /// The time at which a graceful shutdown stops trying to finish sagas; nil if no shutdown has begun.
     ///
-    /// The period is a third of `shutdownTimeout`. By default, that is long enough for a step's retries. It is kept
-    /// short because another coordinator may have just died. Once that coordinator's claims expire, this one would take
-    /// over its sagas and have even more to finish.
+    /// The limit is short because a stopping coordinator still takes over sagas. If another coordinator has just died,
+    /// this one should stop before the dead one's claims expire and add to its work.
     private var finishingEnd: MonotonicTime? {
         active.withLock { $0.stoppingSince }.map { $0 + settings.shutdownTimeout / 3 }
     }
@@ -78,7 +77,8 @@ extension SagaCoordinator {
             }
             var nextPoll = time.now()
             var nextSave = nextPoll + settings.pollInterval
-            // When `renewClaims` throws, the group is cancelled but this task is not, so the loop checks `hasExpired`.
+            // If the child task `renewClaims` cannot renew the claims in time, it sets `hasExpired` and throws. That
+            // cancels only the other child tasks, so this loop must check the flag itself.
             while !mustLeave, !Task.isCancelled, !hasExpired.withLock({ $0 }) {
                 execute(active.withLock { $0.takeReady() }, in: &group)
                 if active.withLock({ exchange(&$0.needsPoll, with: false) }) || time.now() >= nextPoll {

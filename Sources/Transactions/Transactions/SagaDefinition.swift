@@ -119,9 +119,9 @@ final class SagaDefinition: Sendable {
     {
         { attempt in
             var state: State = try attempt.state()
-            // The step's result normally replaces the whole state. That would lose what a parallel step (`merges`) or
-            // another program version wrote. In those cases, save only the difference between `before` and `changed`.
-            // The stored JSON cannot serve as `before`: it may order a `Set` differently, which looks like a change.
+            // Saving the whole state could erase a parallel step's changes (if `merges`), or fields that only another
+            // program version knows (if not `hasOwnState`). In those cases, take a snapshot before the step runs, and
+            // apply only the step's changes. Encode the snapshot anew: the stored JSON may order a `Set` differently.
             let before = merges || !attempt.hasOwnState ? try SagaState.encode(state) : nil
             try await body(&state, attempt.context)
             let changed = try SagaState.encode(state)

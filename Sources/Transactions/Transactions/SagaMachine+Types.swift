@@ -47,8 +47,8 @@ extension SagaMachine {
         /// The coordinator has claimed the saga. `postponed` holds the steps that are due for a retry but have no retry
         /// budget left. It maps the index of each such step to the minimum time that the step must wait.
         case claimed(postponed: [Int: Duration] = [:])
-        /// The saga keeps crashing a process, so it must be marked as stuck. The coordinator detects this either when
-        /// it claims the saga or from a step's error. It then sends this event instead of `claimed` or `finished`.
+        /// Marks the saga as stuck because it keeps crashing a process. That is either the coordinator's own process,
+        /// or a service that a step calls. Such a service reports the crashes in its error response.
         case parked(reason: String)
         /// The time that an `Action.wake` asked for has come.
         case woke(postponed: [Int: Duration] = [:])

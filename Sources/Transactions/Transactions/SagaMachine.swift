@@ -4,17 +4,18 @@ import ApusResilience
 /// The state machine of a saga: a value that turns events into actions.
 ///
 /// It guarantees the following, in whatever order the events arrive:
-/// - Before a step runs, it is saved as begun or as "may have run". It can thus be compensated after a crash.
+/// - A step is recorded in the database before it starts, so that it can be compensated after a crash.
 /// - Only one group of parallel steps runs its actions at a time, and no compensation runs while an action does.
 /// - A late, duplicate or outdated event changes nothing.
 struct SagaMachine: Sendable {
     private enum Stage: Hashable, Sendable {
-        /// The initial stage. The event `claimed` leads to `saving`, or to `left` if the saga has ended or is stuck.
+        /// The initial stage: the machine waits for the saga to be claimed.
         case idle
         /// The record is being saved. The actions in `next` wait until that save has finished.
         case saving(revision: Int, next: [Action])
         /// Steps are running. When one finishes or a retry is due, the machine normally moves on to `saving`.
         case working
+        /// The final stage: this machine has stopped running the saga, even if the saga is unfinished.
         case left
     }
 

@@ -104,7 +104,7 @@ extension SagaStepRecord {
     var awaitsSignal: Bool { role == .signal && phase == .running && retryAt != nil && attempts == 0 }
 
     /// Whether the next attempt is charged to the retry budget. A first attempt is free, and so is a retry that an
-    /// operator requested (`intervention`). A step that asks to wait has its count reset, so its next attempt is free.
+    /// operator requested (`intervention`).
     var needsBudget: Bool {
         (phase == .compensating ? compensationAttempts : attempts) > 0 && intervention?.at != retryAt
     }

@@ -16,8 +16,8 @@ extension SagaState {
         if stored == before { return after }
         let merged: [UInt8] = applying(after, from: before, to: stored)
         // Keeping unknown fields can do harm. Say a property was renamed, and the decoder still reads the old name. The
-        // old field would then override the new value. So use `merged` only if it decodes to the same value as `after`.
-        // `value` sorts the bytes for that comparison, because equal `Set`s can be encoded in different orders.
+        // old field would then override the new one. So check that `merged` and `after` decode alike. The check is only
+        // approximate: it ignores the order of the bytes, because equal `Set`s can be encoded in different orders.
         func value(of json: [UInt8]) -> [UInt8]? { try? encode(decode(json) as State).sorted() }
         return merged == after || value(of: merged) == value(of: after) ? merged : after
     }
@@ -30,11 +30,12 @@ extension SagaState {
 }
 
 extension SagaCoordinator {
-    /// Returns whether another version of the program started the saga with a state that is equivalent to `state`.
+    /// Returns whether `state` matches the saga's initial state, allowing for fields that only one program version has.
+    /// Call it after an exact comparison has failed, because another version may have started the saga.
     ///
     /// - Parameters:
     ///   - json: `state`, as the caller encodes it: with sorted members, and without escaped slashes.
-    ///   - isOriginal: takes JSON formatted like `json`, and returns whether the saga was started with that state.
+    ///   - isOriginal: the exact comparison with the initial state. It takes text formatted like `json`.
     package func wasStartedByOtherVersion<State>(
         _ saga: Saga<State>, id: String, state: State, json: [UInt8], isOriginal: (String) -> Bool
     ) async throws -> Bool {

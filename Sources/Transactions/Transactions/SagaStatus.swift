@@ -44,7 +44,7 @@ public enum SagaStepRole: String, Hashable, Sendable, Codable {
     case timer
 }
 
-/// The record of an operator's action on a compensation, cancel or confirm.
+/// Records that an operator retried or resolved a step's compensation, or its cancel or confirm operation.
 public struct SagaIntervention: Hashable, Sendable, Codable {
     public enum Kind: String, Hashable, Sendable, Codable {
         case retried

@@ -65,11 +65,11 @@ extension SagaStep {
     {
         waiting(name, as: .timer) { state, waiting in
             let end = end(state, waiting)
-            // Normally `lead` is 0, and `next` is simply `end`.
+            // Normally `lead` is 0, and the timer simply wakes at `end`.
             //
-            // If the wall clock is set back, `waiting.now` does not follow it, and is then ahead by `lead`. A timer for
-            // a date follows the wall clock, so its `end` includes `lead`. The wall clock may be corrected while the
-            // saga sleeps, which moves `end` earlier. To notice that, wake at `end - lead` and poll from then on.
+            // If the wall clock is set back, `waiting.now` keeps counting and is ahead of it by `lead`. A timer for a
+            // date makes up for that: each wake-up recomputes `end` as the date plus `lead`. Correcting the wall clock
+            // returns `lead` to 0, so the timer could oversleep. To avoid that, wake `lead` early and then poll.
             let next = min(end, max(end - waiting.lead, waiting.now + recheckMilliseconds))
             if waiting.now < end { throw pause("waiting for the timer", until: next, waiting) }
         }

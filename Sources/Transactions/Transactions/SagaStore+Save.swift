@@ -59,7 +59,10 @@ extension SagaStore {
         }
     }
 
-    /// Selects the SQL text of a save's UPDATE. Saves with the same text are sent to PostgreSQL as one statement.
+    /// The form of a save's UPDATE. Saves with the same SQL text are sent to PostgreSQL as one statement.
+    ///
+    /// `kept` keeps the coordinator's claim on the saga, and `released` gives the claim up. `other` replaces both if a
+    /// step has become overdue or awaits a signal, which needs extra SQL.
     fileprivate enum Shape: CaseIterable {
         case kept, released, other
     }
@@ -164,7 +167,7 @@ extension SagaStore {
     }
 
     /// Returns the UPDATE for a save. It sets only the columns that can have changed, to avoid needless index writes.
-    /// So a save does not extend the coordinator's claim on the saga; `renew` does that.
+    /// Saving does not extend the coordinator's claim on the saga. Only `renew` does that.
     private func update(
         _ record: SagaRecord, token: Int64, claim: SagaMachine.Claim, shape: Shape, state: String?, steps: String
     ) -> SQLQuery {

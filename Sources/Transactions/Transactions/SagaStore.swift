@@ -194,8 +194,8 @@ final class SagaStore: Sendable {
             guard let row = found.first, var record = try decoded(row, in: connection) else { continue }
             let wasStuck: Bool = record.phase == .stuck
             record.resumeIfStuck()
-            // A compensating saga keeps the cause of its rollback in `error`. At startup, `takeOver` resumes stuck
-            // sagas and clears that column. So restore the cause, in case this saga was one of them.
+            // When `takeOver` resumes a stuck saga, it clears the `error` column, which should say why the saga is
+            // rolling back. The steps keep their own record of that failure, so copy the cause from there.
             record.restoreRollbackCause()
             if let definition = definitions[record.name],
                 let obstacle = try Self.obstacle(for: record, of: definition, in: connection)
@@ -277,8 +277,8 @@ final class SagaStore: Sendable {
             return (claims, try connection.execute("UPDATE apus_sagas SET \(retry) WHERE \(isStuck)"))
         }
         if let taken { return taken }
-        // Only the database of a partition, which has a `gate`, gets this far. Such a database has one coordinator at a
-        // time. Any other owner is therefore gone, so release the claims of all owners.
+        // `taken` is nil only if this database is one partition of a sharded store. A partition has one coordinator at
+        // a time. Any other owner is therefore gone, so release the claims of all owners.
         return try await (releaseAdmitted(where: "owner IS NOT NULL", at: now), updateAdmitted(retry, where: isStuck))
     }
 

@@ -15,9 +15,9 @@ public struct SagaWrites<Input: Sendable>: Sendable {
         self.init(timer: nil, body)
     }
 
-    /// - Parameter timer: pass one if `body` runs application code, which may be slow, fail often or set session state.
-    ///   The timer measures `body`, so that a slow one gets smaller batches. A timer also changes how a failed batch is
-    ///   repeated: each input then runs in its own savepoint.
+    /// - Parameter timer: pass one if `body` runs application code. Passing a timer turns on three safeguards.
+    ///   A slow `body` gets smaller batches. A failed batch is retried with a savepoint for each input. A `body` that
+    ///   changes session state, as `SET LOCAL` does, is rerun in a separate transaction for each saga.
     package init(timer: SQLBodyTimer?, _ body: @escaping @Sendable ([Input], any SQLConnection) throws -> Void) {
         self.body = SagaWrite.Body(timer: timer) { erased, connection in
             var inputs: [Input] = []
@@ -57,7 +57,7 @@ extension SagaContext {
 
 /// A database write that a step has registered with `SagaContext.atCommit`.
 struct SagaWrite: Sendable {
-    /// A type-erased `SagaWrites`. Inputs for the same `Body` instance are passed to it in one batch.
+    /// The closure that performs a write. Sagas that are saved together and share a `Body` can share one call of `run`.
     final class Body: Sendable {
         let timer: SQLBodyTimer?
         let run: @Sendable ([any Sendable], any SQLConnection) throws -> Void

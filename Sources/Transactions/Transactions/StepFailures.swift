@@ -1,10 +1,10 @@
 import ApusPrimitives
 import ApusResilience
 
-/// The stored failures of a step of a saga or workflow. Times are in milliseconds since 1970.
+/// Counts the failed attempts of a saga or workflow step toward `RetryPolicy.maxAttempts`.
 ///
-/// An attempt can be interrupted by a restart, or fail to reach the service during a short outage. That should not make
-/// the step give up. So only the failures that are counted here apply toward `RetryPolicy.maxAttempts`.
+/// Two kinds of attempt do not count: those interrupted by a restart, and those whose call could not be sent during a
+/// short outage. Times are in milliseconds since 1970.
 struct StepFailures: Hashable, Sendable, Codable {
     /// For a step without a deadline, how long calls that cannot be sent are retried before they count as failures.
     private static let maxFreeOutage: Duration = .seconds(60)

@@ -4,12 +4,12 @@ public import ApusPrimitives
 ///
 /// This is the client-side throttling of Google's "Site Reliability Engineering" (2016), chapter 21, "Handling
 /// Overload". A call is rejected with the probability `max(0, (requests − k × accepts) / (requests + 1))` over a
-/// window. `accepts` counts the successful calls, and `requests` counts all calls, including those rejected here.
+/// window. `accepts` counts the successful calls, and `requests` counts all calls, including those rejected here. The
+/// setting `k` is the number of requests per success above which rejections begin.
 ///
-/// The formula alone takes about a window to recover after an outage. To recover sooner, one call is always admitted in
-/// each `probeInterval`. After a success, the probability falls linearly to zero over `recovery`. If no later call has
-/// failed by then, the next success discards the counts. This is a pure value whose owner passes in the time and random
-/// numbers.
+/// The formula alone recovers slowly after an outage. So one call is always admitted in each `probeInterval`. Also,
+/// while calls keep succeeding, the probability falls linearly to zero over the `recovery` period. A new failure undoes
+/// that reduction. The breaker is a pure value whose owner passes in the time and random numbers.
 public struct AdaptiveBreaker: Sendable {
     public typealias Outcome = CircuitBreaker.Outcome
 

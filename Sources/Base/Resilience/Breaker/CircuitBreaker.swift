@@ -107,7 +107,8 @@ public struct CircuitBreaker: Sendable {
 
     /// Returns a permit for a call that starts now.
     ///
-    /// - Throws: a `ResilienceError` with the code `.circuitOpen`, the observed numbers, and the time to retry.
+    /// - Throws: a `ResilienceError` with the code `.circuitOpen` if the breaker rejects the call. The error says why,
+    ///   and when to retry if that is known.
     public mutating func acquire(at now: MonotonicTime) throws(ResilienceError) -> Permit {
         switch phase {
         case .closed, .forcedClosed: return Permit(generation: generation, probe: nil, started: now)

@@ -46,7 +46,8 @@ struct Probes: Sendable {
         return max(oldest.started + timeout - now, .zero)
     }
 
-    /// Starts a probe and returns its ID. Returns nil if `limit` probes have started and none can be replaced yet.
+    /// Starts a probe and returns its ID, or returns nil if no slot is available. There are `limit` slots. A probe that
+    /// is still running after `timeout` gives up its slot to the new probe.
     mutating func start(at now: MonotonicTime) -> UInt64? {
         if isFull {
             guard timeUntilSlot(at: now) == .zero else { return nil }

@@ -56,7 +56,7 @@ final class DeadlineEnforcer: Sendable {
         return address != 0 && address == task.load(ordering: .acquiring)
     }
 
-    /// Returns the task's address, or zero for nil. Using the task's hash instead would double this class's overhead.
+    /// Returns the task's address, or zero for nil. The address serves as a task ID because `hashValue` is slower.
     private static func address(_ task: UnsafeCurrentTask?) -> Int {
         unsafeBitCast(task, to: Int.self)
     }

@@ -52,7 +52,8 @@ public struct LatencyHistogram: Sendable {
         count = 0
     }
 
-    /// Returns a latency's bucket. The first 16 buckets are 1,024 ns wide, and each further power of two has 16 more.
+    /// Returns the index of a latency's bucket. Below 16,384 ns, each bucket is 1,024 ns wide. Above that, each
+    /// doubling of the latency (such as 16,384 to 32,768 ns) is split into 16 equal buckets.
     static func bucket(of latency: Duration) -> Int {
         let units = UInt64(max(latency.nanoseconds, 0)) >> 10
         guard units >= 16 else { return Int(units) }

@@ -53,7 +53,6 @@ struct BulkheadState<Waiter: Sendable>: Sendable {
         return configuration.maxConcurrent - running
     }
 
-    /// Takes back `count` unused permits that `lend()` had handed to the `PermitPool`.
     mutating func takeBack(_ count: Int) {
         running -= count
     }
@@ -61,7 +60,7 @@ struct BulkheadState<Waiter: Sendable>: Sendable {
     /// The number of taken permits above `maxConcurrent`, which is positive only after that limit was lowered.
     var excess: Int { max(running - configuration.maxConcurrent, 0) }
 
-    /// Releases a permit, and returns the waiter that gets it. It reads the clock (`now`) only if the bulkhead is full.
+    /// Releases a permit, and returns the waiter that gets it. Also measures the time between releases.
     mutating func release(at now: @autoclosure () -> MonotonicTime) -> Waiter? {
         assert(running > 0, "a bulkhead released more permits than were acquired")
         measure(now())

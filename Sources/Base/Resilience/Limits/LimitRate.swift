@@ -11,7 +11,8 @@ struct LimitRate: Sendable {
     let period: Int64
     let maxWait: Int64
     let capacity: Int128
-    /// The most units that waiting calls can reserve in advance. This many units accrue in `maxWait`.
+    /// The most permits that waiting calls can reserve in advance, which is the number earned in `maxWait`. The value
+    /// is stored multiplied by `period`, so that fractions of a permit are exact.
     private let longestDebt: Int128
 
     init(_ configuration: RateLimiter.Configuration) {
@@ -31,7 +32,8 @@ struct LimitRate: Sendable {
         Int128(nanoseconds) &* Int128(permits)
     }
 
-    /// Returns the nanoseconds, rounded up, in which `units` accrue. One permit is `period` units.
+    /// Returns the time needed to earn `units`, in nanoseconds, rounded up. A unit is a fixed fraction of a permit,
+    /// chosen so that each nanosecond earns exactly `permits` units.
     func wait(for units: Int128) -> Int64 {
         let (whole, rest) = units.quotientAndRemainder(dividingBy: Int128(permits))
         return Int64(clamping: rest > 0 ? whole + 1 : whole)

@@ -33,8 +33,8 @@ struct LimiterState: Sendable {
 
     /// Offers the permits of a cancelled wait to later calls. `due` is when that wait would have ended.
     mutating func giveBack(_ count: Int, _ rate: LimitRate, due: MonotonicTime, at now: MonotonicTime) {
-        // Ignore a `due` that is too late to be real. Calls are served in order, so no waiting call can be due later
-        // than a new call would be. With `limit: -1`, `take` only computes the wait of such a new call.
+        // Calls are served in order, so no wait should end later than a new call's would. Ignore a later `due`: it is a
+        // caller's mistake, or dates from before a settings change. With `limit: -1`, `take` only computes the wait.
         guard now + .nanoseconds(take(1, rate, at: now, limit: -1)) >= due else { return }
         cancelled.add(count, due: due, at: now)
     }

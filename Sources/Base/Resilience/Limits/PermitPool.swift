@@ -28,7 +28,8 @@ struct PermitPool: ~Copyable, Sendable {
     /// Tries to put a permit back without locking. If it returns false, release the permit under the bulkhead's lock.
     ///
     /// It fails if the pool is empty, because a waiting call may need the permit. It also fails if the pool looks full.
-    /// That may only mean that another thread is resizing the pool, so the caller must check again under the lock.
+    /// Then either a permit was released twice, or another thread is resizing the pool. The caller finds out which
+    /// under the lock.
     func giveBack() -> Bool {
         var seen = free.load(ordering: .acquiring)
         while seen > 0, seen < all.load(ordering: .relaxed) {

@@ -45,8 +45,8 @@ public struct RateLimiter: Sendable {
 
     /// Gives back permits that were reserved in advance and will not be used.
     ///
-    /// The permits become usable at `due`. They go to the next call that would otherwise have to wait longer than that.
-    /// If no such call arrives by `due`, they are lost.
+    /// The permits stay scheduled for `due`, because using them earlier could exceed the rate. They go to the next call
+    /// that would otherwise have to wait past `due`. If no such call arrives in time, they are lost.
     ///
     /// - Parameter due: when the permits were to be used: the time passed to `acquire`, plus the wait that it returned.
     public mutating func giveBack(_ permits: Int = 1, due: MonotonicTime, at now: MonotonicTime) {
@@ -61,8 +61,8 @@ public struct RateLimiter: Sendable {
     /// Changes the settings. Permits that were granted stay granted. Available permits carry over up to the new burst,
     /// even to another algorithm.
     ///
-    /// Waiting calls have reserved future permits, which holds up new calls. That backlog is capped at the new
-    /// `maxWait`, unless both the old and the new algorithm are sliding windows.
+    /// Calls that are already waiting keep their wait times. Their reservations delay new calls by at most the new
+    /// `maxWait`. The exception is a limiter that remains a sliding window: all its reservations still delay new calls.
     public mutating func reconfigure(_ configuration: Configuration, at now: MonotonicTime) {
         guard configuration != self.configuration else { return }
         let next = LimitRate(configuration)

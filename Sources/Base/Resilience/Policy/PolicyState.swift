@@ -79,7 +79,8 @@ struct PolicyState: Sendable {
         return releaseLimitPermit(call.limitPermit, .ignored, at: now)
     }
 
-    /// Counts a bulkhead rejection and frees the call's `limitPermit`. Returns the concurrency limit if it changed.
+    /// Counts a rejection by `part`, and releases the call's load-shedding permit. The result is always nil, because a
+    /// rejected call does not change the concurrency limit.
     mutating func recordRejection(
         _ call: PolicyCall, by part: ResiliencePolicy.Part, _ error: ResilienceError, at now: MonotonicTime
     ) -> Int? {
@@ -123,7 +124,6 @@ struct PolicyState: Sendable {
         return permits
     }
 
-    /// Records an attempt's outcome in the breakers, and returns the transition that it caused.
     mutating func record(
         _ permits: PolicyCall.BreakerPermits, _ outcome: CircuitBreaker.Outcome, at now: MonotonicTime
     ) -> CircuitBreaker.Transition? {

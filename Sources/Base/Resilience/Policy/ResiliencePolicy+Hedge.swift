@@ -8,8 +8,8 @@ extension ResiliencePolicy {
         _ call: inout PolicyCall, _ safety: RetrySafety, _ outcome: @Sendable (any Error) -> CircuitBreaker.Outcome,
         _ body: @Sendable (Attempt) async throws -> Value
     ) async throws -> Value {
-        // `call` is never changed here. It is `inout` so that it is passed by reference. Otherwise the caller would
-        // have to store an extra copy of it for as long as this function runs.
+        // `call` is `inout` only to save memory. Passing it by value would add a copy to the caller's async frame,
+        // which every call allocates, hedged or not. The copy below is made only for hedged calls.
         let call = call
         do {
             guard let hedge = call.hedge, safety != .never else { return try await single(call, 1, outcome, body) }

@@ -3,8 +3,10 @@ public import ApusPrimitives
 /// Limits retries to a fraction of the recent calls, plus a fixed allowance so that clients with few calls can retry.
 ///
 /// Without a budget, an outage multiplies the load by the number of attempts. As in Finagle and Linkerd, any sliding
-/// `window` has at most `share × calls + floorPerSecond × window` retries. All calls to the same service share one
-/// budget, which they pass to `RetryPolicy.run`. The budget is a plain value, and its callers supply the current time.
+/// `window` has at most `share × calls + floorPerSecond × window` retries.
+///
+/// Use one budget for all calls to the same service. To share it, wrap it in `Locked` and pass the wrapper to
+/// `RetryPolicy.run`.
 public struct RetryBudget: Sendable {
     struct Counts: Hashable, Sendable, AdditiveArithmetic {
         var calls = 0

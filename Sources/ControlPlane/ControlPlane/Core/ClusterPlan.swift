@@ -57,9 +57,9 @@ struct ClusterPlan: Hashable, Sendable {
             do {
                 plan = try await joining(settings, addresses, timeout, logger)
             } catch let error as ControlPlaneError {
-                // A migration from etcd moves the old data aside, and then restores it into this directory. If the
-                // restore was never done, report that instead of the join error.
-                // This matters only after a failed join, because a member that joins gets its data from the cluster.
+                // To migrate from etcd, an operator moves etcd's data aside and restores them into this directory. If
+                // the restore was skipped, the member finds no data here and tries to join as a new member. In that
+                // case, report the missing restore, because it is the real cause of the failure.
                 try folder.checkIsCarriedOver(for: settings)
                 throw error
             }

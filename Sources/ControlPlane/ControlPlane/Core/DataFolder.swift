@@ -22,8 +22,7 @@ package struct DataFolder {
     }
 
     /// Returns the directory's manifest, the list of files that it must have.
-    /// - Parameter wayOut: the last resort that the error for a missing file suggests: to continue without that file,
-    ///   or to start with a new directory.
+    /// Checking the manifest throws an error if a file is missing. `wayOut` selects the recovery advice in that error.
     package func installation(wayOut: Installation.WayOut = .newDirectory) -> Installation {
         let advice =
             wayOut == .withoutPart
@@ -72,7 +71,8 @@ package struct DataFolder {
     /// - Throws: `ControlPlaneError` `.badData`.
     func checkIsWhole() throws(ControlPlaneError) {
         guard try (Self.names(in: logPath) ?? []).isEmpty else {
-            // The log exists. Call `found` only to add the file that stops etcd from starting here, if it is missing.
+            // The log exists. A placeholder file in it, `member/snap`, stops etcd from being started here by mistake.
+            // Despite its name, `found()` creates that file if it is missing.
             try? found()
             return
         }

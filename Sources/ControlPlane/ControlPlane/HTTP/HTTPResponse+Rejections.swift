@@ -6,10 +6,10 @@ import NIOHTTP1
 extension HTTPResponse {
     /// Creates the same 400 response as etcd for a malformed path or Host header. Returns nil if both are valid.
     init?(refusing head: HTTPRequestHead) {
-        // An empty Host header is valid (RFC 9112, 3.2).
         if head.uri.prefix(while: { $0 != "?" }).removingPercentEncoding == nil {
             self = .badRequest
         } else if let host = head.headers.first(name: "host"), !host.utf8.allSatisfy(Self.isInHost) {
+            // Only invalid characters are rejected. An empty Host header is deliberately allowed (RFC 9112, 3.2).
             self.init(badRequest: "malformed Host header")
         } else {
             return nil

@@ -5,7 +5,8 @@ import ApusPrimitives
 import NIOCore
 import SwiftProtobuf
 
-// Serves etcd's KV API. Callbacks capture `self`. As a class it costs them one retain, instead of one for each field.
+// Serves etcd's KV API. This is a class, not a struct, so that a callback that captures `self` retains one object
+// instead of every field.
 final class KVService: Sendable {
     private let member: LocalMember
     private let quota: WriteQuota

@@ -8,7 +8,7 @@ import ApusPrimitives
 /// every member checks again when it applies the write.
 final class QuotaMonitor: Sendable {
     private struct State {
-        /// Whether a write that adds data has left the store over its quota since the last `settle`.
+        /// Whether the quota was exceeded by a write in the current batch of commands. Reset after each batch.
         var isPassed = false
         var isRaising = false
     }

@@ -5,7 +5,7 @@ import ApusPrimitives
 import Crypto
 import Foundation
 
-/// Inspects and restores the files that `Maintenance.Snapshot` produces, on this server or on etcd.
+/// Inspects and restores snapshot files. Supports files created by this server and files created by etcd.
 public enum SnapshotArchive {
     /// A summary of a snapshot.
     public struct Status: Hashable, Sendable {

@@ -14,9 +14,11 @@ import NIOCore
 /// the store's history, or are cancelled if the events they need were compacted. No event is skipped silently.
 // Safe: the mutable state is confined to the event loop.
 final class WatchHub: @unchecked Sendable {
-    /// The upper and lower bounds of `shareBytes`, the number of unsent response bytes that one stream may buffer.
+    /// The most unsent response bytes that one stream may buffer.
     static let streamBytes = 1 << 20
+    /// The lowest buffer limit that a stream can get, however many streams are open.
     private static let leastStreamBytes = 16 << 10
+    /// The buffer space that is divided equally among the streams, within the two limits above.
     private static let allStreamsBytes = 128 << 20
     static let maximumWatches = 1 << 20
     /// The most progress requests that one stream can have pending. Further requests get no response of their own.
@@ -216,7 +218,7 @@ final class WatchHub: @unchecked Sendable {
         guard !isScheduled, let node else { return }
         isScheduled = true
         node.readLocally { [self] machine in
-            // The read failed because the node is overloaded or stopped. Retry later, back on the event loop.
+            // The read fails if the node is overloaded or stopped. In that case, retry later on the event loop.
             guard case .success(let machine) = machine else {
                 eventLoop.scheduleTask(in: .milliseconds(10)) { [self] in
                     isScheduled = false

@@ -24,7 +24,8 @@ extension Driver {
         }
     }
 
-    /// Proposes queued commands until `raft` rejects them or the outstanding sequence numbers fill the `window`.
+    /// Proposes queued commands. Stops early if `raft` cannot accept more, or if `window` proposals have been sent,
+    /// counting from the oldest unfinished one.
     func sendProposals() {
         guard raft.standing.leader != nil else { return }
         if isRepeatDue { repeatToNewLeader() }

@@ -28,7 +28,8 @@ final class Driver {
     var finished = 0
     var finishedBytes = 0
 
-    // Proposals.
+    // MARK: Proposals
+    /// The state of this node's session. Each proposal carries the session's ID, so that duplicates can be detected.
     enum Session: Equatable {
         case none
         case opening(UInt64, since: UInt64)
@@ -43,7 +44,7 @@ final class Driver {
     var isRepeatDue = false
     var changes: [ChangeWaiter] = []
 
-    // Requests to the leader.
+    // MARK: Requests to the leader
     var unsentRequests: [LeaderRequestWaiter] = []
     /// The requests that were rejected with `notLeader`. They are resent at the next tick.
     var rejectedRequests: [LeaderRequestWaiter] = []
@@ -54,7 +55,7 @@ final class Driver {
     /// The number of `PeerCall` requests that this node is handling, including those that it sent to itself.
     var servedCalls = 0
 
-    // Applied state.
+    // MARK: Applied state
     var sessions = Sessions()
     var memberTable: MemberTable
     var appliedMembers: [NodeID]
@@ -65,7 +66,7 @@ final class Driver {
     var isApplying = false
     var applyingAt = NIODeadline.now()
 
-    // Reads.
+    // MARK: Reads
     /// Collects the local (possibly stale) reads of one batch of input. It is a property only to reuse its capacity.
     var localReads: [ReadWaiter] = []
     var freshReads: [ReadWaiter] = []
@@ -74,7 +75,7 @@ final class Driver {
     var confirmedReads: [(index: LogIndex, waiters: [ReadWaiter])] = []
     var nextReadID: UInt64
 
-    // Snapshots.
+    // MARK: Snapshots
     var bytesSinceSnapshot = 0
     /// The size of the last snapshot that this node took, or 0 if it has taken none since it started.
     var snapshotBytes = 0
@@ -83,7 +84,7 @@ final class Driver {
     var nextNeededSnapshot: UInt64 = 0
     var restoring: SnapshotMetadata?
 
-    // Members.
+    // MARK: Members
     var known: MemberTable
     /// The peers that recently connected to this node, oldest first.
     var callers: [NodeID] = []

@@ -33,8 +33,9 @@ public final class DiskLog: Sendable {
 
     /// Opens the log in a directory, which is created if necessary. Blocks until everything is read.
     ///
-    /// - Throws: `RaftLogError` `.locked` when another log has the directory open; `.corrupt`, with file and offset,
-    ///   when it is damaged or a file is missing or replaced, and then nothing was changed; `.full`; `.failed`.
+    /// - Throws: `RaftLogError`: `.locked` if another log has the directory open; `.full` if the disk is full;
+    ///   `.corrupt` if a file is damaged, missing or replaced; `.failed` for any other disk error. A `.corrupt` error
+    ///   names the file and offset, and leaves all files unchanged.
     public static func open(
         folder: String, options: RaftLogOptions = RaftLogOptions()
     ) throws(RaftLogError) -> (log: DiskLog, recovered: Recovered) {

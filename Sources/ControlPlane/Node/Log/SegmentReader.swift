@@ -2,13 +2,9 @@ import ApusStorage
 
 /// Reads one segment, and distinguishes a torn write from corruption.
 ///
-/// A crash can leave the last record partly written ("torn"), with zeros in place of the missing bytes. Such a record
-/// just marks the end of the log. It must be in the last segment, with no valid record header after it. It must also
-/// match one of these patterns:
-/// - Its header is zero from some byte to the end of the sector.
-/// - Its header is valid, but the record's last byte or a whole sector is unexpectedly zero.
-///
-/// Any other invalid record is corruption.
+/// Records are written over zeros, so a crash can leave the last record with zeros in place of some bytes. Such a
+/// "torn" record just marks the end of the log. Only the last record of the last segment can be torn. Any other invalid
+/// record is corruption. So is a last record whose damage does not look like an unfinished write.
 struct SegmentReader {
     let path: String
     let header: SegmentHeader

@@ -27,9 +27,8 @@ enum SegmentRecord {
         let recordBytes = buffer.count
         buffer.withUnsafeMutableBytes { bytes in
             let content = UnsafeRawBufferPointer(rebasing: bytes[headerBytes...])
-            // `zeroSectors` counts the record's all-zero disk sectors, so that recovery can detect a torn write. The
-            // header is still blank here, but will not be on disk. Set one of its bytes, so that its sector is not
-            // counted.
+            // Recovery detects a torn write by counting the record's all-zero disk sectors. The header is not filled in
+            // yet, so its sector could be wrongly counted as all-zero. Set one header byte to prevent that.
             bytes[0] = UInt8.max
             let zeroSectors = DiskSectors.zeros(in: UnsafeRawBufferPointer(bytes), at: offset)
             bytes.store(UInt32(recordBytes), at: 0)

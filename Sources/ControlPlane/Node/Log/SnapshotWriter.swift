@@ -27,7 +27,10 @@ public final class SnapshotWriter {
         if isOpen { try? store.discard(name) }
     }
 
-    /// Appends data to the snapshot. Throws `.full` if even the space reserved for snapshots is used up, or `.failed`.
+    /// Appends data to the snapshot.
+    ///
+    /// - Throws: `RaftLogError`: `.full` if the disk is full, including the space reserved for snapshots; `.failed` for
+    ///   any other disk error. If the log has already failed, throws that earlier error.
     public func append(_ bytes: Bytes) throws(RaftLogError) {
         if let failure = shared.failure { throw failure }
         let end = file.bytes + UInt64(bytes.count)

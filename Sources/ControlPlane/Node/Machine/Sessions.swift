@@ -46,7 +46,8 @@ struct Sessions: Hashable, Sendable {
 
     func contains(_ id: UInt64) -> Bool { table[id] != nil }
 
-    /// Returns whether the proposal `sequence` of the session `id` has been applied, or never will be.
+    /// Returns true if the proposal `sequence` of the session `id` was applied. Also returns true if its proposer is
+    /// known to have given up on it, because such a proposal is skipped from then on.
     func has(_ id: UInt64, applied sequence: UInt64) -> Bool {
         guard let session = table[id] else { return false }
         return sequence <= session.through || session.beyond.contains(sequence)

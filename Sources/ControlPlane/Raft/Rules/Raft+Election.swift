@@ -15,8 +15,8 @@ extension Raft {
     /// Starts an election without a pre-vote, because the leader is handing over to this node (dissertation, 3.10).
     mutating func campaignForTransfer() {
         guard role == .follower, isPromotable else { return }
-        // A follower denies votes while its leader is alive. This lets the leader serve reads without asking others.
-        // A leader that hands over has stopped serving reads that way, so it is safe to treat it as timed out.
+        // A node denies votes to others while it considers the leader alive. The leader is stepping down, so treat the
+        // leader as timed out. If this election fails, this node can then vote for another candidate without waiting.
         ticksSinceLeader = options.electionTicks
         startElection(isTransfer: true)
     }
@@ -135,8 +135,8 @@ extension Raft {
             if votedFor != candidate { isVoteUnwritten = true }
             votedFor = candidate
             electionElapsed = 0
-            // A follower normally denies votes while its leader is alive. In a transfer, that leader has itself asked
-            // for this election, so treat it as timed out.
+            // In a transfer, the old leader is stepping down, so treat that leader as timed out. Otherwise, if this
+            // election fails, this node could deny votes in the next one because the old leader still seems alive.
             if isTransfer { ticksSinceLeader = options.electionTicks }
         }
         send(.vote(granted: granted), to: candidate)

@@ -135,8 +135,8 @@ final class ClientCore: Sendable {
             state.nextWaiting += 1
             return state.nextWaiting
         }
-        // The cancellation handler below adds `id` to `cancelled` if the call is not waiting. Normally the wait has yet
-        // to begin, and removes `id` when it does. If the wait has just ended, only this line removes `id`.
+        // If the task is cancelled just after the continuation is resumed, `onCancel` below still adds `id` to
+        // `cancelled`. Remove `id` on return, so that it does not leak.
         defer { state.withLock { _ = $0.cancelled.remove(id) } }
         return try await withTaskCancellationHandler {
             try await withCheckedThrowingContinuation { continuation in

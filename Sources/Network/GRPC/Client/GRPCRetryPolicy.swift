@@ -14,7 +14,8 @@ public struct GRPCRetryPolicy: Hashable, Sendable {
     /// The status codes that allow a retry.
     public let retryableCodes: Set<GRPCCode>
 
-    /// Retries only calls that the server has definitely not seen.
+    /// A policy that makes no retries of its own. As with any policy, the client may still resend a call that never
+    /// reached a server's handler. Such a resend does not count towards `maxAttempts`.
     public static let none = GRPCRetryPolicy(maxAttempts: 1)
 
     /// Creates a policy, and clamps values that are out of range.

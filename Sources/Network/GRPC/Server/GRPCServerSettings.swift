@@ -16,7 +16,8 @@ public struct GRPCServerSettings: Sendable {
     /// Decides, on the event loop, whether to accept a client certificate that `tls` trusts. A client with a rejected
     /// certificate, or none, is disconnected. Nil accepts every client.
     public var acceptsClient: (@Sendable (NIOSSLCertificate) -> Bool)?
-    /// The service mesh's mutual TLS, which replaces `tls`. Clients connect in plaintext or with a mesh certificate.
+    /// The service mesh's mutual TLS; set it instead of `tls`. When it is set, the same port accepts both mutual TLS
+    /// and plaintext connections. The client's first byte determines which is used.
     package var mutualTLS: MutualTLS?
     /// Whether HTTP/2 connections wait until `GRPCServer.releaseConnections()` is called. This applies only if the port
     /// is shared with other protocols, which are served in the meantime.

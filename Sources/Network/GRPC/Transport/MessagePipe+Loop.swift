@@ -7,8 +7,8 @@ extension MessagePipe {
     /// Takes the complete messages from `decoder`, to which `count` bytes have just been added.
     ///
     /// In HTTP/2, the peer can send more only as we give received bytes back to its flow-control window. To slow the
-    /// peer down, bytes are held back while messages are queued, and are given back as those messages are read. If the
-    /// queue is empty, nothing is held back. Otherwise the peer might never be able to finish an incomplete message.
+    /// peer down, we hold bytes back until the queued messages are read. With an empty queue we hold nothing back,
+    /// because the peer may need that window to finish an incomplete message.
     ///
     /// - Returns: the number of bytes to give back to the window now.
     func feed(_ decoder: inout MessageDecoder, _ count: Int) throws(GRPCError) -> Int {
@@ -35,9 +35,8 @@ extension MessagePipe {
         }
     }
 
-    /// A message is a slice of a read buffer, so a small queued message can keep a large buffer alive. To free the
-    /// buffer, the message is copied if the buffer is over this many times larger than it. If the last received chunk
-    /// is larger than the message, the chunk's size is compared instead.
+    /// A message is a slice of a read buffer, so a small queued message can keep a large buffer alive. This ratio
+    /// decides when a buffer is wasteful enough that the message is copied out of it.
     static let storageRatio = 16
 
     /// Hands a message to the waiting reader and returns true, or queues the message and returns false. `count` is the

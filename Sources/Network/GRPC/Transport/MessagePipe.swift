@@ -37,7 +37,8 @@ final class MessagePipe: Sendable {
         var incomingEnd: Result<Void, GRPCError>?
         var reader: (id: UInt64, continuation: CheckedContinuation<ByteBuffer?, any Error>)?
         var credit = 0
-        /// The window bytes that a partly received message occupies. They are freed once `incoming` has been drained.
+        /// The HTTP/2 flow-control credit, in bytes, that we owe the sender for a partly received message. To slow the
+        /// sender down, we withhold this credit until the reader has taken all complete messages from `incoming`.
         var heldOfPartial = 0
 
         var outgoing: [Outgoing] = []

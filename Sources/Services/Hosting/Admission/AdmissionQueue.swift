@@ -8,8 +8,8 @@ import DequeModule
 struct AdmissionQueue<Request: AnyObject> {
     struct Rejection {
         let retryAfter: Duration
-        /// Whether clients seem to be ignoring `Retry-After`. To spread out the retries, each rejected request is asked
-        /// to come back later than the previous one. This flag is set once that delay exceeds `maxRetryAfter`.
+        /// Whether too many requests are being rejected to spread out their retries. Each rejected request is given a
+        /// later retry time than the previous one. This is true when that time would be over `maxRetryAfter` away.
         let isFlood: Bool
     }
 

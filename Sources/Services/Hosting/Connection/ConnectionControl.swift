@@ -32,7 +32,8 @@ final class ConnectionControl: Sendable {
     /// Whether the client has disconnected or closed its sending side. A client that stops sending has usually left.
     var hasEnded: Bool { state.withLock { $0.isGone || $0.hasInputEnded } }
 
-    /// The client that `Admission` last rejected on this connection, and the time at which its `Retry-After` ends.
+    /// The last overload rejection, kept to delay an early retry. `time` is when its `Retry-After` ends. `client` is a
+    /// hash of the caller's credentials or address, because callers behind a proxy can share a connection.
     var retry: (client: Int, time: MonotonicTime)? {
         get { state.withLock { $0.retry } }
         set { state.withLock { $0.retry = newValue } }

@@ -17,7 +17,7 @@ struct DirectRoutes: Sendable {
         }
     }
 
-    /// Returns true only if the request certainly matches no route that needs Hummingbird's request loop.
+    /// Returns whether the request may bypass Hummingbird's request loop. Returns false when in doubt.
     func contains(_ head: HTTPRequest) -> Bool {
         guard let patterns = others[head.method == .head ? "GET" : head.method.rawValue[...]] else { return true }
         let path: String = URI(head.path ?? "").path

@@ -35,7 +35,7 @@ extension RequestGate {
     /// sets `hasWaited`. Later ones run in a worker task.
     func serve(_ head: HTTPRequest, body: ByteBuffer, _ context: ChannelHandlerContext) {
         let request = DirectRequest(head, body: body, arrival: service.responder.arrival(of: head, isDirect: true))
-        // `directRoutes` is set only if `requestsOnEventLoop` is off, so no handler may start on the event loop.
+        // If `directRoutes` is set, the `requestsOnEventLoop` setting is off, so use the global thread pool instead.
         guard service.directRoutes == nil else { return startOnPool(request, context) }
         guard hasWaited else {
             direct = .starting
@@ -88,8 +88,8 @@ extension RequestGate {
 
     /// Starts a task that serves one request after the other on the global pool.
     ///
-    /// A handler that suspends resumes on the global pool anyway, so starting it on the event loop gains little. The
-    /// task is reused because allocating a stack for each request costs several times as much as switching threads.
+    /// The alternative is to start a new task on the event loop for each request. That saves a thread switch, but
+    /// allocating each task's stack costs several times as much. A handler that suspends moves to the pool anyway.
     private func startWorker(with first: DirectRequest, _ context: ChannelHandlerContext) {
         let loop = context.eventLoop
         let bound = NIOLoopBound((gate: self, context: context), eventLoop: loop)

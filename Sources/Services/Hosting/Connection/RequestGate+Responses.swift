@@ -14,7 +14,7 @@ extension RequestGate {
         reading = .discarding
         service.rejected(problem)
         context.fireErrorCaught(problem)
-        // Limit the time that the handler has to fail with `problem`, or to finish a response that it has begun.
+        // The handler should now throw `problem` or finish its response. Abort the connection if that takes too long.
         expire(in: limits.readTimeout, context)
     }
 
@@ -35,7 +35,7 @@ extension RequestGate {
         guard var open = exchange else { return }
         switch part {
         case .head(let head):
-            // Do not reuse the connection if the request is not fully read, because reading the rest might take long.
+            // Unless the whole request has been read (`.paused`), do not reuse the connection: the rest may be slow.
             if isDraining || reading != .paused { open.isReusable = false }
             write(head, answering: &open)
             exchange = open

@@ -92,8 +92,8 @@ final class RequestGate: ChannelDuplexHandler {
     var reading = Reading.idle
     var exchange: Exchange?
     var direct: Direct?
-    /// Whether a `direct` request's handler has ever suspended on this connection. Handlers start on the event loop
-    /// until then. That helps only if they never suspend, so later ones start on the global thread pool.
+    /// Whether a `direct` request's handler has ever suspended on this connection. While false, handlers may start on
+    /// the event loop, which is faster if they never suspend. Once true, they start on the global thread pool.
     var hasWaited = false
     var idleWorker: IdleWorker?
     var isDraining = false

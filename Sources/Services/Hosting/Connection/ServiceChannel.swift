@@ -47,7 +47,7 @@ final class ServiceChannel: ServerChildChannel {
     let tls: TLSFront?
     /// Creates the requests that bypass Hummingbird's request loop; nil if no request may bypass it.
     let directBodies: DirectBodies?
-    /// The routes that may bypass the request loop. Nil without `servesMethodsDirectly`, or with `requestsOnEventLoop`.
+    /// Restricts the bypass to certain routes. If nil, `directBodies` alone decides whether the bypass is available.
     let directRoutes: DirectRoutes?
     private let connections: OpenConnections
     private let logger: Logger

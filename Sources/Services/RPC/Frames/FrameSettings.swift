@@ -1,7 +1,7 @@
 public import ApusHTTP
 package import NIOCore
 
-/// The per-connection settings of frames, which is Apus's own binary RPC protocol (`RPCWire.frames`).
+/// The per-connection settings for the "frames" protocol, Apus's own binary RPC protocol (`RPCWire.frames`).
 public struct FrameSettings: Sendable {
     /// The maximum payload of a received frame, in bytes. A longer frame fails its call, but not the connection.
     public var maxMessageBytes = 4 * 1024 * 1024

@@ -16,7 +16,9 @@ enum NamedField: UInt32 {
     private static let lengthBytes: Int = 4
     private static let tagBytes: Int = 3
 
-    /// Encodes `value` as JSON in this field, and appends `positions`, which is the protobuf encoding of `value`.
+    /// Returns a message that starts with this field, which holds `value` as JSON for peers with a different schema.
+    /// - Parameter positions: despite its name, `value` encoded as ordinary protobuf, for peers that skip the JSON. It
+    ///   is appended after the field. Omit it if the peer is known to read the JSON.
     /// - Throws: `EncodingError`; `Problem` 413 if the JSON is too long for the length prefix.
     func encode(_ value: some Encodable, before positions: ByteBuffer = ByteBuffer()) throws -> ByteBuffer {
         let json: Data = try ExactJSON.encode(value)

@@ -14,7 +14,8 @@ struct GobScanner {
         case pairs(key: Int, value: Int, left: UInt64)
         /// Reads the ID of an interface value's concrete type, or an inline type definition.
         case concrete
-        /// Reads the length that follows an inline type definition. That length may arrive in the next gob message.
+        /// An inline type definition splits the data into chunks, each prefixed with its byte count. This step skips
+        /// the next chunk's byte count, and waits for the next gob message if the current one has ended.
         case continued
     }
 

@@ -1,7 +1,8 @@
 import Foundation
 public import SwiftProtobuf
 
-/// Marks the encoders and decoders that handle a protoc-generated message as protobuf bytes. All others use JSON.
+/// A marker protocol for encoders and decoders that use the binary form of a protoc-generated message.
+/// Coders without this marker use the message's JSON form.
 protocol SchemaCoder {}
 extension ProtobufEncoder: SchemaCoder {}
 extension ProtobufDecoder: SchemaCoder {}

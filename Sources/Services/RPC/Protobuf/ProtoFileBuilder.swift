@@ -5,7 +5,8 @@ struct ProtoFileBuilder {
     typealias Field = Google_Protobuf_FieldDescriptorProto
 
     private var file = Google_Protobuf_FileDescriptorProto()
-    /// The names of the messages and enums already in the file, keyed by their layout.
+    /// The names of the messages and enums already in the file. Each key is a text listing of a type's name and its
+    /// fields or cases, so identical types share one definition.
     private var known: [String: String] = [:]
     private var taken: Set<String>
     private var imports: Set<String> = []
@@ -85,8 +86,8 @@ struct ProtoFileBuilder {
     // MARK: Messages
 
     private mutating func message(_ shape: ProtobufShape.Pointer) -> String {
-        // Declare each message only once, and recognize it by its name and its own fields. Do not descend into nested
-        // messages. Two messages can contain each other, and the key would then depend on which was visited first.
+        // The key lists only this message's own fields, not the fields of nested messages. Two messages can contain
+        // each other, so a recursive key would depend on which one was visited first.
         let key = "\(shape.pointee.name):" + shape.pointee.fields.map(\.layout).joined(separator: ",")
         if let name = known[key] { return name }
         let name = name(for: shape.pointee.name)

@@ -134,8 +134,8 @@ private struct ProtobufSingleReader: SingleValueDecodingContainer {
     func decodeNil() -> Bool { slot.count == 0 }
 
     func decode<Value: Decodable>(_ type: Value.Type) throws -> Value {
-        // The type being decoded may only wrap a message of type `Value`. Both then stand for the same bytes, which
-        // `decoder` has already scanned. So decode `Value` with the same decoder.
+        // The outer type that calls this method might be just a wrapper around a `Value` message. The wrapper adds no
+        // bytes of its own, so reuse `decoder`, which has already scanned the message.
         if decoder.field.pointee.form == .message { return try Value(from: decoder) }
         return try decoder.reader.value(type, decoder.field, slot)
     }

@@ -13,7 +13,8 @@ final class ProtobufKeys: Sendable {
     /// The address of the `Table`, or 0 until it is built. Only one key type gets a table, which is never freed.
     private let table = Atomic<UInt>(0)
 
-    /// Returns a table from a key's byte value to its field index, or nil if the keys have to be found by name.
+    /// A `CodingKey` enum case usually takes one byte in memory. Returns a table that maps this byte to an index in
+    /// `fields`. Returns nil if `Key` has no table. The caller must then look up fields by name.
     func fieldIndices<Key: CodingKey>(
         of type: Key.Type, _ fields: UnsafeBufferPointer<ProtobufField>
     ) -> UnsafeMutablePointer<Int16>? {

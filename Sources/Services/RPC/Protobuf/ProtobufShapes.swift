@@ -8,7 +8,8 @@ struct ProtobufShapes {
 
     private static let known = Locked<[ObjectIdentifier: Known]>([:])
 
-    /// Returns a field that stands for a whole message of `type`. It has no tag, and its `message` is the layout.
+    /// Builds and caches the protobuf description of `type`. The result is a synthetic root field, whose `message`
+    /// property points to the `ProtobufShape` of `type`.
     ///
     /// - Throws: `TypeSchema.Unknown` for a type without a schema, or with field numbers that protobuf does not allow.
     static func of(_ type: any Decodable.Type) throws(TypeSchema.Unknown) -> ProtobufField.Pointer {

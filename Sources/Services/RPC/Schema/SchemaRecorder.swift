@@ -171,8 +171,8 @@ extension SchemaRecorder: Decoder {
         func decodeIfPresent<Value: Decodable>(_ type: Value.Type, forKey key: Key) throws -> Value? {
             try absent(type, key)
         }
-        // An optional field must decode as nil. For the types below, Swift does not call the generic method above, and
-        // its default implementation would return an empty value such as 0. So each type needs its own overload.
+        // Optional fields must decode as nil. Without these overloads, Swift would use the protocol's defaults for
+        // primitive types. Those call `decode`, which in this recorder returns a placeholder such as 0.
         func decodeIfPresent(_ type: Bool.Type, forKey key: Key) throws -> Bool? { try absent(type, key) }
         func decodeIfPresent(_ type: String.Type, forKey key: Key) throws -> String? { try absent(type, key) }
         func decodeIfPresent(_ type: Double.Type, forKey key: Key) throws -> Double? { try absent(type, key) }

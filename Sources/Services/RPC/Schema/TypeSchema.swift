@@ -14,7 +14,8 @@ public indirect enum TypeSchema: Hashable, Sendable {
     case date
     /// Foundation's `Decimal`: a number in JSON, text elsewhere.
     case decimal
-    /// Any JSON: a `JSONValue`, or an element read from an unkeyed container. Only JSON-based protocols support it.
+    /// Any JSON value. Only JSON-based protocols support it. This is the schema of `JSONValue`. A custom `init(from:)`
+    /// that calls `unkeyedContainer()` gets `.array(.json)`, because its element types cannot be inferred.
     case json
     /// An enumeration with raw values.
     case enumeration(Enumeration)
@@ -68,7 +69,8 @@ public indirect enum TypeSchema: Hashable, Sendable {
     /// Field numbers are the integer values of the coding keys (`enum CodingKeys: Int, CodingKey`). Without such keys,
     /// fields are numbered by position, so add new fields at the end to keep the existing numbers.
     ///
-    /// - Throws: `Unknown` if, for example, the type rejects empty values and does not conform to `SchemaExample`.
+    /// - Throws: `Unknown` if inference fails. Inference calls `init(from:)` with placeholders such as "" and 0. If the
+    ///   initializer rejects these, conform the type to `SchemaExample`.
     public static func of(_ type: any Decodable.Type) throws(Unknown) -> TypeSchema {
         let id = ObjectIdentifier(type)
         if let schema = known.withLock({ $0[id] }) { return schema }

@@ -92,7 +92,7 @@ private final class LocalMethods: Sendable {
     private static let skipped: any Error = Problem(status: 500, detail: "A middleware did not run the call.")
 
     private let methods: RPCMethodTable
-    /// The methods that need no encoding. Searching this array by type is faster than hashing a method's name.
+    /// The methods whose input and output contain only value types, and so can be passed without encoding.
     private let direct: [Direct]
 
     init(_ services: [RPCService]) {

@@ -66,7 +66,9 @@ struct MirroredApplication: Sendable {
     /// come first, and each gets a new version. If there are none, the transaction stores the newer settings from
     /// `others`, which holds the other sites' latest versions.
     ///
-    /// `wasWatched` means that the previous read of the store was moments ago, so any change found since is recent.
+    /// - Parameter wasWatched: whether the store was monitored without interruption. It matters for a local change with
+    ///   no recorded write time. If true, the change is timestamped `now`. If false, the change may come from a backup,
+    ///   so it is timestamped just after its previous version and loses to newer edits.
     func next(
         site: String, others: [Bytes: SharedSetting], at now: SharedClock.Reading, wasWatched: Bool
     ) throws -> TxnRequest? {

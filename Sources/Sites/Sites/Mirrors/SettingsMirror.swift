@@ -11,8 +11,8 @@ struct SettingsMirror: Sendable {
     private struct State {
         var fetched: [String: FeedExchange.Fetched] = [:]
         var uncopied: [String] = []
-        /// Whether the local store has been unavailable since the last merge. It may have been restored from a backup
-        /// in that time, so the next merge must not assume that the changes it finds are recent.
+        /// Whether the local store was unavailable at some point since the last merge. If so, it may have been restored
+        /// from a backup. The next merge must not timestamp old values as new edits, which would overwrite newer ones.
         var hasGap: Bool = false
     }
 
@@ -24,7 +24,7 @@ struct SettingsMirror: Sendable {
         var settled: [String: ChangeFeed.Cursor]?
     }
 
-    /// The maximum number of transactions for one application in one round. Further changes wait for the next round.
+    /// The maximum number of transactions per namespace in one merge. Remaining changes wait for the next merge.
     private static let maxTransactions = 256
 
     let exchange: FeedExchange

@@ -20,7 +20,7 @@ public struct DoorStatus: Sendable, Codable {
     public var lastReports: [LastReport]
     /// The error of the last probe, for each site that this endpoint currently fails to probe.
     public var failures: [String: String]
-    /// The endpoint's use of the legacy handshake, which TLS replaces. Nil if its release predates TLS.
+    /// The endpoint's use of the legacy (pre-TLS) handshake. Nil if the endpoint's version is too old to report this.
     var legacyHandshake: LegacyHandshakeStatus?
 }
 

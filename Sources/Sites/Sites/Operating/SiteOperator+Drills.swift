@@ -46,9 +46,9 @@ extension DrillReport {
     /// Updates the report from `survey`. `sinceOrder` is the time from the drill command to the start of that survey.
     fileprivate mutating func take(_ survey: SiteSurvey, sinceOrder: Duration, elapsed: Duration) {
         guard let status = survey[site]?.status else {
-            // The site is unreachable, so the keys that it had not replicated (`uncopied`) count as lost. Take them
-            // from the last health report that another site `kept`, if that report was made after the drill command. An
-            // earlier report can be very old, because a site serves none during a `.fail` drill.
+            // The site is unreachable, so its unreplicated keys count as lost. Other sites cache its last health
+            // report. Use that report only if it is newer than the drill command, because an older one can be very
+            // stale. Otherwise use `uncopied`, which holds the keys from the site's last response to us.
             let kept = survey[site]?.lastReport.flatMap { $0.ageMilliseconds < sinceOrder.milliseconds ? $0 : nil }
             lost = kept?.report.uncopied ?? uncopied
             return waitingFor = ["\(site) no longer responds"]
@@ -68,7 +68,8 @@ extension DrillReport {
             // `copying` list is then not final. Return early, so that `copiedMilliseconds` is not set yet.
             if copying.isEmpty, !disagreeing.isEmpty { return waitingFor = disagreeing }
         case nil:
-            // If no other site is alive, do not measure catching up: the returning site has no peer to sync with.
+            // The drill has ended, and `site` must catch up with the other sites. If none of them is alive, there is no
+            // catch-up to time, so return without setting `copiedMilliseconds`.
             guard survey.alive.contains(where: { $0.name != site }) else { return waitingFor = disagreeing + copying }
             copying = survey.lagging(around: site, by: sinceOrder)
         }

@@ -31,7 +31,7 @@ public final class SiteActivity: Sendable {
     }
 
     private struct State {
-        /// The time of the last change in this process.
+        /// When this process last changed replicated data.
         var recorded: MonotonicTime
         /// When an incoming health probe last reported that its sender had changed data.
         var relayed: MonotonicTime
@@ -45,8 +45,8 @@ public final class SiteActivity: Sendable {
     /// The longest time that an idle loop is suspended. It then runs anyway, to find changes that were never reported.
     public static let resyncInterval: Duration = .seconds(60)
 
-    /// How long probes keep reporting a change. It is also how long the loops keep running after a wake-up. It spans
-    /// several probe intervals.
+    /// How long a data change counts as recent. For this long, background loops keep running, and the health probes
+    /// between sites carry a "data changed" flag.
     private let linger: Duration
     private let time: TimeSource = .continuous
     private let state: Locked<State>
@@ -66,8 +66,8 @@ public final class SiteActivity: Sendable {
     /// Returns a gate that suspends a background loop while the sites are idle. Each loop needs its own gate.
     public func makeGate() -> Gate { Gate(activity: self) }
 
-    /// Suspends the caller until the next change, for at most `resyncInterval`. Returns immediately unless the sites
-    /// have been idle since `start`.
+    /// Pauses a background loop until data changes at any site, for at most `resyncInterval`. Returns immediately if
+    /// the sites were still active at `start` or have been active since. A change keeps them active for a short time.
     ///
     /// - Parameter start: when the loop's last iteration began, on `TimeSource.continuous`.
     /// - Throws: `CancellationError`.

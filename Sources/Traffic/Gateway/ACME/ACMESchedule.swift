@@ -20,9 +20,8 @@ struct ACMESchedule: Codable, Sendable {
     /// The earliest time for the next renewal. If the local clock is ahead, every new certificate looks due for
     /// renewal, and without this delay the gateway would exhaust the authority's rate limits.
     private var renewAfter: Int64 = 0
-    /// The earliest time to replace a certificate whose file is missing. Each new certificate sets this to the old
-    /// `renewAfter`, which has normally passed. So the first loss is repaired immediately. If the file is soon lost
-    /// again, the next order has to wait, so that it does not exhaust the authority's rate limits.
+    /// The earliest time to replace a certificate whose file is missing. The first replacement is normally immediate.
+    /// If that file is lost too, the next one waits for the renewal delay, to stay within the authority's rate limits.
     private var replaceAfter: Int64 = 0
 
     /// Whether the certificate is missing, is in the last third of its lifetime, or becomes valid in more than a day.

@@ -33,9 +33,8 @@ struct ProxyTrust {
     /// Sets `request.forwarded` from a trusted proxy's headers. Call it before routing, and again once the route's
     /// `access` policy is known, since that policy may trust other proxies.
     func identifyClient(of request: Request, on access: AccessPolicy? = nil) {
-        // Skip this in a sidecar (`role` is set), where the mesh's policy decides which proxies are trusted. The
-        // sidecar's own service is not a proxy either. Any `X-Forwarded-*` headers that it sends describe a request
-        // that it received, not the one that it is making.
+        // Skip this in a sidecar (`role` is set). For inbound requests, the mesh's policy decides which proxies to
+        // trust. Outbound requests come from the local service, which is the client itself and not a proxy.
         guard request.peer.role == nil else { return }
         let own = access?.addresses.trustedProxies ?? []
         let peer = IPAddress(request.peer.address)

@@ -40,8 +40,8 @@ final class RouteExposure {
         let target = traffic.pathAtService(rule.match.path)
         own = table.guards[rule.route]
         isCatchAll = target?.isSpecific != true
-        /// Returns the header entries that name `path`. This route may rewrite paths before it forwards them. If that
-        /// affects `path`, a second entry names the rewritten path, which is what the service sees.
+        /// Returns a rule that matches `path`, for the `GatewayRulesHeader` that is sent to the service.
+        /// If this route rewrites `path` before forwarding, also returns a rule that matches the rewritten path.
         func spellings(_ path: TextMatch) -> [GatewayRulesHeader.Rule] {
             var spellings = [GatewayRulesHeader.Rule(path)]
             if traffic.pathRewrite != nil, let target, path.bytes.count > rule.match.path.bytes.count,
@@ -59,9 +59,9 @@ final class RouteExposure {
             let (route, isOpen) = (policy.routes[other.route].traffic, own.covers(table.guards[other.route]))
             let path = route.pathAtService(other.match.path) ?? other.match.path
             let isRewritten = route.pathRewrite != nil
-            // The header needs only the paths that matter to this service. So skip `other` if it rewrites paths and
-            // leads to a different service. The exception is a route with extra access checks (not `isOpen`) that
-            // rewrites to a specific path.
+            // Paths that clients send are listed whichever service they lead to. A rewritten path is internal to the
+            // service behind `other`, so skip it if that is a different service. Keep it only if it needs extra access
+            // checks (not `isOpen`) and is an exact path or a prefix longer than `/`.
             if isRewritten, isOpen || !path.isSpecific, !route.clusters.contains(where: traffic.clusters.contains) {
                 continue
             }
@@ -124,7 +124,7 @@ extension GatewayRulesHeader.Rule {
 }
 
 extension TextMatch {
-    /// Whether this is an exact path or a prefix longer than `/`. It is false for a regex, which may match any path.
+    /// Whether this is an exact path or a prefix longer than `/`. A regex has empty `bytes`, so it is never specific.
     fileprivate var isSpecific: Bool { kind == .exact || bytes.count > 1 }
 }
 

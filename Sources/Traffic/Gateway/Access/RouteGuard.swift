@@ -30,7 +30,8 @@ struct RouteGuard: Sendable {
 
     private var scopes: [String] { access.credentials?.scopes ?? [] }
 
-    /// Returns whether passing this guard implies passing `other`. Scopes and address rules are not compared here.
+    /// Returns whether this guard is at least as strict as `other` in rate limits, external checks and credentials.
+    /// The callers, `covers` and `admits`, check scopes and address rules themselves.
     private func isComparable(to other: RouteGuard) -> Bool {
         if rejectsAll || other.rejectsAll { return rejectsAll }
         guard other.access.rateLimits.allSatisfy(access.rateLimits.contains) else { return false }

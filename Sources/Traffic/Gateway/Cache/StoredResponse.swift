@@ -96,9 +96,9 @@ struct StoredResponse: Sendable {
         mayBeStale(for: request.seconds("stale-if-error") ?? control.seconds("stale-if-error"), now: now)
     }
 
-    /// Returns whether the response may be served stale, and expired less than `seconds` ago.
+    /// Returns whether the response expired less than `seconds` ago and has no directive that forbids serving it stale.
     ///
-    /// RFC 9111 also forbids serving stale with `s-maxage`, but this cache allows it, as nginx does. Frameworks send
+    /// Like nginx, and contrary to RFC 9111, this cache does not treat `s-maxage` as such a directive. Frameworks send
     /// `s-maxage` together with `stale-while-revalidate`, which would otherwise never take effect.
     private func mayBeStale(for seconds: Int64?, now: Int64) -> Bool {
         guard let seconds, !["no-cache", "must-revalidate", "proxy-revalidate"].contains(where: control.has) else {

@@ -8,7 +8,8 @@ struct CheckedRule {
     private let start: [UInt8]
     /// The methods that match; nil for all.
     private(set) var methods: Set<String>?
-    /// The rule's remaining conditions. `init` evaluates scheme conditions, and moves exact methods into `methods`.
+    /// The rule's conditions, except those that `init` evaluates (such as on the scheme) and those that require one
+    /// specific HTTP method (stored in `methods`).
     private var conditions: [RequestCondition] = []
     /// The reason why no request can match the rule; nil if the rule can match.
     private(set) var obstacle: String?

@@ -32,7 +32,8 @@ final class Peer {
     var mutual: MutualPeer?
     /// The IP address that the client connected to.
     lazy var localAddress = mutual?.localAddress?.sourceAddress ?? ""
-    /// The destination of all requests on this connection, regardless of their `Host`.
+    /// The service name or `host:port` that all requests on this connection go to, regardless of their `Host` header.
+    /// If nil, each request is routed individually.
     var destination: String?
     /// The address that the client connected to before the kernel redirected it.
     var originalDestination: String?

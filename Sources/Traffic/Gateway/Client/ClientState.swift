@@ -56,7 +56,8 @@ struct ClientState: Hashable {
 
     var takesRequests: Bool { phase == .idle || phase == .head }
 
-    /// Whether the last response has been written in full. The client may still be reading it from the buffers.
+    /// Whether the whole response has been handed to the output buffers, so that it only remains for the client to
+    /// drain them.
     var waitsForOutput: Bool { phase == .idle || phase == .discarding || phase == .lingering }
 
     mutating func bytesArrived(at now: NIODeadline) {
@@ -101,7 +102,7 @@ struct ClientState: Hashable {
     }
 
     /// Called when the response has been written.
-    /// - Parameter restIsShort: whether the rest of the body is known to be short enough to be discarded.
+    /// - Parameter restIsShort: whether the unread part of the request body is known to be short enough to discard.
     mutating func responded(at now: NIODeadline, restIsShort: Bool) {
         switch phase {
         case .head, .body, .waiting:

@@ -48,8 +48,8 @@ final class CertificateMonitor {
     /// Reloads changed certificates. Returns whether the gateway must also apply its configuration again.
     private static func reload(_ current: Gateway.Configuration, logger: Logger) -> Bool {
         for setup in current.setups { setup.tls?.reloadCertificates() }
-        // That is needed if a listener was waiting for a certificate and now has one, or if its failed TLS setup now
-        // succeeds. It is also needed if a TLS file for the connections to services has changed.
+        // The configuration must be applied again if a listener was waiting for a certificate and now has one, if a
+        // failed TLS setup now succeeds, or if a TLS file for the connections to services has changed.
         return current.closed.contains { $0.canOpen(under: current.routing.policy) }
             || current.setups.contains {
                 $0.fault != nil && (try? ListenerSetup($0.listener, waits: true, logger: logger))?.tls != nil

@@ -10,7 +10,7 @@ struct ListenerSetup: Sendable {
     /// The reason why TLS could not be set up at all, such as a missing CA file for client certificates.
     private(set) var fault: String?
 
-    /// - Parameter waits: if true, an error in the TLS files is recorded in `faults` instead of being thrown.
+    /// - Parameter waits: if true, invalid TLS files do not make this throw, so the gateway can wait for valid ones.
     init(_ listener: GatewayListener, waits: Bool, logger: Logger) throws {
         self.listener = listener
         do {

@@ -24,8 +24,8 @@ final class Request {
     /// The access filters of other routes, which run before this route's own filters. The gateway and the service may
     /// read an ambiguous path differently. So the request must pass the checks of the other routes that it could match.
     var otherGuards: [any RequestFilter] = []
-    /// Builds a header that lists the paths that the gateway hides or protects; nil in a sidecar. A gRPC call does not
-    /// use its method's REST path, so it would bypass the rules for that path. The service checks it against this list.
+    /// Builds a header that lists the hidden and protected REST paths; nil in a sidecar. The service needs the list
+    /// to block gRPC calls to the operations behind those paths.
     var exposure: RouteExposure?
     /// The OAuth scopes of the token or API key with which the request was authenticated.
     var scopes: [String] = []
@@ -140,9 +140,8 @@ final class Request {
         if let editFault { return reject(editFault) }
         switch verdict {
         case .reply(let response):
-            // A request that could also match another route must first pass that route's access check, while
-            // `nextFilter` is still 0. If that check responds with 401, send 403 instead. A 401 would ask the client to
-            // log in for its own route, which would not get it past the other route's check.
+            // If `nextFilter` is 0, the reply came from `otherGuards`: the access checks of other routes that an
+            // ambiguous path could match. Turn their 401 into a 403, because logging in to this route would not help.
             respond(response.status == 401 && nextFilter == 0 ? .forbiddenReading : response)
         case .later: downstream.dueChanged(due)
         case .pass:

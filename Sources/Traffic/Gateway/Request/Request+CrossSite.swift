@@ -20,8 +20,8 @@ extension Request {
             guard peer.listener == GatewayPolicy.adminListener else { return nil }
             checksHost = true
         case nil:
-            // A gateway's routes are normally public, so other sites may call them. But a gateway may listen only on
-            // localhost, and a malicious page could still reach it through a browser on this machine. So check the
+            // Gateway routes are normally public, so other sites may call them. But a private gateway might listen
+            // only on localhost. A malicious page can still reach it through a browser on this machine. So check the
             // writes and upgrades that come directly from such a browser.
             let changes = head.wantsUpgrade || !isRead && head.method != .options
             guard changes, head.withValue(of: "origin", { $0 != nil }), isDirect else { return nil }

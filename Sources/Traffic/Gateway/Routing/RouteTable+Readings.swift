@@ -63,9 +63,9 @@ extension RouteTable {
                 paths($0)
             }
         }
-        // Some servers strip `;parameters`, and so read `/a;v=1` as `/a`. If `/a` has no route, `isUnrouted` is now set
-        // and the request would be rejected. Allow it if the matched rule has a `;` in its own path. Otherwise a rule
-        // for `/a;v=1` could never be used without a route for `/a`.
+        // Normally, a request is rejected if a server could read its path as one that has no route. Some servers read
+        // `/a;v=1` as `/a`, so a rule for `/a;v=1` would be unusable without a route for `/a`. So exempt rules that
+        // contain a `;`, unless a header overrides the request's HTTP method.
         if isUnrouted, own.match.path.bytes.contains(UInt8(ascii: ";")), overrides.isEmpty { isUnrouted = false }
         guard !isUnrouted, !others.contains(where: { guards[$0].rejectsAll }) else {
             return .reply(.forbiddenReading, route: own.route)
@@ -90,7 +90,8 @@ extension RouteTable {
         return paths.compactMap { path in
             guard case .rule(let index) = view.withPath(path, guardedRules.match) else { return nil }
             let (other, route) = (rules.rules[index].match.path, traffic[rules.rules[index].route])
-            // Skip a rule that matches `/` or the rewrite's configured target (`named`). That access is intended.
+            // Skip catch-all rules, and rules that match the path that `own` is configured to rewrite to (`named`).
+            // They match even ordinary requests to this route, so a match is no sign of a bypass.
             let isGeneral = named.withUnsafeBytes(other.matches) || Array("/".utf8).withUnsafeBytes(other.matches)
             let isSameService = route.clusters.contains(where: traffic[own.route].clusters.contains)
             // Only a rule that sends this path unchanged to the same service protects the same resource.

@@ -92,8 +92,7 @@ final class Router {
             return forward(request, by: rule, of: table, on: listener)
         case .rejected(let fault): throw fault
         case .reply(let response, let route):
-            // No route forwards this request. A sidecar may have routes for this host, but only for other ports. The
-            // destination then counts as not configured, and `outbound` handles such destinations.
+            // If a sidecar has no route for this host and port, let `outbound` look up the destination instead.
             if let outbound, peer.role != nil,
                 !table.hasPort(of: request.head, isTLS: request.isSecure, to: peer.destination)
             {

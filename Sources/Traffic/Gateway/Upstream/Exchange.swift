@@ -11,8 +11,8 @@ final class Exchange {
     let forwarding: Forwarding
     let pool: UpstreamPool
     private(set) var usesHTTP2: Bool
-    /// The gateway's trace span, shared by all attempts. With telemetry off, a request that already has a `traceparent`
-    /// header gets no span. The gateway just forwards that header.
+    /// The gateway's trace span, shared by all attempts. It is nil only if the client sent a `traceparent` header and
+    /// telemetry is off. A request without that header always starts a new trace, even with telemetry off.
     let newTrace: NewTrace?
     /// Whether the route's timeout applies. If false, the client asked for a shorter timeout, whose expiry does not
     /// count as a failure of the instance.
@@ -23,7 +23,7 @@ final class Exchange {
     var selection: EndpointSet.Selection?
     var holdsLease = false
     var tried: [EndpointTable.ID] = []
-    /// Whether the exchange counts towards `UpstreamCluster.Limits.maxRetries`.
+    /// Whether this exchange holds one of the pool's retry slots, which limit how many requests can retry concurrently.
     var isRetrying = false
     var replay: ByteBuffer?
     /// The deadline for the response head, and after that for the next bytes of the response body.

@@ -125,8 +125,8 @@ struct ExchangeState: Hashable {
             phase = .finished
             return .truncate
         case (.connecting, _):
-            // If `isReconnecting`, one unreachable instance has cost two attempts: one on a pooled connection, and one
-            // to reconnect. Count them as one. With `resendsForFree`, the extra attempt was already subtracted.
+            // If the instance closed a connection and reconnecting has now failed too, count both as one attempt.
+            // Skip this if `resendsForFree` is set, because `resend()` has then already decremented `attempts`.
             if isReconnecting, !resendsForFree, attempts > 1 { attempts -= 1 }
             isReconnecting = false
             guard attempts < maxAttempts, retriesConnects else { return noInstanceAvailable() }

@@ -39,7 +39,7 @@ final class UpstreamHandler: ChannelDuplexHandler, UpstreamLink, BatchWriter, Ba
     private var requestIsChunked = false
     private var offersUpgrade = false
     private var isTunnel = false
-    /// Whether the instance of a TCP route has half-closed the connection, while the client may still send.
+    /// Whether the upstream server has closed its sending side of a proxied TCP connection. The client may still send.
     private var inputIsShut: Bool = false
     private var interims = 0
     private var failed = false

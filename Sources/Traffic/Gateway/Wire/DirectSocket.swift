@@ -109,9 +109,9 @@ final class DirectSocket: ChannelOutboundHandler, BatchWriter {
     ///
     /// - Returns: whether there is something to `deliver`.
     func receive() -> Bool {
-        // `awaitsDelivery` stops a second read from overwriting `input`. That read can happen if this socket has reused
-        // the descriptor number of a closed one. If a `dup` of the old descriptor is still open, epoll still watches
-        // the old socket, and can report the same number twice.
+        // One epoll call can report this descriptor twice before `deliver` runs. `awaitsDelivery` keeps the second read
+        // from overwriting `input`. The extra report is for an old socket that had the same descriptor number: epoll
+        // keeps watching a closed descriptor while any duplicate of it is open.
         guard !awaitsDelivery, channel.isActive, reader?.takesInput == true else { return false }
         let size = mayHaveMoreInput ? min(2 * input.capacity, Self.inputBytes.upperBound) : input.capacity
         input.moveWriterIndex(to: 0)

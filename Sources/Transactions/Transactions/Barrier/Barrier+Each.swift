@@ -14,7 +14,7 @@ public enum BarrierOutcome: Hashable, Sendable {
 }
 
 extension SQLConnection {
-    /// Does the work of `barrier(_:)` for a batch of calls, in order, with one read and at most two writes.
+    /// Applies `barrier(_:)` to a batch of calls, in order, with one read and at most two writes.
     ///
     /// ```swift
     /// let outcomes = try connection.barrier(each: debits.map(\.call)) { index in balances.take(debits[index]) }
@@ -23,8 +23,9 @@ extension SQLConnection {
     /// The result is the same as if each call ran `barrier(_:)` in its own transaction. Several calls may belong to the
     /// same branch. The database needs `Barrier.migrations`.
     ///
-    /// - Parameter accept: gets the index of each call whose work must be done. Return false to decline an action or
-    ///   a TCC try. This corresponds to throwing in a transaction that called `barrier(_:)`.
+    /// - Parameter accept: performs the business operation of the call at the given index. Skipped and rejected calls
+    ///   never reach it. Return false to decline the call, which is then not recorded. Decline only a saga action or
+    ///   the try phase of a try-confirm-cancel transaction.
     /// - Returns: one outcome for each call.
     /// - Throws: `SQLError`, and what `accept` throws.
     public func barrier(

@@ -21,7 +21,7 @@ public struct BranchCall: Codable, Hashable, Sendable, CustomStringConvertible {
         self.fencingToken = fencingToken
     }
 
-    /// Creates the call that a step or a branch makes with its `context`.
+    /// Creates a call that identifies the running step. The step's name, `context.step`, becomes `branch`.
     public init(_ context: SagaContext) {
         self.init(
             context.operation, transactionID: context.sagaID, branch: context.step, fencingToken: context.fencingToken)
@@ -54,7 +54,7 @@ extension SagaOperation {
     package var isFirst: Bool { origin == nil }
     package var undoes: Bool { self == .compensation || self == .cancel }
 
-    /// The operation that must have taken effect before this one has anything to do; nil for `action` and `try`.
+    /// The operation that this one undoes or confirms; nil for `action` and `try`.
     var origin: SagaOperation? {
         switch self {
         case .action, .try: nil

@@ -25,7 +25,8 @@ extension SagaCoordinator {
     /// Restricts this coordinator to the sagas that `gate` admits. Call it before `run` and before starting a saga.
     package func use(_ gate: any SagaGate) { store.gating.withLock { $0.gate = gate } }
 
-    /// Lets the sagas that a resharding has moved here run immediately, by releasing their old coordinator's claims.
+    /// Takes over the sagas that resharding has moved here. Releases the old coordinator's claims on them, so that they
+    /// can run immediately.
     package func adoptArrivals() async {
         do {
             let now = clock.now()

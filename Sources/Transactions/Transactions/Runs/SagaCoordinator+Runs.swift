@@ -101,8 +101,8 @@ extension SagaCoordinator: RunEngine {
         case .cancel:
             if let obstacle = definition?.obstacle(for: record) { throw record.needsOtherVersion(obstacle) }
             if definition == nil {
-                // This process has no definition of the saga, so it cannot undo any step. If a step needed undoing,
-                // the cancel would already have been rejected above. So the saga can end now.
+                // Without a definition, `record.apply` above throws if any step needs undoing. It did not throw, so
+                // there is nothing to undo and the saga can end now.
                 record.phase = .compensated
                 record.endedAt = clock.wall()
             }

@@ -14,8 +14,8 @@ extension SagaRecord {
         case .retry where phase == .stuck:
             try requireResumption()
         case .retry where isSkipped:
-            // A process could not run this saga, and marked it as skipped. A retry clears that mark, so that all
-            // processes try again. That helps even if no step is waiting, in which case this call throws.
+            // A process could not run this saga and marked it as skipped. The caller clears the mark when it saves the
+            // record. `retryWaitingSteps` throws if no step is waiting; ignore that error, so that the save happens.
             try? retryWaitingSteps(.init(kind: .retried, by: request.by, reason: request.reason, at: request.at))
         case .retry:
             try retryWaitingSteps(.init(kind: .retried, by: request.by, reason: request.reason, at: request.at))
@@ -75,13 +75,12 @@ extension SagaRecord {
             }
         }
         for index in open where steps[index].phase == .running || steps[index].hasCompensation {
-            // The step may already have taken effect, so set `isUncertain` to have it compensated. The exception is a
-            // pending step that this program version does not define in `plans`, and so could not compensate.
+            // Setting `isUncertain` requests the step's compensation. Do not request it for a pending step that is
+            // missing from `plans`. Such a step never began, so its missing code should not block the cancel.
             steps[index].isUncertain = steps[index].phase != .pending || plans[steps[index].name] != nil
             steps[index].end(.failed, at: now)
-            // A saga that keeps crashing its process becomes stuck, and its step's error says so. When the saga next
-            // runs, that error makes the coordinator reset its count of crashes. So keep an existing error if the saga
-            // was stuck or skipped (`mayBeInFlight` is false).
+            // If repeated crashes made the saga stuck, keep the step's error. The coordinator looks for that error to
+            // recognize a resumed saga and reset its crash count.
             if mayBeInFlight || steps[index].error == nil { steps[index].error = Self.cancellation }
         }
         phase = .compensating

@@ -107,8 +107,8 @@ extension TwoPhaseCoordinator {
         let (own, active) = state.withLock { ($0.run, $0.active) }
         let now = time.now()
         var doubtful: [(name: String, run: TwoPhaseRun)] = []
-        // Recovery must leave the `watched` branches alone, and only reports them in `status`. Start with those that
-        // were prepared in a different database under this participant's name.
+        // `watched` lists the branches that recovery only reports in `status`. `participant.name` may now point to a
+        // different database than when a branch was prepared. Such a branch cannot be reached from here, so list it.
         var watched = ((try? decided.get()) ?? []).filter { $0.identity != found.identity }.map(\.branch)
         for name in found.branches {
             guard let id = TwoPhaseID(branch: name, besides: run) else { continue }

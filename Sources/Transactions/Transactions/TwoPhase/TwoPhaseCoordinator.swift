@@ -23,8 +23,9 @@ public final class TwoPhaseCoordinator: Service {
         public var timeout: Duration = .seconds(10)
         /// The timeout of each call that ends a branch, and of each call that recovery makes.
         public var callTimeout: Duration = .seconds(5)
-        /// The retry policy for a transaction. It applies after a lock timeout, such as in a deadlock across servers.
-        /// It also applies after another coordinator's recovery has evicted this one (see `takeOverAfter`).
+        /// The retry policy for a transaction. A transaction is retried after a lock timeout, such as in a deadlock
+        /// across servers. It is also retried if another coordinator took this coordinator for dead, and blocked the
+        /// commit (see `takeOverAfter`).
         public var retry = RetryPolicy(
             maxAttempts: 5, baseDelay: .milliseconds(100), maxDelay: .seconds(2), jitter: .full)
         /// How often each database is searched for branches in doubt.

@@ -39,12 +39,12 @@ struct TwoPhaseDoubts {
 
     mutating func ended(_ branch: String) { doubts[branch] = nil }
 
-    /// Returns what recovery must do next with an in-doubt branch. Do not pass a branch whose transaction was still
-    /// running in the local coordinator when `view` was read from the log.
+    /// Returns what recovery must do next with an in-doubt branch.
     ///
     /// - Parameters:
     ///   - run: the registration of the coordinator that created the branch.
-    ///   - isOwn: whether the local coordinator still has that registration. If so, no further decision can arrive.
+    ///   - isOwn: whether `run` is the local coordinator's registration. If so, the branch's transaction must have
+    ///     ended before `view` was read. Otherwise, this could roll back a branch that is about to commit.
     mutating func step(
         for branch: String, of run: Int64, isOwn: Bool, view: TwoPhaseLog.View, takeOverAfter: Duration,
         at now: MonotonicTime

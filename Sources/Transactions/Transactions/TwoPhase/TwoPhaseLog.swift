@@ -1,7 +1,9 @@
 import ApusSQL
 
-/// Stores the coordinators' registrations ("runs") and commit decisions. A decision has a row for each branch, so that
-/// each database can be recovered independently. Once a run is evicted, it can write no further decision.
+/// Stores the decisions to commit, with a row for each branch so that each database can be recovered independently.
+///
+/// A coordinator must register here before it can store decisions. Each registration gets a number, called a "run".
+/// Recovery revokes ("evicts") the registration of a coordinator that seems to be dead.
 struct TwoPhaseLog: Sendable {
     /// The decision to commit one branch. The branch may have been committed already.
     struct Decision: Sendable {
@@ -12,7 +14,7 @@ struct TwoPhaseLog: Sendable {
         let identity: String
     }
 
-    /// The runs that are not evicted, and the branches that have a commit decision, read in one consistent snapshot.
+    /// A consistent snapshot of the log: which coordinators may still commit, and which branches are to be committed.
     struct View: Sendable {
         var liveRuns: Set<Int64> = []
         var decided: Set<String> = []
@@ -21,10 +23,10 @@ struct TwoPhaseLog: Sendable {
     /// The maximum number of rows that are read, and of branches that are recovered, in one pass.
     static let batch = 1_000
 
-    // Each coordinator (`owner`) has a row in `apus_two_phase_runs`, and is evicted by changing that row's `run`. An
-    // evicted coordinator must not store any more commit decisions. Serializable isolation does not ensure that, so the
-    // schema forces a lock on PostgreSQL. Because of the foreign key, inserting a decision locks the coordinator's row
-    // FOR KEY SHARE. Because `run` is UNIQUE, an eviction has to wait for that lock.
+    // Recovery revokes a coordinator's right to commit by clearing its `run` column. A commit decision that is being
+    // inserted at that moment must finish first, or recovery would miss it. On PostgreSQL, two constraints ensure this:
+    // - The foreign key makes the insert lock the coordinator's row FOR KEY SHARE.
+    // - UNIQUE makes clearing `run` count as a key update, and a key update waits for that lock.
     static let migrations = [
         SQLMigration("1 log", group: "apus.two-phase") { connection in
             let statements: [SQLQuery] = [
@@ -43,7 +45,7 @@ struct TwoPhaseLog: Sendable {
 
     let database: any SQLDatabase
 
-    /// Registers a new run, which evicts the owner's previous one.
+    /// Registers the coordinator named `owner` under a new number. Its earlier numbers can no longer store decisions.
     func beginRun(of owner: String) async throws -> TwoPhaseRun {
         try await database.transaction { connection in
             let row = try connection.queryOne(
@@ -99,7 +101,8 @@ struct TwoPhaseLog: Sendable {
             let (named, identity): (SQLQuery, String) = (
                 "database_name = \(name) AND database_identity", identity ?? ""
             )
-            // The rows are ordered, so that `TwoPhaseCoordinator.status` shows the same branches each time.
+            // Each query has a row limit. Recovery never deletes the `others` rows, so sort them to make every pass
+            // report the same subset.
             let others = try Self.decisions(where: "\(named) <> \(identity) ORDER BY branch", in: connection)
             return try Self.decisions(where: "\(named) = \(identity)", in: connection) + others
         }

@@ -140,8 +140,9 @@ struct WorkflowExecution: Sendable {
         case .stuck(let reason):
             try await markStuck(pass, reason, until: retry)
         case .runaway:
-            // The workflow's code is in an endless loop that catches every error. `write` cannot record that, as it
-            // requires this worker's claim on the run. The claim is already released if the code has begun a wait.
+            // The workflow's code is in an endless loop that catches every error. If that code called a sleep, for
+            // example, this worker has already released its claim. `write` would then fail, but `store.markStuck`
+            // also accepts a released claim.
             logger.error("the workflow is stuck", metadata: ["error": "\(Self.runaway)"])
             try await worker.store.markStuck(claim, because: Self.runaway)
         case .abandoned(let error):

@@ -10,7 +10,7 @@ public struct WorkflowHistory: Hashable, Sendable, Codable {
             case child
             /// The result of a child was received.
             case result
-            /// `WorkflowSteps.changed` returned true, so the run follows the new code.
+            /// A version marker: the run took a code path that was added in a later version of the workflow.
             case change
         }
 

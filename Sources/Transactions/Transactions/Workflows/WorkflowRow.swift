@@ -2,8 +2,8 @@ import ApusSQL
 
 /// Reads and changes one run inside a transaction.
 ///
-/// A run can be suspended to wait for a signal or a child's result. Transactions are serializable, so it cannot miss
-/// one. If the delivery commits first, the run sees it and is not suspended. Otherwise, the delivery wakes the run.
+/// A run may begin to wait for a signal or a child's result just as another transaction delivers it. The wake-up is
+/// never lost, because transactions are serializable: either the run sees the value, or the sender sees a waiting run.
 struct WorkflowRow {
     typealias Event = WorkflowHistory.Event
 

@@ -7,8 +7,9 @@ public struct WorkflowStatus: Hashable, Sendable, Codable {
         case running
         /// The run waits for a timer, a signal, a child or the next attempt of a step, and occupies no worker.
         case waiting
-        /// The run cannot continue. If the cause is the deployed code or a size limit, the run is retried periodically.
-        /// If the run keeps crashing its process, or is a job with no attempts left, it waits for an operator.
+        /// The run cannot continue. Most stuck runs are retried periodically, for example if the deployed code no
+        /// longer matches the run's history, or if the history is too large. A run that keeps crashing its process, or
+        /// a job with no attempts left, waits for an operator instead.
         case stuck
         case completed
         /// The workflow's body threw an error.
@@ -41,7 +42,7 @@ public struct WorkflowStatus: Hashable, Sendable, Codable {
     public let pending: Pending?
     /// The reason why the run is stuck, has failed or was cancelled.
     public let error: String?
-    /// The ID of the run that started this one. It is nil once that parent can no longer ask for this run's result.
+    /// The ID of the run that started this one, if any. It becomes nil when that parent ends or starts over.
     public let parent: String?
     /// The worker that has claimed the run.
     public let owner: String?

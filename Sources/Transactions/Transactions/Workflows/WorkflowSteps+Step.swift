@@ -136,8 +136,8 @@ extension WorkflowSteps {
         progress.pending?.error = message
         let attempt: Int = progress.pending?.attempts ?? 1
         let event: Int = progress.position + progress.events.count + 1
-        // With no attempt left, the run is marked as `.stuck` below. Workers retry stuck runs when they start up,
-        // unless the error begins with "parked after". Keep that prefix, so that this run waits for an operator.
+        // `reason` is used only when no attempt is left. It must begin with "parked after" (unrelated to `row.park`).
+        // Workers check for those words, and leave such a run to an operator instead of retrying it at startup.
         let reason: String = "parked after \(attempt) attempt\(attempt == 1 ? "" : "s"): \(message)"
         if due == nil { execution.logger.error("the job has no attempt left", metadata: ["error": "\(message)"]) }
         try await commit(in: execution) { row in

@@ -95,13 +95,12 @@ struct WorkflowStore: Sendable {
 
     /// Claims up to `limit` due runs of the workflows in `names`, oldest first.
     ///
-    /// A run can be stuck because another worker's code could not replay or decode it. This worker may have a different
-    /// version of the code, so it also claims each such run that it has not tried yet.
+    /// If a worker's code cannot replay a run, the worker requeues the run and skips it for a while. This gives
+    /// workers with another version of the code a chance to claim the run.
     ///
     /// - Parameters:
     ///   - active: runs that this worker is still executing. They are not claimed, even if a clock jump made them due.
-    ///   - skippedBefore: this worker skips the runs that its code has failed to continue. It tries such a run again if
-    ///     the run was due at or before this time.
+    ///   - skippedBefore: the cutoff for retrying skipped runs. A run is retried if it was requeued by this time.
     /// - Returns: the claims, and when the next run is due.
     func claim(
         _ names: [String], except active: Set<String>, limit: Int, at now: Int64, until expiry: Int64,
@@ -110,6 +109,7 @@ struct WorkflowStore: Sendable {
         let isWanted: @Sendable ([String]) -> SQLQuery = { "name IN (\(list: $0)) AND id NOT IN (\(list: active))" }
         let isUntried: SQLQuery = SkipMark.omits(process, in: "awaits")
         let isNotSkipped: SQLQuery = "(phase <> 'queued' OR \(isUntried))"
+        // The UNION adds stuck runs that other workers could not replay or decode. This worker's code may succeed.
         let due: @Sendable ([String], Int) -> SQLQuery = { names, limit in
             """
             SELECT id FROM (

@@ -17,7 +17,8 @@ extension Workflow where Output == Void {
 }
 
 extension WorkflowWorker {
-    /// The SQL condition for jobs whose start delay has not ended. Every other waiting run has a `pending` value.
+    /// The SQL condition for workflow runs that are waiting for their delayed start. The `pending` column holds the
+    /// step or wait that a run is in, so it is NULL for a run that has not started.
     package static var isDelayed: SQLQuery { "(phase = 'waiting' AND pending IS NULL)" }
 
     package var gate: (any WorkflowGate)? { state.withLock { $0.admission?.gate } }

@@ -50,11 +50,12 @@ extension WorkflowWorker {
         }
     }
 
-    /// Claims and starts the due runs, and returns when the next is due. Tests can call it serially in place of `run`.
+    /// Claims and starts the due runs. Tests can call it serially in place of `run`.
     ///
     /// - Parameters:
     ///   - database: the worker's database, or another connection to it.
     ///   - start: gets the ID of each claimed run, and a closure that executes the run. Call the closure in a new task.
+    /// - Returns: the next run's due time in Unix milliseconds, or nil if none is scheduled or this worker is full.
     package func startDue(
         in database: any SQLDatabase, start: (String, @escaping @Sendable () async -> Void) -> Void
     ) async throws -> Int64? {

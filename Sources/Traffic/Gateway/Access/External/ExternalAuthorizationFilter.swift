@@ -68,7 +68,7 @@ struct ExternalAuthorizationFilter: RequestFilter {
                 check.reserves($0.name) && request.header($0.name) == nil
             }
         }
-        // Describe the request with the host that it was routed by. A client could forge `X-Forwarded-Host`.
+        // `MeshRequest(request)` takes the host used for routing, not `X-Forwarded-Host`, which a client could forge.
         var described = MeshRequest(request)
         described.sourceAddress = request.provenClientAddress
         return ExternalCheck.Subject(described, scheme: request.isSecure ? "https" : "http", headers: headers)

@@ -32,7 +32,8 @@ package struct ListenerPolicies: Sendable {
 
 private struct PolicyFilter: RequestFilter {
     let authorizers: [String: Authorizer]
-    /// The `CUSTOM` provider that this filter calls. With nil, the filter applies the `DENY` and `ALLOW` policies.
+    /// The external authorization service to call for Istio `AuthorizationPolicy`s whose action is `CUSTOM`.
+    /// If nil, this filter instead enforces the policies whose action is `DENY` or `ALLOW`.
     let provider: (name: String, filter: ExternalAuthorizationFilter)?
 
     func inspect(_ request: Request) -> Verdict {

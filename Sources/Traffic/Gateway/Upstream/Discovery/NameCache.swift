@@ -16,7 +16,7 @@ final class NameCache: Sendable {
     private static let maxIdle: TimeAmount = .seconds(60)
 
     private struct Entry {
-        /// The addresses from the last successful lookup, sorted; nil until the first lookup has ended.
+        /// The sorted addresses from the last successful lookup. Nil during the first lookup; empty if all have failed.
         var addresses: [IPAddress]?
         var error: String?
         /// When the last lookup ended. It is nil while a lookup runs, which prevents a second lookup of the name.

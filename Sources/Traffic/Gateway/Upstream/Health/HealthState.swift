@@ -7,7 +7,8 @@ struct HealthState: Hashable, Sendable {
     /// The number of consecutive results that contradict `isHealthy`; nil before the first result.
     private var streak: Int?
 
-    /// - Parameter previous: the endpoint's state under another health check, which is used until the first probe ends.
+    /// Starts with a copy of `previous`, so that an endpoint whose health is already known keeps that status for now.
+    /// The first probe result replaces the copy.
     init(inheriting previous: HealthState? = nil) {
         isHealthy = previous?.isHealthy
         failure = previous?.failure
