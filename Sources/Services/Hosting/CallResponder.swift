@@ -127,9 +127,9 @@ final class CallResponder: MethodMiddleware {
         let left = Deadline.current?.remaining(at: start)
         let isHurried = left.map { $0 < min(ServiceResponder.minFairTimeout, timeout) } ?? false
         // `policy` counts a missed deadline as overload. The call goes through `run(_:until:isHurried:)` in two cases:
-        // - The caller's deadline is missing or later than `timeout`. The method then enforces `timeout`.
-        // - The caller's deadline is unfairly short (`isHurried`), so missing it does not mean overload. The method
-        //   then only converts the deadline error into an ordinary error, which `policy` does not count.
+        // - The caller's deadline is missing or later than `timeout`. Here `run` enforces `timeout`.
+        // - The caller's deadline is unfairly short (`isHurried`), so missing it does not mean overload. Here `run`
+        //   only converts the deadline error into an ordinary error, which `policy` does not count.
         let needsDeadline = isHurried || left.map { $0 > timeout } ?? true
         return try await policy.run { _ in
             metrics.inFlight.increment()

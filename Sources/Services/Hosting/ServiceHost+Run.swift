@@ -139,7 +139,8 @@ extension ServiceHost {
             responder: responder, tls: tls, directBodies: directBodies, directRoutes: directRoutes,
             connections: connections, logger: logger)
         // A gateway in this process can connect in memory instead of through a socket. Such a connection is plaintext
-        // and calls handlers directly. `directBodies` enables direct calls, and a nil `directRoutes` means all routes.
+        // and calls handlers directly. So offer it only if TLS and the mesh are off, and direct calls are enabled
+        // (`directBodies` is set) for every route (`directRoutes` is nil).
         let inProcess =
             directBodies != nil && directRoutes == nil && tls == nil && settings.mesh == nil
             ? InProcessListener(channel, all: connections, logger: logger) : nil

@@ -40,7 +40,8 @@ extension ServiceClient {
         return isOwn ? callee : callee.partition(number, on: time, logger)
     }
 
-    /// Waits before a retry, for a limited time, until the call's partition has an instance.
+    /// Delays a retry until the call's partition has an instance. The wait ends after `ServicePartitions.maxWait` or at
+    /// the call's deadline, whichever comes first.
     @inline(never)
     func waitForOwner(of call: ClientCall) async throws {
         do {

@@ -35,11 +35,11 @@ public struct ServiceClientSettings: Sendable {
     public var blameAfter = Duration.milliseconds(500)
     /// The partition that this client runs in, if any.
     ///
-    /// `PartitionRoute.current` selects the partition for each call to a partitioned service. The default is the
-    /// client's own partition, or partition 1 if this property is nil.
+    /// A call to a partitioned service goes to the partition that `PartitionRoute.current` selects. If no route is set,
+    /// the call goes to the client's own partition, or to partition 1 if the client has none.
     ///
-    /// If another process takes over the client's own partition, calls to that partition do not follow. They still go
-    /// to the old instances, and fail with a 503 once those have stopped.
+    /// If another process takes over the client's own partition, calls are not redirected to the new owner's instances.
+    /// They still go to the old instances, and fail with a 503 once those have stopped.
     public var partition: PartitionAnnouncement?
     /// The mutual TLS settings for calls to instances in the mesh.
     package var mutualTLS: MutualTLS?

@@ -30,12 +30,14 @@ extension SagaState {
 }
 
 extension SagaCoordinator {
-    /// Returns whether `state` matches the saga's initial state, allowing for fields that only one program version has.
-    /// Call it after an exact comparison has failed, because another version may have started the saga.
+    /// Returns whether a start request repeats one that another program version made.
+    ///
+    /// Call it when a request reuses a saga's `id`, but its `state` differs from that of the first request. The two may
+    /// still be the same request, because versions can have different fields in `State`.
     ///
     /// - Parameters:
-    ///   - json: `state`, as the caller encodes it: with sorted members, and without escaped slashes.
-    ///   - isOriginal: the exact comparison with the initial state. It takes text formatted like `json`.
+    ///   - json: `state`, encoded with sorted members and without escaped slashes.
+    ///   - isOriginal: returns whether a text, formatted like `json`, is exactly the state of the first request.
     package func wasStartedByOtherVersion<State>(
         _ saga: Saga<State>, id: String, state: State, json: [UInt8], isOriginal: (String) -> Bool
     ) async throws -> Bool {

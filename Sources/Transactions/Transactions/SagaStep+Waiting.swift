@@ -65,11 +65,11 @@ extension SagaStep {
     {
         waiting(name, as: .timer) { state, waiting in
             let end = end(state, waiting)
-            // Normally `lead` is 0, and the timer simply wakes at `end`.
+            // `waiting.now` and `end` use a steady clock, which never goes back. `lead` is how far that clock is ahead
+            // of the wall clock. It is 0 unless the wall clock was set back.
             //
-            // If the wall clock is set back, `waiting.now` keeps counting and is ahead of it by `lead`. A timer for a
-            // date makes up for that: each wake-up recomputes `end` as the date plus `lead`. Correcting the wall clock
-            // returns `lead` to 0, so the timer could oversleep. To avoid that, wake `lead` early and then poll.
+            // For a timer that waits for a date, `end` includes `lead`. Correcting the wall clock then moves `end`
+            // earlier, but does not move a wake-up that is already scheduled. So wake `lead` early, and then poll.
             let next = min(end, max(end - waiting.lead, waiting.now + recheckMilliseconds))
             if waiting.now < end { throw pause("waiting for the timer", until: next, waiting) }
         }
@@ -84,7 +84,10 @@ extension SagaStep {
         SagaWait(reason, pause: .milliseconds(min(end - max(waiting.now, 0), maxWaitMilliseconds)))
     }
 
-    /// Returns a timer or signal step. It is retried after a timeout or a database error, but not if `body` throws.
+    /// Returns a timer or signal step that runs `body`.
+    ///
+    /// The coordinator limits the duration of each attempt. Exceeding that limit throws a `ResilienceError`, which is
+    /// retried. Database errors from looking up a signal are retried too, but never reach `classify`.
     private static func waiting(
         _ name: String, as role: SagaStepRole,
         _ body: @escaping @Sendable (inout State, SagaContext.Waiting) throws -> Void

@@ -61,8 +61,10 @@ public struct RateLimiter: Sendable {
     /// Changes the settings. Permits that were granted stay granted. Available permits carry over up to the new burst,
     /// even to another algorithm.
     ///
-    /// Calls that are already waiting keep their wait times. Their reservations delay new calls by at most the new
-    /// `maxWait`. The exception is a limiter that remains a sliding window: all its reservations still delay new calls.
+    /// Waiting calls have reserved future permits, and still run at their scheduled times. The limiter may forget these
+    /// reservations and grant the same permits to new calls, so the rate can be exceeded briefly:
+    /// - If the algorithm changes, all reservations are forgotten.
+    /// - Otherwise, a token bucket or GCRA forgets those beyond the new `maxWait`, and a sliding window forgets none.
     public mutating func reconfigure(_ configuration: Configuration, at now: MonotonicTime) {
         guard configuration != self.configuration else { return }
         let next = LimitRate(configuration)

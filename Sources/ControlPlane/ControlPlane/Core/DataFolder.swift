@@ -71,8 +71,8 @@ package struct DataFolder {
     /// - Throws: `ControlPlaneError` `.badData`.
     func checkIsWhole() throws(ControlPlaneError) {
         guard try (Self.names(in: logPath) ?? []).isEmpty else {
-            // The log exists. A placeholder file in it, `member/snap`, stops etcd from being started here by mistake.
-            // Despite its name, `found()` creates that file if it is missing.
+            // The log exists. etcd needs a directory at `<data directory>/member/snap`, so a regular file at that path
+            // stops an etcd that is started by mistake. Despite its name, `found()` creates the file if it is missing.
             try? found()
             return
         }

@@ -8,8 +8,8 @@ import DequeModule
 struct AdmissionQueue<Request: AnyObject> {
     struct Rejection {
         let retryAfter: Duration
-        /// Whether too many requests are being rejected to spread out their retries. Each rejected request is given a
-        /// later retry time than the previous one. This is true when that time would be over `maxRetryAfter` away.
+        /// To spread out retries, each rejected request gets a later retry time than the previous one. This flag is
+        /// true when that time would be more than `maxRetryAfter` away.
         let isFlood: Bool
     }
 

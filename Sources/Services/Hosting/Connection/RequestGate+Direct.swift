@@ -35,7 +35,8 @@ extension RequestGate {
     /// sets `hasWaited`. Later ones run in a worker task.
     func serve(_ head: HTTPRequest, body: ByteBuffer, _ context: ChannelHandlerContext) {
         let request = DirectRequest(head, body: body, arrival: service.responder.arrival(of: head, isDirect: true))
-        // If `directRoutes` is set, the `requestsOnEventLoop` setting is off, so use the global thread pool instead.
+        // `directRoutes` is non-nil only when the `requestsOnEventLoop` setting is off. Handlers must then run on the
+        // global thread pool. ("Direct" means bypassing Hummingbird's request loop, not running on the event loop.)
         guard service.directRoutes == nil else { return startOnPool(request, context) }
         guard hasWaited else {
             direct = .starting

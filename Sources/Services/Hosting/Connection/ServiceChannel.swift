@@ -45,7 +45,8 @@ final class ServiceChannel: ServerChildChannel {
 
     let responder: ServiceResponder
     let tls: TLSFront?
-    /// Creates the requests that bypass Hummingbird's request loop; nil if no request may bypass it.
+    /// Despite its name, builds a whole `Request` from an incoming head and body. The request then goes straight to
+    /// `responder`, bypassing Hummingbird's request loop. If this is nil, every request goes through that loop.
     let directBodies: DirectBodies?
     /// Restricts the bypass to certain routes. If nil, `directBodies` alone decides whether the bypass is available.
     let directRoutes: DirectRoutes?

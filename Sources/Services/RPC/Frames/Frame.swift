@@ -37,8 +37,9 @@ struct Frame: Equatable, Sendable {
     static let headerBytes = 13
     /// The feature bit in a `hello` frame that says that the server accepts a bearer token in a `FrameCallHead`.
     static let tokensFeature: UInt8 = 1
-    /// The feature bit in a `hello` frame that says that a schema hash for each method follows. If a client's schema
-    /// differs, such a server also accepts values that are encoded by field name.
+    /// The feature bit in a `hello` frame that says that the server's schema hash for each method follows.
+    /// Values normally identify their fields by protobuf field number, which requires matching schemas. A server that
+    /// sets this bit also accepts JSON with field names, which a client sends if its own hash differs.
     static let schemasFeature: UInt8 = 2
 
     let kind: Kind

@@ -59,9 +59,8 @@ final class RouteExposure {
             let (route, isOpen) = (policy.routes[other.route].traffic, own.covers(table.guards[other.route]))
             let path = route.pathAtService(other.match.path) ?? other.match.path
             let isRewritten = route.pathRewrite != nil
-            // Paths that clients send are listed whichever service they lead to. A rewritten path is internal to the
-            // service behind `other`, so skip it if that is a different service. Keep it only if it needs extra access
-            // checks (not `isOpen`) and is an exact path or a prefix longer than `/`.
+            // Skip `other` if it rewrites paths for a different service than `rule` forwards to, unless it protects a
+            // specific path with extra access checks (not `isOpen`). That path may exist in both services.
             if isRewritten, isOpen || !path.isSpecific, !route.clusters.contains(where: traffic.clusters.contains) {
                 continue
             }

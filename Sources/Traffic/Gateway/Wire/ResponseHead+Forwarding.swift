@@ -33,7 +33,8 @@ extension ResponseHead {
         bytes.withUnsafeReadableBytes { out.writeBytes($0[Span(Int(statusSpan.start), Int(statusSpan.end) + 2)]) }
     }
 
-    /// Writes the response headers for the client, except for those that apply only to HTTP/1.1, such as `Upgrade`.
+    /// Writes the response headers that HTTP/1.1 and HTTP/2 clients both get. Hop-by-hop headers, such as `Connection`
+    /// and `Upgrade`, are left out. The HTTP/1.1 caller adds its own afterwards.
     func writeFields(to out: inout HeadWriter, answering request: Request, isOwn: Bool) {
         let cors = request.cors
         let leavesCORSAlone = cors == nil || isOwn && request.forwarding == nil

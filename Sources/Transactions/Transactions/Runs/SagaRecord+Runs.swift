@@ -75,12 +75,13 @@ extension SagaRecord {
             }
         }
         for index in open where steps[index].phase == .running || steps[index].hasCompensation {
-            // Setting `isUncertain` requests the step's compensation. Do not request it for a pending step that is
-            // missing from `plans`. Such a step never began, so its missing code should not block the cancel.
+            // Setting `isUncertain` requests the step's compensation, even for a pending step, which never began.
+            // `plans` holds the steps that this program version has code for. If a pending step has no code here,
+            // leave it uncompensated. Otherwise the missing code would make the cancel fail.
             steps[index].isUncertain = steps[index].phase != .pending || plans[steps[index].name] != nil
             steps[index].end(.failed, at: now)
-            // If repeated crashes made the saga stuck, keep the step's error. The coordinator looks for that error to
-            // recognize a resumed saga and reset its crash count.
+            // `mayBeInFlight` is false for any saga that was stuck. Its step's error may report repeated crashes, so
+            // keep that error. The coordinator resets the crash count on seeing it, which lets the compensation run.
             if mayBeInFlight || steps[index].error == nil { steps[index].error = Self.cancellation }
         }
         phase = .compensating

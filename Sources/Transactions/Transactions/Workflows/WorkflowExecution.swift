@@ -140,9 +140,9 @@ struct WorkflowExecution: Sendable {
         case .stuck(let reason):
             try await markStuck(pass, reason, until: retry)
         case .runaway:
-            // The workflow's code is in an endless loop that catches every error. If that code called a sleep, for
-            // example, this worker has already released its claim. `write` would then fail, but `store.markStuck`
-            // also accepts a released claim.
+            // To suspend a run, a call such as a sleep releases this worker's claim, then throws to stop the workflow's
+            // code. Here the code keeps catching such errors in an endless loop, so the claim may already be released.
+            // `write` would then fail, so use `store.markStuck`, which also accepts a released claim.
             logger.error("the workflow is stuck", metadata: ["error": "\(Self.runaway)"])
             try await worker.store.markStuck(claim, because: Self.runaway)
         case .abandoned(let error):
