@@ -12,6 +12,11 @@ struct AgreementSearchTests {
         }
     }
 
+    @Test func `waiting for a node that never restarts does not violate liveness`() {
+        let isWaiting = Experiment.threePhase.run(seed: 13_074).nodes.contains { $0.isWaiting }
+        #expect(isWaiting && Experiment.threePhase.flaw(seed: 13_074) == nil)
+    }
+
     @Test(arguments: Experiment.allCases) func `a seed always gives the same run`(experiment: Experiment) {
         let isSame = experiment.run(seed: 3) == experiment.run(seed: 3)
         let isOther = experiment.run(seed: 3) != experiment.run(seed: 38)

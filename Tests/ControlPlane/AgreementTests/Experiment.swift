@@ -50,6 +50,10 @@ enum Experiment: String, CaseIterable {
     func flaw(seed: UInt64) -> String? {
         let run = run(seed: seed)
         if let violation = run.violation { return "safety: \(violation)" }
+        // A scripted crash can be triggered after the last restart. Its node stays down, and others may wait for it.
+        for entry in run.trace.drop(while: { $0.event != .calm }) {
+            if case .incident(.crash) = entry.event { return nil }
+        }
         return run.nodes.first(where: \.isWaiting).map { "liveness: \($0.peer) \($0.situation ?? "")" }
     }
 }
