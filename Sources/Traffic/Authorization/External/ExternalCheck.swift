@@ -10,8 +10,7 @@ public struct ExternalCheck: Hashable, Sendable {
         /// Envoy's `ext_authz` over HTTP: the original method, host and path, after a prefix. Only 200 allows. A final
         /// slash of the prefix is kept, so `/check/` asks about `/check//admin`; `/` alone counts as no prefix.
         case envoyHTTP(pathPrefix: String)
-        /// Envoy's `envoy.service.auth.v3.Authorization/Check`. The service itself decides which headers are passed
-        /// on.
+        /// Envoy's `envoy.service.auth.v3.Authorization/Check`. The service itself decides which headers are passed on.
         case envoyGRPC
     }
 
