@@ -79,9 +79,9 @@ final class CallResponder: MethodMiddleware {
                 "detail": "\(problem.detail ?? "")",
             ])
         ended(in: span, status: problem.status, problem.detail, since: start)
-        // Return a `GRPCError` unchanged, to keep its details. The exception is an error from a downstream call that
-        // is marked as "not started" (`isBeforeWork`). Our caller would take that mark to mean that a retry is safe,
-        // but this handler did run. So return `problem` instead.
+        // Return a `GRPCError` unchanged to keep its details, unless it marks a downstream call as "not started"
+        // (`isBeforeWork`). Our caller would see that mark and assume that a retry is safe, although this handler ran.
+        // Return `problem` in that case, because a `Problem` loses `isBeforeWork` when it is sent to the caller.
         return error is GRPCError && !problem.isBeforeWork ? error : problem
     }
 

@@ -32,8 +32,8 @@ extension HostSettings {
         return settings
     }
 
-    /// The default of `maxConcurrentRequests` in an `App`.
-    /// In-process calls count toward `maxConcurrentRequests` only if it is set below this value.
+    /// The default of `maxConcurrentRequests` in an `App`. In-process calls normally bypass the limit, because they
+    /// belong to work that has already begun. Setting a limit below this default makes it apply to those calls too.
     package static let applicationConcurrency: Int = 1_024
     static let waitingRequests: ClosedRange<Int> = 0...1_000_000
     static let connections = 1...1_000_000

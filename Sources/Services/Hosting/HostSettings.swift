@@ -66,12 +66,12 @@ public struct HostSettings: Sendable {
     /// The lowest value to which the host lowers its concurrency limit, from 1 to `maxConcurrentRequests`. Set the two
     /// to the same value for a fixed limit.
     public var minConcurrentRequests = 64
-    /// How many requests may queue when the concurrency limit is reached, 0 to 1,000,000. A request waits as long as
-    /// its deadline allows. With 0, none are queued.
+    /// The capacity of each request queue, 0 to 1,000,000; 0 turns queueing off. A request waits in a queue while the
+    /// concurrency limit is reached, for as long as its deadline allows. Each queue serves clients round-robin.
     ///
-    /// With queueing on, requests are divided into groups: reads, writes, uploads, and one group for each method of
-    /// `rpcPort`. Each group has its own queue, which serves clients round-robin. Each also has its own concurrency
-    /// limit, which grows while the group's requests take less than 250 ms.
+    /// Reads, writes, uploads and each method of `rpcPort` have separate queues. With queueing on,
+    /// `maxConcurrentRequests` applies to each of these groups separately (uploads get a quarter of it), not to their
+    /// total. Latency below 250 ms never lowers a group's limit.
     public var maxWaitingRequests: Int = 0
     /// The rate limit, above which requests get 429 with Retry-After; nil for no limit.
     public var rateLimit: RateLimiter.Configuration?

@@ -188,13 +188,14 @@ final class ServiceResponder: Sendable {
         }
     }
 
-    /// Runs the handler so that the deadline or a disconnect cancels only the handler. The connection's task must
-    /// survive to write the response.
+    /// Runs the handler, and cancels it at the deadline or on a disconnect. The connection's task must survive to write
+    /// the response, so `deadline.run` normally starts a separate task for the handler.
     private func handled(_ request: Request, _ context: ServiceContext, _ terms: Terms) async throws -> Response {
         let (control, deadline) = (terms.control, terms.deadline)
         if terms.isDirect {
-            // When the deadline passes, a timer cancels the task that is registered with `control`. Register this task
-            // before `runInCurrentTask` checks the deadline. Otherwise the timer could fire in between and miss it.
+            // A direct request already runs outside the connection's task, so the current task is safe to cancel.
+            // Register the task with `control` first, so that a deadline that expires right away finds a task to
+            // cancel.
             control.beginHandler(until: deadline)
             defer { control.endHandler() }
             return try await deadline.runInCurrentTask(on: time) {

@@ -11,7 +11,6 @@ final class ClientCall: @unchecked Sendable {
         var status: Int { if case .response(let response) = self { response.status } else { 200 } }
     }
 
-    /// Sends the call to one instance.
     typealias Exchange = @Sendable (ClientEndpoints.Lease) async throws -> Reply
 
     struct Routing {
@@ -45,7 +44,6 @@ final class ClientCall: @unchecked Sendable {
     }
 
     let service: String
-    /// The name of the call's spans.
     let name: String
     /// The path and query of a call by HTTP.
     let path: String?

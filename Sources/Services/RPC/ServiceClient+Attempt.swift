@@ -206,7 +206,7 @@ extension ServiceClient {
 extension ServiceResponse {
     fileprivate init(_ problem: Problem, from instance: String, by wire: RPCWire) {
         // A 5xx status normally counts as a failure of the instance. `isInconclusive` prevents that in two cases:
-        // - net/rpc sends an error only as text, so its status does not come from the instance.
+        // - Errors in net/rpc have no status. This client assigns 500 to most of them, even if the caller is at fault.
         // - A 501 only means that an older server lacks the method.
         self.init(
             status: problem.status,

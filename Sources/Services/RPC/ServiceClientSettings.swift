@@ -33,13 +33,13 @@ public struct ServiceClientSettings: Sendable {
     /// How long an attempt must have run before a missed deadline counts as a failure of the instance. This keeps
     /// callers with very short deadlines from opening the circuit breaker of a healthy instance.
     public var blameAfter = Duration.milliseconds(500)
-    /// The partition that this client runs in, if any.
+    /// The partition that this client's process owns, if any. A partition has one owning process at a time.
     ///
     /// A call to a partitioned service goes to the partition that `PartitionRoute.current` selects. If no route is set,
     /// the call goes to the client's own partition, or to partition 1 if the client has none.
     ///
-    /// If another process takes over the client's own partition, calls are not redirected to the new owner's instances.
-    /// They still go to the old instances, and fail with a 503 once those have stopped.
+    /// Calls to the client's own partition never follow a change of owner. If another process takes the partition over,
+    /// they still go to this process's services, and fail with a 503 once those services have stopped.
     public var partition: PartitionAnnouncement?
     /// The mutual TLS settings for calls to instances in the mesh.
     package var mutualTLS: MutualTLS?

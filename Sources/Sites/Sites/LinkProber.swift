@@ -90,9 +90,8 @@ struct LinkProber: Sendable {
                 return wasSilent
             }
             if endsSilence || pulse.hasChange != false { network.activity.wake() }
-            // TCP backs off during an outage, so old connections can stay stalled after the network recovers. Here the
-            // endpoint was silent until a new probe connection got through, so the old ones are probably stalled.
-            // `link` has a separate connection for RPC calls. Replace that one, as it is probably stalled too.
+            // The first response on a new probe connection has ended an outage. Replace `link`'s RPC connection,
+            // because TCP's retransmission backoff can keep it stalled long after the network recovers.
             if endsSilence, connection.responses == 1 { link.renew() }
         } catch {
             let isCurrent = state.withLock { state in

@@ -125,7 +125,6 @@ public final class SiteEndpoint: Service {
         return report
     }
 
-    /// Stores and starts a drill, or ends the current one if `drill` is nil.
     func begin(_ drill: SiteDrill?) async throws {
         let current = state.withLock { $0.drill }
         let stored =

@@ -40,7 +40,7 @@ public struct SiteMap: Sendable, Equatable {
         }
     }
 
-    /// Reads only the sites from a site file. This is for clients, which do not need the key.
+    /// Reads only the list of sites from a site file. This is for clients, which do not need the sites' shared secret.
     ///
     /// - Throws: `SiteError` `.invalidFile`, with file and line.
     public static func sites(inFile path: String) throws -> [Site] { try reading(path, sites) }

@@ -6,8 +6,8 @@ public struct SiteSettings: Sendable {
     public var timing = SiteTiming()
     /// The timeout of a call without a deadline.
     public var callTimeout = Duration.seconds(30)
-    /// The interval between an endpoint's health checks. Unless the sites are idle, the endpoint also fetches the other
-    /// sites' reports and changes at this interval.
+    /// The interval at which an endpoint checks its site's health and fetches the other sites' reports and changes.
+    /// While all sites are responsive and no data changes, fetching slows to once a minute.
     public var interval = Duration.milliseconds(500)
     /// The maximum number of settings or instances in one response to another site; at least 1.
     public var pageEntries = 256

@@ -31,8 +31,8 @@ public struct GatewaySettings: Sendable {
     public var parkingThreshold: Int = 512
     /// The maximum number of requests in flight on one HTTP/2 connection; further ones get REFUSED_STREAM.
     public var maxConcurrentStreams: Int = 128
-    /// The limits on how many resets, settings, pings and similar frames an HTTP/2 peer may send. The gateway derives
-    /// the header limits in this value from `maxHeaderBytes` and `maxHeaderFields`.
+    /// The limits on an HTTP/2 peer's frame rates and header sizes. The gateway overwrites the limits on header count
+    /// and decoded header size, so set `maxHeaderFields` and `maxHeaderBytes` instead.
     public var http2Limits = HTTP2Limits()
     /// The maximum size of a request line with its headers; a longer one gets 431.
     public var maxHeaderBytes: Int = 16 << 10
@@ -71,8 +71,8 @@ public struct GatewaySettings: Sendable {
     /// How long to wait for more input before closing a connection after its last response. Closing a socket with
     /// unread input causes a TCP reset, which can make the client lose the response.
     ///
-    /// If input does arrive, the wait is extended to 5 seconds after the latest input, but not beyond 30 seconds after
-    /// the response. These two values are fixed, and they never shorten the wait.
+    /// The wait is always at least `lingerTimeout`. New input extends it until 5 seconds after that input. Such
+    /// extensions end at most 30 seconds after the response.
     public var lingerTimeout: Duration = .seconds(1)
     /// How long the gateway goes on serving at a graceful shutdown while `/readyz` fails, so that load balancers can
     /// take it out of rotation. `drainTimeout` begins afterwards.

@@ -13,7 +13,7 @@ package protocol PartSimulator: AnyObject, Sendable {
 
 /// Determines which faults a `PartSimulator` may inject into a saga step, handler or job.
 package enum PartRole: Sendable {
-    /// The handler of a call or an event. Faults are injected into its message, not into the handler.
+    /// The handler of a call or an event. A simulation may lose or duplicate the delivery, but never fails the handler.
     case handler
     /// A job, a compensation, or a step at which the saga cannot be cancelled.
     case work

@@ -8,7 +8,8 @@ public struct Saga<State: Codable & Sendable>: Sendable {
     /// The name is stored with each saga, so do not change it while stored sagas use it.
     public let name: String
     public let steps: [SagaStep<State>]
-    /// The steps, grouped into stages whose steps run concurrently. The last stage holds the confirms of TCC branches.
+    /// The steps, grouped into stages. The steps of one stage run concurrently. An extra last stage confirms the
+    /// try-confirm-cancel steps, and is empty if the saga has none.
     let stages: [[SagaStep<State>]]
     /// The stored form of each step before it has run. Every new saga starts with a copy of this array.
     let records: [SagaStepRecord]

@@ -75,8 +75,8 @@ final class SagaAttempt: Sendable {
         }
     }
 
-    /// - Parameter task: the current task, which the step's timeout may cancel. If nil, the step runs in a new task.
-    /// - Throws: `CancellationError`, only when the saga's task was cancelled.
+    /// - Parameter task: the current task, which a step timeout cancels. If nil, the step runs in a new task.
+    /// - Throws: `CancellationError` if the whole saga is being stopped. A step timeout is returned as an outcome.
     func run(in task: DeadlineTask? = nil) async throws -> SagaMachine.Outcome {
         try await TelemetryRecorder.isOn ? runInSpan(in: task) : runMeasured(in: task)
     }
@@ -143,8 +143,9 @@ final class SagaAttempt: Sendable {
             switch outcome {
             case .waits, .unreadable, .failed(_, .retry), .notSent: return outcome
             case .succeeded, .aborted, .failed:
-                // Without a signal, the body keeps waiting until its timeout. So these outcomes mean that time is up.
-                // Call `close` to reject late signals. If one has just arrived, run the step again to receive it.
+                // No signal came, yet the step stopped waiting, so it timed out. Its timeout handler may return
+                // normally, which gives `.succeeded`, or throw. Call `close` to reject late signals. If a signal has
+                // just arrived, run the step again to receive it.
                 let isClosed = try await coordinator.store.close(signal: step, for: context.sagaID)
                 return isClosed ? outcome : .waits(reason: "the signal has just come", pause: .zero)
             }

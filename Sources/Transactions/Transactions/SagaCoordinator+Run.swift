@@ -17,8 +17,9 @@ extension SagaCoordinator {
         monitor.markStarted()
         defer { metrics.stopped() }
         await withGracefulShutdownHandler {
-            // `isStopping` means that a shutdown has begun, which normally skips the loop. But an earlier `run` may
-            // have been cancelled (paused) with sagas unfinished. `wasPaused` then forces one pass to finish them.
+            // Draining an instance pauses its coordinator by cancelling `run`. If a shutdown begins during the pause,
+            // `run` is called again to finish the remaining sagas. `isStopping` is then already true and would skip
+            // the loop, so `wasPaused` forces one iteration.
             var wasPaused: Bool = active.withLock { $0.isStopping && $0.hasRun }
             while exchange(&wasPaused, with: false) || !isStopping, !Task.isCancelled {
                 do {

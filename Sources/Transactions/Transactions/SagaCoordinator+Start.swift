@@ -3,7 +3,9 @@ import ApusPrimitives
 public import ApusSQL
 
 extension SagaCoordinator {
-    /// Creates a saga in the caller's transaction, so that both commit or neither does. Call `wake` afterwards.
+    /// Creates a saga in the caller's transaction, so that both commit or neither does.
+    ///
+    /// After the transaction commits, call `wake` so that the saga does not have to wait for the next poll.
     ///
     /// - Throws: `SQLError.Code.uniqueViolation` when there is a saga with this id, or what encoding the state throws.
     public func enqueue<State>(
@@ -127,8 +129,8 @@ extension SagaCoordinator {
             state: try saga.encodeFixedState?(state) ?? SagaState.encode(state), createdAt: clock.wall())
     }
 
-    /// Prepares a new saga in memory, so that this coordinator can run it immediately. Returns nil if it must be queued
-    /// instead. That happens if its definition is not registered here, or if it belongs or moves to another partition.
+    /// Prepares a new saga in memory, so that this coordinator can run it immediately. Returns nil if the saga must be
+    /// queued instead, for example because a resharding is moving its partition key to another partition.
     private func begin(_ record: SagaRecord, fixedState: (any Sendable)?, trace: TraceContext?) -> ClaimedSaga? {
         guard let definition = definitions.withLock({ $0[record.name] }) else { return nil }
         var machine = machine(for: record, of: definition)

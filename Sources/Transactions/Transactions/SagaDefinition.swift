@@ -119,9 +119,9 @@ final class SagaDefinition: Sendable {
     {
         { attempt in
             var state: State = try attempt.state()
-            // Saving the whole state could erase a parallel step's changes (if `merges`), or fields that only another
-            // program version knows (if not `hasOwnState`). In those cases, take a snapshot before the step runs, and
-            // apply only the step's changes. Encode the snapshot anew: the stored JSON may order a `Set` differently.
+            // Saving the whole state could erase data written by a parallel step or another program version. If that
+            // risk exists, take a snapshot before the step runs, and save only the differences. Do not use the stored
+            // JSON as the snapshot: it may list a `Set` in another order, which would look like a change by the step.
             let before = merges || !attempt.hasOwnState ? try SagaState.encode(state) : nil
             try await body(&state, attempt.context)
             let changed = try SagaState.encode(state)

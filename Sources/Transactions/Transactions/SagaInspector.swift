@@ -1,6 +1,7 @@
 public import ApusSQL
 
-/// Reads and retries the sagas of a database without running them, for tools that do not have their definitions.
+/// Lets tools read the status of stored sagas without having their definitions. An inspector never runs a saga: its
+/// `retry` method only reschedules pending retries, which a coordinator then runs.
 ///
 /// A `SagaCoordinator` eventually reports a saga as stuck if it lacks the saga's definition. An inspector does not.
 public struct SagaInspector: Sendable {

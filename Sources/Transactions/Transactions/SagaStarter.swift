@@ -48,9 +48,9 @@ public struct SagaStarter<State: Codable & Sendable, Input: Sendable, Reason: Se
     let saga: Saga<State>
     let batch: SQLBatch<Call, Reason?>
 
-    /// Passes `input` to the `body` of `batchedStart`, and creates a saga in the same transaction.
+    /// Passes `input` to the `body` of `batchedStart`. If the body accepts it, creates a saga in the same transaction.
     ///
-    /// - Returns: nil if the saga was created, else the reason that the body returned.
+    /// - Returns: nil if the saga was created, or the body's `Reason` for rejecting the input.
     /// - Throws: the errors of `SagaCoordinator.enqueue`, or the error that the body throws for this input.
     public func callAsFunction(id: String, state: State, _ input: Input) async throws -> Reason? {
         try await coordinator.create(saga, id: id, state: state) { try await batch(Call(input: input, row: $0)) }

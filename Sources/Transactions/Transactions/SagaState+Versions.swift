@@ -50,9 +50,9 @@ extension SagaCoordinator {
             let completed: String = SagaStore.text(SagaState.applying(json, from: known, to: record.state))
             if isOriginal(completed.replacing("\\/", with: "/")) { return true }
         }
-        // The saga may have been started by a version whose `State` had fewer fields. So compare once more, using only
-        // the fields that were stored. Do this only if different step names prove that it was another version. Within
-        // one version, a field that was not stored was nil, and ignoring it would hide a real difference.
+        // Check whether this start request repeats one from an older version, whose `State` had fewer fields. To do so,
+        // ignore the fields that the stored state lacks. But nil fields are not stored either, so this could mistake a
+        // different request for a repeat. Do it only if the step names show that the version has changed.
         guard record.steps.map(\.name) != saga.records.map(\.name) else { return false }
         let stored = JSONFragment(accepted: record.state[...])
         return isOriginal(JSONFragment(accepted: json[...]).restricted(toMembersOf: stored).source)

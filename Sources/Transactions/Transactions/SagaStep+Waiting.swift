@@ -65,11 +65,12 @@ extension SagaStep {
     {
         waiting(name, as: .timer) { state, waiting in
             let end = end(state, waiting)
-            // `waiting.now` and `end` use a steady clock, which never goes back. `lead` is how far that clock is ahead
-            // of the wall clock. It is 0 unless the wall clock was set back.
+            // `waiting.now` and `end` are times on the saga's own clock, which never goes back. If the wall clock is
+            // set back, the saga's clock is ahead of it by `lead`. A timer that waits for a date then ends `lead`
+            // later.
             //
-            // For a timer that waits for a date, `end` includes `lead`. Correcting the wall clock then moves `end`
-            // earlier, but does not move a wake-up that is already scheduled. So wake `lead` early, and then poll.
+            // Setting the wall clock forward again shrinks `lead`, so the timer can be due as early as `end - lead`.
+            // Sleep only until that time, and then check periodically.
             let next = min(end, max(end - waiting.lead, waiting.now + recheckMilliseconds))
             if waiting.now < end { throw pause("waiting for the timer", until: next, waiting) }
         }
@@ -86,8 +87,7 @@ extension SagaStep {
 
     /// Returns a timer or signal step that runs `body`.
     ///
-    /// The coordinator limits the duration of each attempt. Exceeding that limit throws a `ResilienceError`, which is
-    /// retried. Database errors from looking up a signal are retried too, but never reach `classify`.
+    /// An attempt that times out throws a `ResilienceError`, and is retried.
     private static func waiting(
         _ name: String, as role: SagaStepRole,
         _ body: @escaping @Sendable (inout State, SagaContext.Waiting) throws -> Void

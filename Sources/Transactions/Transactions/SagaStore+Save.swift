@@ -61,8 +61,8 @@ extension SagaStore {
 
     /// The form of a save's UPDATE. Saves with the same SQL text are sent to PostgreSQL as one statement.
     ///
-    /// `kept` keeps the coordinator's claim on the saga, and `released` gives the claim up. `other` replaces both if a
-    /// step has become overdue or awaits a signal, which needs extra SQL.
+    /// A save uses `other` if a step is overdue or awaits a signal, which needs extra SQL. Such a save may keep or
+    /// release the coordinator's claim on the saga. All remaining saves use `kept` or `released`, to match the claim.
     fileprivate enum Shape: CaseIterable {
         case kept, released, other
     }
@@ -117,8 +117,8 @@ extension SagaStore {
 
     /// Writes one batch of saves. The result is false for a save whose saga is no longer claimed by this coordinator.
     ///
-    /// A save may first check that no newer save exists (`isOutdated`). Batches run one at a time, so a later batch
-    /// cannot write between that check and the UPDATE.
+    /// An outdated save is skipped, so that it cannot overwrite newer progress. Its result is true. Batches run one at
+    /// a time, so no later batch can write between the check for an outdated save and the UPDATE.
     static func write(_ calls: [Save.Call], in connection: any SQLConnection) throws -> [Result<Bool, any Error>] {
         let fallible: [Bool] = calls.map { $0.save.timer != nil }
         let shared = connection as? any SQLSavepoints

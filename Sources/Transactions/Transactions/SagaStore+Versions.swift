@@ -52,8 +52,8 @@ extension SagaStore {
     func skip(_ row: SQLRow, because reason: String, at now: Int64, in connection: any SQLConnection) throws {
         let earlier = SkipMark(try row.decode("run", as: String?.self))
         let stored: Int64 = try row.decode("due_at_ms")
-        // A skipped saga is shown as stuck 30 s after its due time. The first skip sets that time to `now`, to give
-        // other processes a chance. Later skips keep it, so that they do not postpone showing the saga as stuck.
+        // The first skip sets the due time to `now`, so other processes have 30 s to take the saga before it is shown
+        // as stuck. Later skips leave the due time unchanged, so that they do not restart those 30 s.
         let due: Int64 = earlier == nil && stored != Self.never ? now : stored
         let mark: String = SkipMark.text(adding: run, to: earlier, reason: reason)
         try connection.execute(

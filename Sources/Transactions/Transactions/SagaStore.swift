@@ -125,8 +125,8 @@ final class SagaStore: Sendable {
     /// - Parameters:
     ///   - definitions: the sagas that this program defines. A stored saga that does not match its definition is
     ///     skipped, so that another version of the program can run it.
-    ///   - hasBacklog: whether more sagas were due than could be run. If so, most searches cover only a narrow range of
-    ///     due times, which is faster.
+    ///   - hasBacklog: whether more sagas were due than could be run. If so, the call saves time by ignoring sagas due
+    ///     well before the oldest one that the previous call found. One call per second still checks all due times.
     ///   - room: gets the number of due sagas, and returns how many of them to claim.
     /// - Returns: the claimed sagas, and when the next one will be due (nil if none is waiting).
     func claim(

@@ -68,7 +68,6 @@ struct SagaWrite: Sendable {
         }
     }
 
-    /// Collects the writes of one attempt.
     struct Collector: Hashable, Sendable {
         /// The uncommitted writes of all running attempts of the saga. `ticket` identifies those of this attempt.
         var list: Locked<[SagaWrite]>?

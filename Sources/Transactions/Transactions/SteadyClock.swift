@@ -7,8 +7,8 @@ import ApusSQL
 /// The latest reading is stored in the database, so the clock also continues after a restart. All processes that share
 /// the database follow the clock that is furthest ahead.
 final class SteadyClock: Sendable {
-    /// The largest backward jump of the wall clock that counts as normal skew. This clock jumps back with it.
-    /// It is also the interval at which `synchronize` stores the time.
+    /// The largest backward jump of the wall clock that counts as normal skew. `now()` does not correct such a jump.
+    /// This value is also the minimum interval between writes of the time to the database.
     private static let toleranceMilliseconds: Int64 = 1_000
 
     let wall: @Sendable () -> Int64
@@ -34,8 +34,8 @@ final class SteadyClock: Sendable {
     func now() -> Int64 {
         state.withLock { state in
             let wall = wall()
-            // After the wall clock is set back, this clock adds `lead` to it, so that time does not go backwards.
-            // Once the wall clock has reached this clock's `last` reading, stop adding it.
+            // `lead` is an offset that makes up for a wall clock that was set back. Drop the offset once the wall clock
+            // reaches the previous reading. That takes a forward jump, or a gap of at least `lead` between two calls.
             if wall >= state.last, state.lead > Self.toleranceMilliseconds { state.lead = 0 }
             if wall + state.lead < state.last - Self.toleranceMilliseconds { state.lead = state.last - wall }
             state.last = wall + state.lead

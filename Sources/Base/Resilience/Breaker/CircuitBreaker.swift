@@ -51,7 +51,6 @@ public struct CircuitBreaker: Sendable {
         }
     }
 
-    /// Why a breaker opened.
     struct Verdict: Sendable {
         let counts: Counts
         let threshold: Double

@@ -51,7 +51,7 @@ struct Probes: Sendable {
     mutating func start(at now: MonotonicTime) -> UInt64? {
         if isFull {
             guard timeUntilSlot(at: now) == .zero else { return nil }
-            // Replace the oldest running probe. If `limit` was lowered, `isFull` can be true with no probe running.
+            // Replace the oldest running probe, if any. Finished probes also hold slots, so `started` can be empty.
             if !started.isEmpty { overdue.append(started.removeFirst().id) }
             if overdue.count > Self.maxOverdue { overdue.removeFirst() }
         }

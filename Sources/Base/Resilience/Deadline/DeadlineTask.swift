@@ -49,7 +49,8 @@ package final class DeadlineTask: Sendable {
     /// Whether the task is cancelled or about to be. Read this inside the task, between calls of `run(until:...)`.
     package var isSpent: Bool { Task.isCancelled || state.withLock { $0.hasExpired } }
 
-    /// Runs `body` as `Deadline.run(on:_:)` does. Call it only from the closure given to `run(_:)`, one call at a time.
+    /// Runs `body`. If `deadline` passes first, cancels this task and throws the deadline's error.
+    /// Call this method only from the closure passed to `DeadlineTask.run(_:)`, one call at a time.
     @inlinable
     package func run<Value>(
         until deadline: Deadline, on time: TimeSource, from start: MonotonicTime, _ body: () async throws -> Value

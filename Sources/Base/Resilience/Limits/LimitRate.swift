@@ -32,8 +32,8 @@ struct LimitRate: Sendable {
         Int128(nanoseconds) &* Int128(permits)
     }
 
-    /// Returns the time needed to earn `units`, in nanoseconds, rounded up. A unit is a fixed fraction of a permit,
-    /// chosen so that each nanosecond earns exactly `permits` units.
+    /// Returns the time needed to earn `units`, in nanoseconds, rounded up. The rate is `permits` permits per `period`
+    /// nanoseconds. One permit is divided into `period` units, so each nanosecond earns `permits` units.
     func wait(for units: Int128) -> Int64 {
         let (whole, rest) = units.quotientAndRemainder(dividingBy: Int128(permits))
         return Int64(clamping: rest > 0 ? whole + 1 : whole)

@@ -33,8 +33,9 @@ struct LimiterState: Sendable {
 
     /// Offers the permits of a cancelled wait to later calls. `due` is when that wait would have ended.
     mutating func giveBack(_ count: Int, _ rate: LimitRate, due: MonotonicTime, at now: MonotonicTime) {
-        // Calls are served in order, so no wait should end later than a new call's would. Ignore a later `due`: it is a
-        // caller's mistake, or dates from before a settings change. With `limit: -1`, `take` only computes the wait.
+        // Calls are served in order, so a valid `due` is never after the time when a new call would get its permit.
+        // A later `due` is a caller's mistake or predates a settings change. In that case, drop the permits.
+        // With `limit: -1`, `take` takes nothing and only returns how long a new call would wait.
         guard now + .nanoseconds(take(1, rate, at: now, limit: -1)) >= due else { return }
         cancelled.add(count, due: due, at: now)
     }

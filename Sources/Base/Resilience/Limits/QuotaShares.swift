@@ -63,8 +63,8 @@ public struct QuotaShares: Sendable {
     private let lifetime: Duration
     /// The share that this instance may use until `expires`. It never exceeds the share recorded in the store.
     private var granted = 0
-    /// The value of `revision` when a write to the store ended with an unknown outcome, as after a timeout; else nil.
-    /// That write was conditional on the revision, so it may still take effect until the stored revision changes.
+    /// A write of this instance's share can time out and still take effect later. This is the revision that such a
+    /// write expects to find in the store, or nil if no write is in doubt.
     private var unknown: Int64?
     /// The store's revision of this instance's share at the last read.
     private var revision: Int64 = 0

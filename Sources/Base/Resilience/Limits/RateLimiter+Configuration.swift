@@ -3,7 +3,7 @@ extension RateLimiter {
     public enum Algorithm: String, Hashable, Sendable, Codable, CaseIterable {
         /// A bucket of `burst` tokens that refills evenly, with `permits` in each period.
         case tokenBucket
-        /// The generic cell rate algorithm, which makes the same decisions as the token bucket from a single timestamp.
+        /// The generic cell rate algorithm. It behaves like the token bucket, but stores only one timestamp as state.
         case gcra
         /// At most `permits` in any interval of length `per`, with no additional burst.
         case slidingWindow

@@ -41,7 +41,8 @@ public struct RetryBudget: Sendable {
         public let name: String
         public let configuration: Configuration
         public let numbers: Numbers
-        /// The time until old retries leave the window and another is allowed; nil if only new calls can allow one.
+        /// The time until the budget allows a retry again. It is nil if waiting will not help: the budget is a share
+        /// of recent calls, so more calls must be made first.
         public let retryAfter: Duration?
 
         func error(after prefix: String = "", policy: String? = nil, cause: (any Error)?) -> ResilienceError {

@@ -82,8 +82,8 @@ extension ConcurrencyLimit {
             self.probe = nil
             return settle(baseline, at: now)
         }
-        // A new limit keeps doubling (`isRising`) until requests start to queue. The probe halved the limit. If that
-        // lowered the latency, requests were already queueing, so stop doubling.
+        // During start-up (`isRising`), the limiter keeps doubling its limit until requests queue. A probe halves the
+        // limit temporarily to measure latency. If the latency fell, requests were already queueing, so end start-up.
         if targetLatency > .zero, median.seconds < last.seconds * Self.improvement { isRising = false }
         // Requests may still be queueing in two cases. If the latency fell, halving the limit may have removed only
         // part of the queue. If the latency rose despite the lower limit, the queue was still growing.

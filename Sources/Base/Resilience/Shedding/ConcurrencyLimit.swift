@@ -126,7 +126,7 @@ public struct ConcurrencyLimit: Sendable {
         return Permit(started: now, probe: probe?.number ?? 0)
     }
 
-    /// Records the outcome of the request with `permit`, once for each permit.
+    /// Records a request's outcome and frees its slot. Call this exactly once per permit; repeats are not detected.
     ///
     /// - Returns: the limit, when this outcome changed it.
     @discardableResult

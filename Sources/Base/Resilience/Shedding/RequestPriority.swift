@@ -9,7 +9,7 @@ public enum RequestPriority: UInt8, Hashable, Comparable, Sendable, CaseIterable
     case background
     /// The default.
     case normal
-    /// Work that money or data depends on, such as a payment or a health check. It is rejected last.
+    /// Work that is rejected last, because rejecting it does serious harm. Examples are payments and health checks.
     case critical
 
     /// The priority of the current task.

@@ -1,6 +1,7 @@
 /// The replicated users, roles and permissions. The rules and error messages follow etcd's server/auth/store.go.
 ///
-/// Authentication starts disabled. `tokens` holds this member's login tokens; all copies of the state share it.
+/// Authentication starts disabled. `tokens` is this member's table of login tokens. The table is a class instance, so
+/// copying this struct does not copy the table.
 struct AuthState: Sendable {
     struct Malformed: Error, CustomStringConvertible {
         let description: String

@@ -13,7 +13,6 @@ enum ClusterCommand: Hashable, Sendable {
 
 enum ClusterResponse: Hashable, Sendable {
     case published
-    /// The members after the change.
     case members([ClusterMembership.Member])
 }
 

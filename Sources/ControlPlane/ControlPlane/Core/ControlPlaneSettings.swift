@@ -59,16 +59,17 @@ public struct ControlPlaneSettings: Sendable {
 
     /// The origins whose web pages may call the HTTP endpoints; "*" allows all. Other cross-site requests get 403.
     public var corsOrigins: [String] = []
-    /// The Host headers allowed in HTTP requests without TLS; "*" allows all.
+    /// The Host headers allowed in HTTP requests without TLS. A non-empty list rejects all others; "*" allows all.
     ///
     /// An empty list allows all, with one exception that prevents DNS rebinding. A request to a loopback address gets
-    /// 403 if its Host is a public domain name, such as `example.com`. To allow such a name, add it to
-    /// `advertiseClientURLs` or `APUS_ALLOWED_HOSTS`.
+    /// 403 if its Host is a public domain name. To allow such a name while this list stays empty, add the name to
+    /// `advertiseClientURLs` or to the separate environment variable `APUS_ALLOWED_HOSTS`.
     public var allowedHosts: [String] = []
 
     /// The time between the Raft leader's heartbeats. It must be at least 1 ms, and the same on all members.
     public var heartbeatInterval = Duration.milliseconds(100)
-    /// How long a follower waits for the leader before it starts an election: from five heartbeat intervals to 50 s.
+    /// How long a follower waits for the leader before it starts an election.
+    /// It must be at least five times `heartbeatInterval`, and at most 50 s.
     public var electionTimeout = Duration.milliseconds(1_000)
 
     /// The data size above which writes fail with the NOSPACE alarm. Zero means 2 GiB; negative means no quota.

@@ -187,8 +187,8 @@ extension ControlPlaneError {
                 "\(found) has part of the data of etcd, but the database, \(database), is missing: is a disk not mounted? "
                     + "To create an empty store, use another directory or remove those files")
         }
-        // The migration normally renames etcd's directory, and restores the data under the original name. A mount point
-        // cannot be renamed, so in that case etcd's data stay, and are restored into a subdirectory.
+        // Build the migration command that the error suggests. It normally renames etcd's directory first. A mount
+        // point cannot be renamed, so there it leaves etcd's files in place and writes a converted copy to `apus/`.
         let stays = !isSetAside && folder.isMountPoint
         let new = stays ? "\(folder.path)/apus" : folder.path
         var words = [
@@ -216,7 +216,8 @@ extension ControlPlaneError {
                     : "`apus server` does not start with an empty store instead.")
                 + " To migrate them"
                 + (stays ? " to \(new), the new --data-dir" : "")
-                // Each etcd member has its own database, and the last writes in them can differ. So ask for just one.
+                // The databases of etcd's members can differ in their last writes. The message asks the operator to
+                // migrate every member from the same database. Otherwise the members could start with different data.
                 + (settings.initialCluster.count > 1 ? ", using the same database for all members" : "")
                 + ", with etcd stopped: \(command)")
     }

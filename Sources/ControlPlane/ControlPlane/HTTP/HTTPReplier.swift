@@ -20,7 +20,6 @@ struct HTTPReplier: Sendable {
         try await end()
     }
 
-    /// Begins a response of unknown length.
     func begin(_ status: HTTPResponseStatus, _ more: HTTPHeaders) async throws {
         var headers = self.headers
         headers.add(contentsOf: more)

@@ -9,7 +9,8 @@ struct Compactor: Sendable {
 
     let member: LocalMember
 
-    /// Compacts the history up to `revision`, and calls `then` once, on any thread, with the last command's result.
+    /// Compacts the history up to `revision` in steps, proposing each step as its own Raft command. Stops if a step
+    /// fails. Calls `then` once, on any thread, with the result of the last step that was proposed.
     func compact(
         at revision: Revision, _ caller: Caller?,
         then: @escaping @Sendable (Result<ControlOutcome, EtcdError>) -> Void
@@ -26,7 +27,8 @@ struct Compactor: Sendable {
 }
 
 extension Result<ControlOutcome, EtcdError> {
-    /// Whether the next step can follow: this step succeeded, or another compaction had already done its work.
+    /// A compaction is split into steps, each one a Raft command. This is true if the step with this result succeeded,
+    /// or if the history that it targeted was already compacted.
     fileprivate var isStep: Bool {
         guard case .success(let outcome) = self else { return false }
         if case .failure(let error) = outcome.result { return error == .compacted }

@@ -1,7 +1,6 @@
 import ApusKV
 import ApusPrimitives
 
-/// The members' hashes of their data at one revision.
 struct HashCheck: Hashable, Sendable {
     struct Report: Hashable, Sendable {
         var member: UInt64

@@ -24,8 +24,8 @@ extension Driver {
         }
     }
 
-    /// Proposes queued commands. Stops early if `raft` cannot accept more, or if `window` proposals have been sent,
-    /// counting from the oldest unfinished one.
+    /// Proposes queued commands until `raft` cannot accept more or `outstanding.count` reaches `window`. That count
+    /// includes the oldest unfinished proposal and every proposal sent after it, finished or not.
     func sendProposals() {
         guard raft.standing.leader != nil else { return }
         if isRepeatDue { repeatToNewLeader() }
@@ -180,7 +180,6 @@ extension Driver {
         if isOutstanding || queue.remove(waiter) { finish(waiter) { $0.fail(.cancelled) } }
     }
 
-    /// Completes the proposal by calling `answer`.
     func finish(_ waiter: ProposalWaiter, _ answer: (ProposalWaiter) -> Void) {
         // The inbox limits the requests in progress. These counts tell it how much room has become free.
         finished += 1

@@ -1,6 +1,6 @@
 import ApusRaft
 
-/// The hard state, and the index and term of the last entry, at some point between two records of the log.
+/// The log's state at one moment: Raft's hard state (term, vote, commit index) and the last entry's index and term.
 struct LogPosition: Equatable {
     var hardState = HardState()
     var lastIndex = LogIndex.zero

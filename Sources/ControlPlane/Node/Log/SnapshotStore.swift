@@ -20,8 +20,8 @@ final class SnapshotStore: Sendable {
     private let onRelease: @Sendable () -> Void
     private let state = Locked(State())
 
-    /// - Parameter onRelease: called when the disk is full and a snapshot uses up the `reserveBytes` that were set
-    ///   aside for it. The log must then check again whether it has room for new entries.
+    /// - Parameter onRelease: called when the disk is full and the store gives up its reserved space to finish a
+    ///   snapshot. The log must then stop accepting entries until that space can be reserved again.
     init(folder: SegmentDirectory, reserveBytes: Int, onRelease: @escaping @Sendable () -> Void) {
         self.folder = folder
         self.onRelease = onRelease

@@ -54,8 +54,8 @@ extension Raft {
             transferTarget = nil
             chunkRequests = []
             needsSnapshot = false
-            // A follower denies votes until it has not heard from a leader for `electionTicks`. The last leader was
-            // this node, which is stepping down, so skip that wait.
+            // A follower denies votes for `electionTicks` after it last heard from a leader. This node was the leader
+            // and is stepping down, so let it vote immediately.
             ticksSinceLeader = options.electionTicks
         }
         role = .follower

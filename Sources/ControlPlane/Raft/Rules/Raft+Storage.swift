@@ -44,8 +44,8 @@ extension Raft {
         ownEntriesPersisted()
     }
 
-    /// Reports whether the disk has room. On a full disk, a leader rejects proposals and transfers leadership, a
-    /// follower accepts no entries, and the node does not campaign. Reads continue.
+    /// Notifies Raft that the disk has become full or has room again. On a full disk, a leader rejects proposals and
+    /// transfers leadership, a follower accepts no entries, and the node does not campaign. Reads continue.
     public mutating func storageBecame(writable: Bool) {
         guard isWritable != writable else { return }
         isWritable = writable

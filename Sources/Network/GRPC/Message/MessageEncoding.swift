@@ -5,7 +5,7 @@ public enum MessageEncoding: String, Hashable, Sendable {
     case identity
     case gzip
 
-    /// The value of the `grpc-accept-encoding` header in requests. Responses carry this value plus `deflate`.
+    /// The encodings that both the client and the server can decode, as listed in the `grpc-accept-encoding` header.
     static let accepted = "identity,gzip"
 
     /// Checks the size of an outgoing message, and compresses it with gzip if `compresses` is true.

@@ -19,7 +19,6 @@ final class ServerStream: @unchecked Sendable, MessagePort {
     var head: GRPCRequestHead
     var phase = Phase.open
     var decoder: MessageDecoder
-    /// The one message of a unary call.
     var message: ByteBuffer?
     /// The bytes buffered for this call's incomplete request. They also count towards `ServerConnection.heldBytes`.
     var heldBytes = 0

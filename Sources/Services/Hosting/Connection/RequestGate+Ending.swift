@@ -83,7 +83,8 @@ extension RequestGate {
         switch reading {
         case .head: fail(.headTimeout, context)
         case .body where !isReadWanted || control.waitsForBody:
-            // Do not time out: either the handler has not yet read the buffered body, or its route has its own timeout.
+            // Keep waiting. `!isReadWanted` means that the delay is ours: the handler has not asked for more data.
+            // `waitsForBody` means that the route has its own timeout, which replaces the read timeout.
             expire(in: limits.readTimeout, context)
         case .body: fail(.bodyTimeout, context)
         case .idle, .paused, .discarding: abort(context)

@@ -73,7 +73,8 @@ final class RequestGate: ChannelDuplexHandler {
         case starting
         /// The handler has returned without suspending, and the response is queued on the event loop.
         case finished
-        /// The handler runs on the global thread pool. The alarm is the timer that cancels it at its deadline.
+        /// The gate is waiting for a handler on the global thread pool. The handler either started there, or moved
+        /// there when it suspended. The alarm is the timer that cancels the handler at its deadline.
         case waiting(TimeSource.Alarm)
     }
 

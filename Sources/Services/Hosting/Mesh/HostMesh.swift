@@ -13,7 +13,6 @@ package struct HostMesh: Sendable {
         package let peer: MutualPeer
         package var host: String?
         package var method = "POST"
-        /// The path with its query.
         package var target: String
         /// Returns the values of a header, given its name in lower case.
         package var header: @Sendable (String) -> [String] = { _ in [] }

@@ -38,7 +38,6 @@ public struct ActorInvocation: DistributedTargetInvocationEncoder, DistributedTa
     public mutating func recordErrorType<Failure: Error>(_ type: Failure.Type) throws {}
     public mutating func doneRecording() throws {}
 
-    /// The actor system, which is needed to decode arguments that are actors themselves.
     var system: ServiceActorSystem?
 
     public mutating func decodeNextArgument<Value: Codable>() throws -> Value {

@@ -1,7 +1,6 @@
 import NIOCore
 
 extension Caller {
-    /// Verifies a bearer token and returns its caller.
     package typealias Authenticate = @Sendable (_ bearerToken: String) async throws -> Caller
 
     /// Authenticates a call from its `Authorization` fields. Returns `anonymous` if they hold no bearer token.

@@ -124,7 +124,8 @@ package final class BatchQueue<Input: Sendable, Output: Sendable>: BatchHolding 
         let trace = calls.count == 1 ? calls[0].trace : nil
         return try await Deadline.$current.withValue(latest) {
             try await RequestPriority.$current.withValue(calls.map(\.priority).max() ?? .normal) {
-                // Logs and spans get the service name from the trace. Pass it separately, as `trace` may be nil.
+                // `origin` holds the service name for logs and spans. A batch of several calls runs without a trace, so
+                // take the name from the first call's trace.
                 try await SharedOrigin.$current.withValue(calls[0].trace?.origin) {
                     try await TraceContext.$current.withValue(trace) { try await handler(calls) }
                 }

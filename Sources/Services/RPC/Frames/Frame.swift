@@ -12,7 +12,6 @@ struct Frame: Equatable, Sendable {
         /// Begins a streaming call. The payload is a `FrameCallHead`. If the client's and the server's schemas differ,
         /// the byte `FrameValue.byNameFlag` follows, which makes both sides encode values by field name.
         case open
-        /// One value of a stream.
         case value
         /// The client sends no more values.
         case end

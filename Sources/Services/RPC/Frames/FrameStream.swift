@@ -58,9 +58,9 @@ final class FrameStream: RPCStreamPayload {
             let left = credit.withLock { credit -> Int? in
                 guard credit.ours > 0 else { return nil }
                 credit.ours -= Self.cost(of: bytes)
-                // The last value that we send may overdraw our flow-control credit. If it overtook an earlier value,
-                // the peer would see the earlier one arrive without credit, and reject it. So post under the lock,
-                // which keeps the values in order.
+                // Post under the lock, so that concurrent senders cannot reorder values. A value may be sent while any
+                // credit is left, even if it costs more than that. If such a value overtook an earlier one, the peer
+                // would find no credit left for the earlier one, and reject it.
                 post(Frame(.value, call, bytes))
                 return credit.ours
             }

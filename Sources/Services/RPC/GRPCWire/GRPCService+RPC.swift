@@ -8,8 +8,8 @@ extension GRPCService {
     /// - Throws: `TypeSchema.Unknown` for a type that protobuf cannot represent.
     public init(_ service: RPCService) throws(TypeSchema.Unknown) { try self.init(service, bindsHead: false) }
 
-    /// - Parameter bindsHead: true to set the task-local `CallingWorkload.grpcHead` for every call; false to set it
-    ///   only for calls from a peer in the service mesh.
+    /// - Parameter bindsHead: whether to store each call's headers and peer address in a task-local value. Pass true if
+    ///   middleware needs them, for example to find the client's IP address. For mesh calls, they are always stored.
     package init(_ service: RPCService, bindsHead: Bool) throws(TypeSchema.Unknown) {
         var methods: [(RPCHandler, GRPCCodings)] = []
         for handler in service.handlers {

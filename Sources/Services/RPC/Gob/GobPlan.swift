@@ -19,7 +19,6 @@ struct GobPlan: Sendable {
     }
 
     struct Field: Sendable {
-        /// The name of the coding key.
         let name: String
         let node: Int
         /// Whether the field is optional. If so, a zero value is still sent, since an omitted field decodes as nil.

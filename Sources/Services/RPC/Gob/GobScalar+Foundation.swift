@@ -1,6 +1,5 @@
 import Foundation
 
-/// `Data` is encoded as Go's `[]byte`.
 extension Data: GobScalar {
     static func read(_ reader: GobReader, _ id: Int) throws -> Data { Data(try reader.bytes(id, for: Self.self)) }
     static func zero() -> Data { Data() }

@@ -134,8 +134,8 @@ private struct ProtobufSingleReader: SingleValueDecodingContainer {
     func decodeNil() -> Bool { slot.count == 0 }
 
     func decode<Value: Decodable>(_ type: Value.Type) throws -> Value {
-        // The outer type that calls this method might be just a wrapper around a `Value` message. The wrapper adds no
-        // bytes of its own, so reuse `decoder`, which has already scanned the message.
+        // A type that decodes through a single-value container has the same bytes as the value that it wraps. If those
+        // bytes are a message, `decoder` has already scanned its fields, so reuse `decoder` for the wrapped value.
         if decoder.field.pointee.form == .message { return try Value(from: decoder) }
         return try decoder.reader.value(type, decoder.field, slot)
     }

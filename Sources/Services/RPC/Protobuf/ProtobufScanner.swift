@@ -32,7 +32,6 @@ struct ProtobufScanner {
         let number: Int
         let wire: UInt8
         let slot: ProtobufSlot
-        /// The address of the field's tag.
         let start: UnsafeRawPointer
     }
 

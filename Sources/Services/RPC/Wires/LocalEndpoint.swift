@@ -80,8 +80,9 @@ package final class LocalEndpoint: Sendable {
 }
 
 private final class LocalMethods: Sendable {
-    /// A method whose input and output contain no class references. The caller and the handler cannot share mutable
-    /// state through such values, so they are passed without encoding.
+    /// A method whose input and output contain no class references, so both can safely be passed without encoding.
+    /// `body` stores the output in the payload that it receives, and the caller reads the output from there. The
+    /// `ByteBuffer` that `body` returns is empty and ignored.
     private struct Direct {
         let input: ObjectIdentifier
         let output: ObjectIdentifier
@@ -92,7 +93,6 @@ private final class LocalMethods: Sendable {
     private static let skipped: any Error = Problem(status: 500, detail: "A middleware did not run the call.")
 
     private let methods: RPCMethodTable
-    /// The methods whose input and output contain only value types, and so can be passed without encoding.
     private let direct: [Direct]
 
     init(_ services: [RPCService]) {

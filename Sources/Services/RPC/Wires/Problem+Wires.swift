@@ -24,7 +24,7 @@ extension Problem {
         return problem.markedAsNotSent
     }
 
-    /// A copy that is marked as never sent to the service. This mark does not make circuit breakers ignore the failure.
+    /// A copy that is marked as never sent. Sagas and workflows treat such a failure as an outage of the service.
     var markedAsNotSent: Problem {
         var problem = self
         problem.wasNotSent = true

@@ -9,8 +9,8 @@ public enum RPCWire: String, CaseIterable, Hashable, Sendable {
     case grpc
     /// Go's net/rpc, with gob.
     case netRPC = "net-rpc"
-    /// Apus's own binary protocol, which is the fastest. By default, a unary call to an instance in this process is a
-    /// function call.
+    /// Apus's own binary protocol, which is the fastest. With this protocol, a unary call to a service in the same
+    /// process skips the network, unless `ServiceClientSettings.callsInProcess` is off.
     case frames
 
     /// The key of this protocol's port in an instance's metadata, such as "port.grpc".

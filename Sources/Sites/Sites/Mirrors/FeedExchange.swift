@@ -12,7 +12,8 @@ final class FeedExchange: Sendable {
     }
 
     private struct State {
-        /// This site's table; nil until the store has been read, so that other sites are not served an empty table.
+        /// This site's settings or service instances, as a list of changes for other sites to fetch. It is nil until
+        /// they are first loaded, so that other sites do not mistake "not loaded yet" for "empty".
         var feed: ChangeFeed?
         /// Set while the store cannot be read, so that an outdated feed is not served as current.
         var isStale = false

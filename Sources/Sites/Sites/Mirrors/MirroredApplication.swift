@@ -27,7 +27,8 @@ struct MirroredApplication: Sendable {
     private var stored: StorePrefixCache
     private var records: [Bytes: SettingRecord] = [:]
     private var digests: [Bytes: Bytes] = [:]
-    /// When each setting was written, as the `ConfigCenter` recorded it, in microseconds on this machine's clock.
+    /// When each setting was last written to this site's store, in microseconds since 1970. Each time comes from the
+    /// clock of the machine that wrote the setting, and is not converted.
     private var written: [String: Int64] = [:]
 
     init(namespace: String) {

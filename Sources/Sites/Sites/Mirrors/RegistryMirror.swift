@@ -15,8 +15,8 @@ struct RegistryMirror: Sendable {
         exchange = FeedExchange(EndpointMethods.registry, network: network)
     }
 
-    /// The replication progress. Other stores also report the keys that would be lost if this site failed. The registry
-    /// reports none, because the instances of a failed site do not need to be recovered.
+    /// The progress of copying the other sites' service instances. It lists no keys to recover after a site fails,
+    /// because that site's instances are gone with it.
     var progress: ReplicationProgress { ReplicationProgress(store: "registry", peers: exchange.peers) }
 
     func run() async {

@@ -15,7 +15,8 @@ public final class SiteActivity: Sendable {
         fileprivate let activity: SiteActivity
         fileprivate let lastStart: Locked<MonotonicTime> = Locked(MonotonicTime(nanoseconds: .min))
 
-        /// Waits while the sites are idle, then runs `work`. An error keeps the loops awake, so `work` can be retried.
+        /// Waits while the sites are idle, then runs `work`. An error counts as activity, so a prompt retry of this
+        /// call does not wait.
         ///
         /// - Throws: the error of `work`, or `CancellationError`.
         public func run(_ work: () async throws -> Void) async throws {

@@ -26,8 +26,9 @@ public struct AddressRules: Hashable, Sendable {
     /// Returns whether the rules allow the request. `client` is the address that `client(of:)` returned for it.
     func admits(_ client: IPAddress?, of request: Request) -> Bool {
         guard trustedProxies.isEmpty, request.forwarded?.isListed == false else { return admits(client) }
-        // No trusted proxies are configured, so `client` comes from a header that anyone can forge. A forged address
-        // must not grant access. So admit by the connection's own address, and use `client` only to deny.
+        // The gateway's `trustForwarded` setting is on, with no list of trusted proxies (`isListed` is false). In this
+        // mode, `client` comes from a forwarding header that any peer can forge. So only the connection's own address
+        // can grant access, and `client` can only deny it.
         return admits(IPAddress(request.peer.address)) && !denies(client)
     }
 

@@ -59,8 +59,9 @@ final class RouteExposure {
             let (route, isOpen) = (policy.routes[other.route].traffic, own.covers(table.guards[other.route]))
             let path = route.pathAtService(other.match.path) ?? other.match.path
             let isRewritten = route.pathRewrite != nil
-            // Skip `other` if it rewrites paths for a different service than `rule` forwards to, unless it protects a
-            // specific path with extra access checks (not `isOpen`). That path may exist in both services.
+            // A path that is rewritten for another service normally says nothing about this service, so leave it out
+            // of the header. But keep a specific path that has extra access checks. This service may serve that path
+            // too, and a client could otherwise reach it here without those checks.
             if isRewritten, isOpen || !path.isSpecific, !route.clusters.contains(where: traffic.clusters.contains) {
                 continue
             }
@@ -89,10 +90,11 @@ final class RouteExposure {
         }
     }
 
-    /// Returns the header value that lists the hidden and protected paths, or nil if `request` does not need it.
+    /// Returns the header that tells the upstream service which paths are allowed or denied for this client. The
+    /// service needs it because an RPC call can reach the same method under a URL that the gateway does not protect.
     ///
-    /// A POST needs it, because it may be an RPC call that reaches a method without using its REST path. A request that
-    /// matched a catch-all rule needs it, because it may reach one of the service's built-in endpoints.
+    /// Returns nil unless `request` is a POST (possibly an RPC call) or matched a catch-all rule (possibly a call to
+    /// one of the service's built-in endpoints).
     func header(for request: Request) -> String? {
         guard isCatchAll || request.head.method == .post else { return nil }
         return fixed

@@ -63,9 +63,9 @@ struct CacheFilter: RequestFilter {
         guard request.head.method == .get, left > .zero, waits < Self.maxWaits, !control.has("no-cache"),
             control.seconds("max-age") != 0
         else { return forward(request, lookup) }
-        // One request fetches the response while the others wait for it to be cached. A client's conditional request
-        // may not be the one, because it could get a 304 with no body to cache. The exception is when a stale copy has
-        // revalidation headers (`stored.conditions`). Those replace the client's headers, so a 304 refreshes the copy.
+        // One request fetches the response while the others wait for it to be cached. A conditional request must not do
+        // the fetching, because it could get a 304 with no body to cache. It may fetch if a stale copy has revalidation
+        // headers (`stored.conditions`). Those replace the client's headers, so a 304 refreshes the stale copy.
         let mayFetch =
             lookup.stored?.conditions.isEmpty == false || Self.conditions.allSatisfy { request.header($0) == nil }
         let key = lookup.key

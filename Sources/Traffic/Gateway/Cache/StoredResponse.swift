@@ -15,7 +15,8 @@ struct StoredResponse: Sendable {
         "vary",
     ]
 
-    /// If the wall clock lags the monotonic clock by more than this, `age` assumes that the wall clock was set back.
+    /// A response's age is measured by both the wall clock and the monotonic clock. If the wall-clock age is smaller by
+    /// more than this, the wall clock is assumed to have been set back, and the monotonic age is used.
     private static let clockToleranceSeconds: Int64 = 30
 
     let status: Int

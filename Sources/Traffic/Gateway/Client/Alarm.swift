@@ -1,12 +1,13 @@
 import NIOCore
 
 protocol AlarmTarget: AnyObject {
-    /// Called when the alarm fires. The target must replace its `Alarm` with a new one before it sets another deadline.
+    /// Called when the alarm fires. A fired `Alarm` keeps its old deadline and ignores all later ones, so the target
+    /// must replace it with a new `Alarm`.
     func alarmRang(at now: NIODeadline)
 }
 
-/// A timer for a deadline that is often postponed. To avoid rescheduling, `set` ignores a deadline that is later than
-/// the scheduled one. The alarm then fires early, and its `AlarmTarget` sets it again for the actual deadline.
+/// A one-shot timer for a deadline that is often postponed. To avoid rescheduling, `set` ignores a deadline later than
+/// the scheduled one. The alarm then fires early, and its `AlarmTarget` sets a new alarm for the actual deadline.
 struct Alarm {
     private var task: Scheduled<Void>?
     private(set) var due = NIODeadline.distantFuture

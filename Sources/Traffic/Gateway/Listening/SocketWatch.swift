@@ -40,7 +40,8 @@
         static func releaseFreePages() { apus_release_free_pages() }
     }
 #else
-    /// A stub for platforms without epoll. Its initializer returns nil, so idle connections stay on their event loops.
+    /// A stub for platforms without epoll; its initializer returns nil. On Linux, this class watches idle sockets so
+    /// that their NIO channels can be freed to save memory. Other platforms keep those channels.
     final class SocketWatch {
         init?(report: @escaping @Sendable (CInt) -> Void) { nil }
 

@@ -24,8 +24,8 @@ final class Request {
     /// The access filters of other routes, which run before this route's own filters. The gateway and the service may
     /// read an ambiguous path differently. So the request must pass the checks of the other routes that it could match.
     var otherGuards: [any RequestFilter] = []
-    /// Builds a header that lists the hidden and protected REST paths; nil in a sidecar. The service needs the list
-    /// to block gRPC calls to the operations behind those paths.
+    /// Builds a header that is forwarded with the request and lists the REST paths that this client may not use. The
+    /// service then rejects gRPC calls to the same operations. Nil in a sidecar.
     var exposure: RouteExposure?
     /// The OAuth scopes of the token or API key with which the request was authenticated.
     var scopes: [String] = []

@@ -63,9 +63,9 @@ extension RouteTable {
                 paths($0)
             }
         }
-        // Normally, a request is rejected if a server could read its path as one that has no route. Some servers read
-        // `/a;v=1` as `/a`, so a rule for `/a;v=1` would be unusable without a route for `/a`. So exempt rules that
-        // contain a `;`, unless a header overrides the request's HTTP method.
+        // Some servers strip parameters from a path, turning `/a;v=1` into `/a`. A request is normally rejected if that
+        // form has no route (`isUnrouted`). Allow it if its rule explicitly contains a `;`. But do not allow it if a
+        // header overrides its method, because that method may be the reason why there is no route.
         if isUnrouted, own.match.path.bytes.contains(UInt8(ascii: ";")), overrides.isEmpty { isUnrouted = false }
         guard !isUnrouted, !others.contains(where: { guards[$0].rejectsAll }) else {
             return .reply(.forbiddenReading, route: own.route)
@@ -90,11 +90,12 @@ extension RouteTable {
         return paths.compactMap { path in
             guard case .rule(let index) = view.withPath(path, guardedRules.match) else { return nil }
             let (other, route) = (rules.rules[index].match.path, traffic[rules.rules[index].route])
-            // Skip catch-all rules, and rules that match the path that `own` is configured to rewrite to (`named`).
-            // They match even ordinary requests to this route, so a match is no sign of a bypass.
+            // Suppose the request's route rewrites `/public/*` to `/api/*`. A client could use it to evade the access
+            // checks of a rule for `/api/admin`. Ignore general rules such as `/api/*` or `/*`, though. They match
+            // every rewritten request, so applying them would restrict the whole `/public/*` route.
             let isGeneral = named.withUnsafeBytes(other.matches) || Array("/".utf8).withUnsafeBytes(other.matches)
             let isSameService = route.clusters.contains(where: traffic[own.route].clusters.contains)
-            // Only a rule that sends this path unchanged to the same service protects the same resource.
+            // Count this rule only if it protects the same resource: it forwards to the same service, with no rewrite.
             return !isGeneral && route.pathRewrite == nil && isSameService ? index : nil
         }
     }

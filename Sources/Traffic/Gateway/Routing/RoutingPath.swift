@@ -12,9 +12,9 @@ struct RoutingPath {
 
     /// The path as nginx matches it: decoded, with slashes merged and dot segments resolved.
     let bytes: [UInt8]
-    /// The decoded path with repeated slashes kept, so that a route that contains `//` or `%2F` can still match.
-    /// There are two versions: the first has `/` for each `%2F`, and the second has `escapedSlash`.
-    /// The array is empty if the path has a `.` or `..` segment.
+    /// Two decoded copies of the path, both with repeated slashes kept; empty if the path has a `.` or `..` segment.
+    /// In the first, `%2F` is decoded to `/` like any other escape.
+    /// The second turns `%2F` into the marker byte `escapedSlash`, so that a regex like `[^/]+` matches `a%2Fb`.
     let literal: [[UInt8]]
     /// Whether servers may split the path differently, because it has `%2F`, `//`, `..`, a backslash or the like.
     let isIrregular: Bool

@@ -34,9 +34,9 @@ extension SQLConnection {
         try barrier(each: calls, prepare: { _ in }, accept: accept)
     }
 
-    /// - Parameter prepare: runs before the first `accept`, and gets the indices of the calls that are expected to need
-    ///   work. This forecast ignores the effect of earlier calls in the batch, so it may be wrong if two calls belong
-    ///   to the same branch.
+    /// - Parameter prepare: runs first. It gets the indices of the calls expected to reach `accept`:
+    ///   those that are valid, and neither duplicates nor out of order. The list is based only on the stored rows, so
+    ///   it may be wrong if two of `calls` belong to the same branch.
     package func barrier(
         each calls: [BranchCall], prepare: ([Int]) throws -> Void, accept: (Int) throws -> Bool
     ) throws -> [BarrierOutcome] {

@@ -44,8 +44,9 @@ extension SQLConnection {
     /// guard try connection.barrier(call) else { return }
     /// ```
     ///
-    /// Concurrent calls for one branch are serialized. A transaction that commits counts as having done the work, so
-    /// throw an error to reject an action or a try. The database needs `Barrier.migrations`.
+    /// Concurrent calls for one branch are serialized. A commit records the work as done. To reject a saga action or
+    /// the first phase of a try-confirm-cancel, throw an error, which rolls back the transaction and that record.
+    /// The database needs `Barrier.migrations`.
     ///
     /// - Returns: false for a call that was carried out before, and for a compensation or cancel with nothing to undo.
     ///   Respond to both with success.

@@ -42,7 +42,8 @@ public struct BranchCall: Codable, Hashable, Sendable, CustomStringConvertible {
 }
 
 extension SagaOperation {
-    /// The operation's name in the barrier's table and in calls to participants. The DTM project uses the same names.
+    /// The operation's name as sent to other services, and as stored in the table that detects duplicate calls.
+    /// The names follow the protocol of DTM, an open-source distributed transaction manager.
     package var wireName: String { self == .compensation ? "compensate" : rawValue }
 
     package init?(wireName: String) {

@@ -8,8 +8,8 @@ extension SagaStore {
         var skipped: [String: String?] = [:]
     }
 
-    /// The minimum wait between searches for due sagas while sagas are being moved between partitions. The table then
-    /// holds copies that this coordinator must not run. It would otherwise wake up in vain for each copy that is due.
+    /// The minimum wait between searches for due sagas during a resharding. A resharding leaves copies of other
+    /// partitions' sagas in this database. Without a minimum, the coordinator would wake up for copies it must not run.
     static let movingIntervalMilliseconds: Int64 = 50
 
     var gate: (any SagaGate)? { gating.withLock { $0.gate } }

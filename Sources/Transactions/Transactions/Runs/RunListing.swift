@@ -1,4 +1,3 @@
-/// One page of the result of a `RunQuery`.
 package struct RunListing: Sendable, Codable {
     /// The sorted names of the registered sagas and workflows.
     package var names: [String]

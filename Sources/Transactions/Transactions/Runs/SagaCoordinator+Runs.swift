@@ -139,8 +139,8 @@ extension SagaCoordinator: RunEngine {
         return all.sorted { $0.record.at < $1.record.at }
     }
 
-    /// Returns whether `row` is only a copy of a saga that this database may not run. Resharding copies sagas between
-    /// databases while it moves them. The gate gives no pass for a saga that belongs elsewhere or is being moved.
+    /// Returns whether `row` is a copy made by resharding, which moves sagas between databases. `gate` checks
+    /// ownership: `enter` returns nil if the saga belongs to another database or is being moved to one.
     private func isCopy(_ row: SQLRow) throws -> Bool {
         guard let gate = store.gate, gate.isMoving else { return false }
         let pass: (any SagaPass)? = gate.enter(try gate.key(of: row))

@@ -75,13 +75,12 @@ extension SagaRecord {
             }
         }
         for index in open where steps[index].phase == .running || steps[index].hasCompensation {
-            // Setting `isUncertain` requests the step's compensation, even for a pending step, which never began.
-            // `plans` holds the steps that this program version has code for. If a pending step has no code here,
-            // leave it uncompensated. Otherwise the missing code would make the cancel fail.
+            // An uncertain step gets compensated, which is safe even if the step never ran. Skip that for a pending
+            // step that this program version has no code for, because the missing code would make the cancel fail.
             steps[index].isUncertain = steps[index].phase != .pending || plans[steps[index].name] != nil
             steps[index].end(.failed, at: now)
-            // `mayBeInFlight` is false for any saga that was stuck. Its step's error may report repeated crashes, so
-            // keep that error. The coordinator resets the crash count on seeing it, which lets the compensation run.
+            // A saga that was stuck (`mayBeInFlight` is false) keeps its step's error. If repeated crashes made it
+            // stuck, that error is the coordinator's cue to reset the crash count, so that the compensation can run.
             if mayBeInFlight || steps[index].error == nil { steps[index].error = Self.cancellation }
         }
         phase = .compensating
@@ -140,7 +139,8 @@ extension RunDetail.Step {
             name: step.name, role: step.role?.rawValue, status: status, attempts: step.attempts,
             compensationAttempts: step.compensationAttempts, startedAt: step.startedAt,
             endedAt: status.isUnfinished ? nil : step.endedAt,
-            // A wait for a signal sets `retryAt` even without a timeout. That is not a real due time, so hide it.
+            // While a step waits for a signal, `retryAt` holds either the timeout or a placeholder up to a year away.
+            // The record does not say which, so show no due time for any such wait.
             dueAt: step.awaitsSignal ? nil : step.retryAt,
             error: [.running, .waiting].contains(status) ? nil : step.error, failedAttempts: step.failedAttempts ?? [])
     }

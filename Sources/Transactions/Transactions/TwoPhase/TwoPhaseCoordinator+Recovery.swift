@@ -107,8 +107,8 @@ extension TwoPhaseCoordinator {
         let (own, active) = state.withLock { ($0.run, $0.active) }
         let now = time.now()
         var doubtful: [(name: String, run: TwoPhaseRun)] = []
-        // `watched` lists the branches that recovery only reports in `status`. `participant.name` may now point to a
-        // different database than when a branch was prepared. Such a branch cannot be reached from here, so list it.
+        // `watched` lists branches that recovery reports but does not end. Start with the decided branches that were
+        // prepared in a different database than this participant now uses. They cannot be reached from here.
         var watched = ((try? decided.get()) ?? []).filter { $0.identity != found.identity }.map(\.branch)
         for name in found.branches {
             guard let id = TwoPhaseID(branch: name, besides: run) else { continue }

@@ -37,7 +37,8 @@ public final class TwoPhaseCoordinator: Service {
         public init() {}
     }
 
-    /// Creates the tables of the decision log, as a separate migration group. The other databases need no tables.
+    /// Creates the tables that store commit decisions. Apply these migrations to the database that you pass to `init`
+    /// as `log`. The databases that take part in transactions need no extra tables.
     public static let migrations: [SQLMigration] = TwoPhaseLog.migrations
 
     struct State {

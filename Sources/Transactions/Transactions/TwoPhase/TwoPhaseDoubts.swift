@@ -43,8 +43,8 @@ struct TwoPhaseDoubts {
     ///
     /// - Parameters:
     ///   - run: the registration of the coordinator that created the branch.
-    ///   - isOwn: whether `run` is the local coordinator's registration. If so, the branch's transaction must have
-    ///     ended before `view` was read. Otherwise, this could roll back a branch that is about to commit.
+    ///   - isOwn: whether the local coordinator created the branch, and had stopped working on it before `view` was
+    ///     read. The second condition keeps recovery from rolling back a transaction that is still running.
     mutating func step(
         for branch: String, of run: Int64, isOwn: Bool, view: TwoPhaseLog.View, takeOverAfter: Duration,
         at now: MonotonicTime

@@ -71,7 +71,7 @@ struct TwoPhaseLog: Sendable {
     /// combine concurrent calls into one database commit.
     ///
     /// - Parameter branches: at least one.
-    /// - Returns: false if `run` was evicted.
+    /// - Returns: false, with nothing written, if the coordinator's registration (`run`) was revoked or replaced.
     func commit(_ branches: [Decision], in run: TwoPhaseRun) async throws -> Bool {
         let rows: [SQLQuery] = branches.map { "(\($0.branch), \($0.database), \($0.identity))" }
         let values = rows.dropFirst().reduce(rows[0]) { "\($0), \($1)" }

@@ -7,8 +7,8 @@ public struct TwoPhaseStatus: Hashable, Sendable {
         case rollBack = "rollback"
     }
 
-    /// A prepared transaction, which holds its locks until it is committed or rolled back. While its database is
-    /// unavailable, the status cannot be refreshed. It may then still list a branch that has already ended.
+    /// A prepared transaction in one database. It holds its locks until it is committed or rolled back.
+    /// While the database is unavailable, `TwoPhaseStatus` can be stale and list branches that have already ended.
     public struct Branch: Hashable, Sendable {
         /// The transaction's `gid` in PostgreSQL's `pg_prepared_xacts`.
         public let name: String
@@ -20,6 +20,7 @@ public struct TwoPhaseStatus: Hashable, Sendable {
     public let database: String
     /// The reason why the last recovery pass failed, such as an unavailable database or log; nil if it finished.
     public let failure: String?
-    /// The waiting branches, oldest first. This coordinator's running transactions appear only after their `timeout`.
+    /// The prepared branches that are waiting for a commit or a rollback, oldest first. If this coordinator is still
+    /// running a transaction, its branches are left out until the transaction exceeds its timeout.
     public let waiting: [Branch]
 }

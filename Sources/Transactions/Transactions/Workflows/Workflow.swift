@@ -48,8 +48,8 @@ public struct WorkflowSignal<Payload: Codable & Sendable>: Sendable {
 /// A handle to a workflow run that another run has started.
 public struct WorkflowChild<Output: Sendable>: Sendable {
     /// The child's run ID, `<parent>/<createdAt>/<generation>/<workflow>/<n>`. The first three parts come from the
-    /// parent's `WorkflowStatus`. `n` numbers the parent's children of this workflow. An ID of more than 1,000 bytes is
-    /// replaced by its prefix and a hash.
+    /// parent's `WorkflowStatus`. `<workflow>` is the child's workflow name. `<n>` counts the children that the parent
+    /// has started with that name. An ID of more than 1,000 bytes is replaced by its prefix and a hash.
     public let id: String
     let coding: WorkflowCoding<Output>
     /// The child's name in the parent's history.

@@ -136,8 +136,8 @@ extension WorkflowSteps {
         progress.pending?.error = message
         let attempt: Int = progress.pending?.attempts ?? 1
         let event: Int = progress.position + progress.events.count + 1
-        // `reason` is used only when no attempt is left. It must begin with "parked after" (unrelated to `row.park`).
-        // Workers check for those words, and leave such a run to an operator instead of retrying it at startup.
+        // A run with no attempts left becomes stuck, with `reason` as its error. Keep the prefix "parked after".
+        // Workers retry stuck runs at startup, but leave the runs with this prefix to an operator.
         let reason: String = "parked after \(attempt) attempt\(attempt == 1 ? "" : "s"): \(message)"
         if due == nil { execution.logger.error("the job has no attempt left", metadata: ["error": "\(message)"]) }
         try await commit(in: execution) { row in

@@ -89,8 +89,9 @@ struct WorkflowStore: Sendable {
         if let problem = violation(ofName: name) { throw WorkflowError(.invalid, "\(role) \(problem)") }
     }
 
-    /// Returns the SQL condition for runs whose claim lasts beyond `time`. Ended and delayed runs also have a late
-    /// `due_at_ms`, so the index on that column would be slow here. The `+ 0` keeps SQLite from using it.
+    /// Returns the SQL condition for runs whose claim expires after `time`. `due_at_ms` holds a claim's expiry.
+    /// That column is also in the future for all ended and delayed runs, so a search of its index would scan them all.
+    /// The `+ 0` keeps SQLite from using the index.
     static func isClaimed(after time: Int64) -> SQLQuery { "owner IS NOT NULL AND due_at_ms + 0 > \(time)" }
 
     /// Claims up to `limit` due runs of the workflows in `names`, oldest first.

@@ -1,7 +1,6 @@
 import ApusPrimitives
 import ApusRaft
 
-/// The kind of traffic on a connection.
 enum Lane: UInt8 {
     case messages = 1
     /// Snapshot chunks. They are large, and would delay heartbeats if they shared a connection with them.
@@ -71,7 +70,6 @@ struct Hello: Equatable {
     }
 }
 
-/// The response to a `Hello`.
 struct Welcome: Equatable {
     let rejection: String?
     let isRemoved: Bool

@@ -55,7 +55,7 @@ final class EndpointProbe: AlarmTarget {
     func cancel() {
         done = nil
         alarm.cancel()
-        // Close asynchronously, because the handler that reports the result is still in the middle of a read.
+        // A channel handler may call `finish`, and so this method, during a read. Close later to avoid re-entering it.
         if let channel = channel.take() { channel.eventLoop.execute { channel.closeWithoutWaiting() } }
     }
 
