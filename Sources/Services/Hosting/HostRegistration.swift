@@ -19,9 +19,9 @@ struct HostRegistration: Service {
     func run() async throws {
         let partition: PartitionAnnouncement? = host.settings.partition
         defer { partition?.set(.stopped, of: host.name) }
-        // A registry entry expires with the registry's lease. But a `sharedRegistry` outlives this host and keeps
-        // renewing that lease. Clients would then go on calling this host for the `partition` (shard) that it served.
-        // So remove the entry on exit, even if this task is cancelled.
+        // A host's registry entry normally expires after the host stops. A `sharedRegistry` outlives the host, though,
+        // and keeps the entry alive. Clients would then go on calling this host for the `partition` (shard) that it
+        // served. So remove the entry on exit, even if this task is cancelled.
         let entry = ServiceInstance(service: host.name, id: host.id, host: "", port: 0)
         defer {
             if partition != nil, host.settings.sharedRegistry != nil { Task { try? await registry.deregister(entry) } }

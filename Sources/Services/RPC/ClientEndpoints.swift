@@ -26,7 +26,7 @@ struct ClientEndpoints {
         var local: LocalEndpoint? { target.local }
     }
 
-    /// Holds a service's `EndpointTable` by reference, so that `finish` reaches it from a `Lease` without a lookup.
+    /// A reference to a service's `EndpointTable`. Each call keeps one, to report its outcome without a lookup.
     // Safe: only `ClientEndpoints` uses the table, under the client's lock.
     fileprivate final class Balancer: @unchecked Sendable {
         var table: EndpointTable

@@ -14,8 +14,8 @@ extension SagaExecution {
     func readCrashes() async -> CrashLog.History {
         let (log, steps): (CrashLog, [SagaStepRecord]) = (coordinator.store.crashes, saga.record.steps)
         if steps.contains(where: \.isUnderWay) { return await log.history(of: saga.crashName) }
-        // A saga that keeps crashing the process is parked: it becomes stuck, and its step's error says why. If this
-        // saga has such an error, an operator must have resumed it. So reset its crash count.
+        // A saga that keeps crashing the process is stopped (parked), with the reason in its step's error. This saga is
+        // running again despite such an error, so an operator has resumed it. Reset its crash count.
         if steps.contains(where: { $0.error.map(CrashLog.isParkingReason) == true }) {
             await log.forget(saga.crashName)
         }

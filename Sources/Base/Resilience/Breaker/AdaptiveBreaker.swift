@@ -35,7 +35,7 @@ public struct AdaptiveBreaker: Sendable {
 
     /// A snapshot of a breaker's counts and rejection probability.
     public struct Numbers: Hashable, Sendable {
-        /// The number of calls in the window that ended or that this breaker rejected.
+        /// The number of completed or rejected calls in the window.
         public let requests: Int
         /// The requests in the window that succeeded.
         public let accepts: Int

@@ -148,8 +148,8 @@ extension ByteBuffer {
 /// Writes an outgoing gob stream, and defines each type before its first value.
 struct GobOutput {
     private var defined: Set<Int> = []
-    /// The IDs of the types that contain a Go interface. The interface may hold any type in `GoInterface.registry`, so
-    /// the stream must define all registered types before it sends a value of one of these types.
+    /// The IDs of the types that contain a Go interface. An interface may hold any type in `GoInterface.registry`, so
+    /// the stream must define all registered types before it sends a value that contains an interface.
     private var withInterfaces: Set<Int> = []
     /// The number of types in `GoInterface.registry` that this stream has already defined.
     private var registered = 0

@@ -95,7 +95,7 @@ extension RouteTable {
             // every rewritten request, so applying them would restrict the whole `/public/*` route.
             let isGeneral = named.withUnsafeBytes(other.matches) || Array("/".utf8).withUnsafeBytes(other.matches)
             let isSameService = route.clusters.contains(where: traffic[own.route].clusters.contains)
-            // Count this rule only if it protects the same resource: it forwards to the same service, with no rewrite.
+            // This rule protects the same resource only if it forwards to the same service, and has no rewrite itself.
             return !isGeneral && route.pathRewrite == nil && isSameService ? index : nil
         }
     }

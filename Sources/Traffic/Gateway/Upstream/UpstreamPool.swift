@@ -70,8 +70,8 @@ final class UpstreamPool {
         if !exchange.needsNewConnection, let kept = endpoint.takeIdle(notIdleSince: now - age) {
             return exchange.attach(kept, kept: true, at: now)
         }
-        // At the connection limit, close an idle connection to make room for a new one. This is fair to the requests in
-        // `pending`: a connection stays idle only when no earlier request is waiting.
+        // At the connection limit, close an idle connection to make room for a new one. This request does not jump the
+        // queue: if another request were waiting in `pending`, no connection would be idle.
         if !hasRoom { set.endpoints.first { $0.hasIdle }?.closeOldest() }
         if hasRoom { return connect(exchange, to: endpoint) }
         guard pending.count < plan.limits.maxPendingRequests ?? Self.maxPending else { return exchange.overflowed() }

@@ -13,7 +13,7 @@ package struct RunAction: Hashable, Sendable, Codable {
     }
 
     package let kind: Kind
-    /// The step to resolve, or the name of the signal.
+    /// The name of the step or signal that the request applies to; nil if it applies to the whole run.
     package let step: String?
 
     package init(_ kind: Kind, step: String? = nil) {

@@ -93,9 +93,9 @@ struct TwoPhaseLog: Sendable {
         }
     }
 
-    /// Returns the decisions for the database `name`: up to `batch` with this `identity`, then up to `batch` others.
-    /// The others were made when `name` referred to a different database. Recovery cannot finish their branches, so it
-    /// only reports them, and never deletes them.
+    /// Returns one batch of decisions for the database `name` with this `identity`, and one batch with other
+    /// identities. The latter were made when `name` referred to a different database. Recovery cannot finish their
+    /// branches, so it only reports them, and never deletes them.
     func decisions(in name: String, identity: String?) async throws -> [Decision] {
         try await database.read { connection in
             let (named, identity): (SQLQuery, String) = (

@@ -16,7 +16,8 @@ final class NameCache: Sendable {
     private static let maxIdle: TimeAmount = .seconds(60)
 
     private struct Entry {
-        /// The sorted addresses from the last successful lookup. Nil during the first lookup; empty if all have failed.
+        /// The sorted addresses from the last successful lookup. Nil during the first lookup, and empty if no lookup
+        /// has succeeded.
         var addresses: [IPAddress]?
         var error: String?
         /// When the last lookup ended. It is nil while a lookup runs, which prevents a second lookup of the name.
