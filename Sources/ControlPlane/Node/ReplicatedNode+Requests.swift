@@ -110,8 +110,8 @@ extension ReplicatedNode {
         try await submitRead(nil, body)
     }
 
-    /// Passes this node's state, which may be stale by any amount, to `body`. As with `read(_:then:)`, `body` must not
-    /// block or keep the machine, and it runs on the event loop unless the read is rejected immediately.
+    /// Passes this node's state machine, which may be stale by any amount, to `body`. `body` must not block or retain
+    /// the machine. It runs on the node's event loop, or on the caller's thread if the read is rejected immediately.
     public func readLocally(then body: @escaping @Sendable (Result<Machine, NodeError>) -> Void) {
         submit(MachineReader(mode: nil, then: body))
     }

@@ -11,10 +11,10 @@ public struct RaftOptions: Hashable, Sendable {
     public var checkQuorum = true
     /// The safety margin of the leader's read lease, in ticks; at least 1.
     ///
-    /// Once a majority confirms a heartbeat, no other leader can be elected within `electionTicks` of its sending. For
-    /// that long, minus this margin, the leader may serve reads on its own. The first tick of margin covers rounding.
-    /// Each further tick tolerates a relative clock drift of about `1 / electionTicks`. A margin of `electionTicks` or
-    /// more disables the lease, so lease reads become quorum reads.
+    /// A heartbeat that a majority confirms rules out a new leader for `electionTicks`, counted from when it was sent.
+    /// The leader serves reads alone for that time, minus this margin. One tick of margin is needed because time is
+    /// counted in whole ticks. Each further tick tolerates a relative clock drift of about `1 / electionTicks`. A
+    /// margin of `electionTicks` or more disables the lease, so lease reads become quorum reads.
     public var leaseMarginTicks = 3
     /// The maximum bytes of entries in one append. A larger entry is sent alone.
     public var maximumMessageBytes = 1 << 20
@@ -30,9 +30,9 @@ public struct RaftOptions: Hashable, Sendable {
     public var maximumLogBytes = 512 << 20
     /// The number of entries kept before a snapshot's index, so that slow followers can catch up from the log.
     public var trailingEntries = 5_000
-    /// The bytes of applied entries to keep in memory for slow followers. Older entries are dropped once the log in
-    /// memory exceeds twice this size. A leader does not drop entries that a member still lacks, but a follower does.
-    /// If that follower later becomes the leader, it has to send such a member a snapshot.
+    /// The bytes of applied entries to keep in memory, so that slow followers can catch up without a snapshot. The log
+    /// is trimmed to this size whenever it has grown to twice the size. A leader also keeps all entries that a member
+    /// still lacks.
     public var trailingBytes = 4 << 20
     /// The maximum number of linearizable reads that wait for confirmation.
     public var maximumPendingReads = 65_536

@@ -79,9 +79,9 @@ final class CallResponder: MethodMiddleware {
                 "detail": "\(problem.detail ?? "")",
             ])
         ended(in: span, status: problem.status, problem.detail, since: start)
-        // Return a `GRPCError` unchanged to keep its details, unless it marks a downstream call as "not started"
-        // (`isBeforeWork`). Our caller would see that mark and assume that a retry is safe, although this handler ran.
-        // Return `problem` in that case, because a `Problem` loses `isBeforeWork` when it is sent to the caller.
+        // Pass a `GRPCError` on unchanged, to keep its details. The exception is an error from a downstream call that
+        // says "not started, safe to retry" (`isBeforeWork`). That is false for our own caller, because this handler
+        // did run. So send the converted error, `problem`, which does not carry that flag over the network.
         return error is GRPCError && !problem.isBeforeWork ? error : problem
     }
 
@@ -126,10 +126,9 @@ final class CallResponder: MethodMiddleware {
         let timeout = ownTimeout ?? settings.requestTimeout
         let left = Deadline.current?.remaining(at: start)
         let isHurried = left.map { $0 < min(ServiceResponder.minFairTimeout, timeout) } ?? false
-        // `policy` counts a missed deadline as overload. The call goes through `run(_:until:isHurried:)` in two cases:
-        // - The caller's deadline is missing or later than `timeout`. Here `run` enforces `timeout`.
-        // - The caller's deadline is unfairly short (`isHurried`), so missing it does not mean overload. Here `run`
-        //   only converts the deadline error into an ordinary error, which `policy` does not count.
+        // The call needs extra deadline handling in two cases:
+        // - The caller has no deadline, or one later than `timeout`. Then `timeout` must be enforced here.
+        // - The caller's deadline is unfairly short (`isHurried`). Then `policy` must not count a miss as overload.
         let needsDeadline = isHurried || left.map { $0 > timeout } ?? true
         return try await policy.run { _ in
             metrics.inFlight.increment()

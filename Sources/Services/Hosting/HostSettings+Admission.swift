@@ -4,8 +4,8 @@ public import ApusResilience
 extension HostSettings {
     /// The initial configuration of `ServiceHost.policy`, which decides whether a request is served or rejected.
     ///
-    /// The policy lowers its concurrency limit once the latency has doubled, but never below `minConcurrentRequests`.
-    /// It tolerates a smaller rise, which a mix of fast and slow requests can cause without any overload.
+    /// The policy lowers its concurrency limit once the latency is twice that of an idle host, but never below
+    /// `minConcurrentRequests`. A lower threshold could mistake a mix of fast and slow requests for overload.
     ///
     /// If `maxWaitingRequests` is set, the host's queues limit the concurrency, and the policy only limits the rate.
     public var admission: ResiliencePolicy.Configuration {
@@ -32,8 +32,8 @@ extension HostSettings {
         return settings
     }
 
-    /// The default of `maxConcurrentRequests` in an `App`. In-process calls normally bypass the limit, because they
-    /// belong to work that has already begun. Setting a limit below this default makes it apply to those calls too.
+    /// The default of `maxConcurrentRequests` in an `App`. In-process calls are exempt from the limit, unless the
+    /// application has chosen a limit below this default.
     package static let applicationConcurrency: Int = 1_024
     static let waitingRequests: ClosedRange<Int> = 0...1_000_000
     static let connections = 1...1_000_000

@@ -12,8 +12,8 @@ extension HostSettings {
 
     /// Reads the settings from the given environment variables.
     ///
-    /// `PORT` applies if `APUS_PORT` is not set, and `APUS_INSTANCE` is the default ID of the host. Only one host of a
-    /// process listens on `PORT`: the one whose `runService` is called, or else the first that was created.
+    /// `APUS_INSTANCE` is the default instance ID. `PORT` applies if `APUS_PORT` is not set. If a process has several
+    /// hosts, only one listens on `PORT`: the host on which `runService` is called, or else the first host created.
     public init(environment variables: [String: String]) {
         let provider = EnvironmentVariablesProvider(environmentVariables: variables)
         let config: ConfigReader = ConfigReader(provider: provider)
@@ -73,7 +73,7 @@ extension HostSettings {
         reader.read("deregistrationDelaySeconds", into: &deregistrationDelay)
         reader.read("drainTimeoutSeconds", into: &drainTimeout)
         reader.read("leaseTTLSeconds", in: Self.leaseSeconds, into: &leaseTTLSeconds)
-        // A key maps to a variable by splitting it into words. Only this spelling gives APUS_LEASE_TTL_SECONDS.
+        // Also read this spelling of the key, because only it maps to the environment variable APUS_LEASE_TTL_SECONDS.
         reader.read("leaseTtlSeconds", in: Self.leaseSeconds, into: &leaseTTLSeconds)
         if let text = reader.text("logLevel") {
             if let level = Logger.Level(rawValue: text.lowercased()) {

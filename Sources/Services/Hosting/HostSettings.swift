@@ -69,9 +69,9 @@ public struct HostSettings: Sendable {
     /// The capacity of each request queue, 0 to 1,000,000; 0 turns queueing off. A request waits in a queue while the
     /// concurrency limit is reached, for as long as its deadline allows. Each queue serves clients round-robin.
     ///
-    /// Reads, writes, uploads and each method of `rpcPort` have separate queues. With queueing on,
-    /// `maxConcurrentRequests` applies to each of these groups separately (uploads get a quarter of it), not to their
-    /// total. Latency below 250 ms never lowers a group's limit.
+    /// With queueing on, reads, writes, uploads and each method of `rpcPort` get their own queue and their own
+    /// concurrency limit. Each limit is `maxConcurrentRequests`, or a quarter of that for uploads, and is lowered only
+    /// when the latency exceeds 250 ms.
     public var maxWaitingRequests: Int = 0
     /// The rate limit, above which requests get 429 with Retry-After; nil for no limit.
     public var rateLimit: RateLimiter.Configuration?
@@ -124,7 +124,8 @@ public struct HostSettings: Sendable {
     /// `RequestRules.key`. Do not combine this setting with `requestsOnEventLoop`.
     package var routeLimits: [String: (maxBodyBytes: Int?, timeout: Duration?)] = [:]
     /// Whether HTTP/1 requests for RPC methods bypass Hummingbird's request loop, which makes connections much cheaper.
-    /// Middleware must then not use `consumeWithInboundCloseHandler`, which would report a disconnect immediately.
+    /// Middleware must then not call Hummingbird's `consumeWithInboundCloseHandler`: it would report a false
+    /// disconnect.
     package var servesMethodsDirectly: Bool = false
     package var hasMillisecondDates: Bool = false
     /// The number of proxies in front of the host that append to `X-Forwarded-For`.

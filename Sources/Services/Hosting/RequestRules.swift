@@ -36,8 +36,8 @@ package struct RequestRules: RouterMiddleware, RPCMiddleware {
             if count.withLock({ $0 }) <= limit { return chunk } else { throw Problem.payloadTooLarge(limit: limit) }
         }
         if length == nil, request.method == .get {
-            // Read the body now instead of wrapping it in `counting`. A GET handler that streams its response may need
-            // to detect a disconnect, which Hummingbird cannot report through a wrapped body.
+            // Read the body now instead of wrapping it in `counting`. Hummingbird detects a disconnect through the
+            // original request body, and a GET handler that streams its response may rely on that.
             _ = try await request.collectBody(upTo: limit)
         } else if length == nil {
             request.body = RequestBody(asyncSequence: request.body.map(counting))

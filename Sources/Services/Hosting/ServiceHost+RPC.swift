@@ -37,9 +37,8 @@ extension ServiceHost {
             router.on(RouterPath(method.path), method: verb) { request, context in
                 let path = method.pathNames.map { context.parameters.get($0) ?? "" }
                 let body = try await method.hasBody ? json(of: request, context) : ByteBuffer()
-                // A gateway sends its rules for allowing and denying paths in a header. If the request matched a
-                // specific gateway route, that route has already allowed this path. So check the rules only after a
-                // catch-all route.
+                // A gateway lists its allowed and denied paths in a header, for this service to enforce. That is needed
+                // only if the gateway used a catch-all route. Any other route has checked this path already.
                 let rules = GatewayRules(request).flatMap { $0.isCatchAll ? $0 : nil }
                 return try await GatewayRules.applying(rules) {
                     try await context.runningCalls {

@@ -40,8 +40,8 @@ extension ServiceHost {
 
         var limits = NetRPCSettings()
         limits.maxMessageBytes = settings.maxBodyBytes
-        // The host rejects calls above its concurrency limit, which can fall as low as `minConcurrentRequests`. Calls
-        // above a connection's `maxCalls` only wait. So keep `maxCalls` lower, and one client's burst will not fail.
+        // Limit each connection's concurrent calls to less than the host's lowest concurrency limit. A burst from one
+        // client then waits on its connection, instead of being rejected by the host.
         limits.maxCalls = max(1, settings.minConcurrentRequests * 3 / 4)
         limits.stalledOutputTimeout = settings.readTimeout
         limits.handlersOnEventLoop = settings.callsOnEventLoop

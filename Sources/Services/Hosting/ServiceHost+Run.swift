@@ -106,7 +106,8 @@ extension ServiceHost {
         try await runService(beside: [], gracefulShutdownSignals: gracefulShutdownSignals)
     }
 
-    /// Runs the host as `runService()` does, together with `others`: services that must outlive it, such as its store.
+    /// Runs the host as `runService()` does, together with services that the host depends on, such as a store. `others`
+    /// start before the host, and stop after it.
     public func runService(
         beside others: [any Service], gracefulShutdownSignals: [UnixSignal] = [.sigterm, .sigint]
     ) async throws {
@@ -138,9 +139,8 @@ extension ServiceHost {
         let channel = ServiceChannel(
             responder: responder, tls: tls, directBodies: directBodies, directRoutes: directRoutes,
             connections: connections, logger: logger)
-        // A gateway in this process can connect in memory instead of through a socket. Such a connection is plaintext
-        // and calls handlers directly. So offer it only if TLS and the mesh are off, and direct calls are enabled
-        // (`directBodies` is set) for every route (`directRoutes` is nil).
+        // A gateway in this process can connect in memory instead of through a socket. Such a connection has no TLS and
+        // never uses Hummingbird's request loop. So offer it only if the host needs neither.
         let inProcess =
             directBodies != nil && directRoutes == nil && tls == nil && settings.mesh == nil
             ? InProcessListener(channel, all: connections, logger: logger) : nil

@@ -193,9 +193,8 @@ final class ServiceResponder: Sendable {
     private func handled(_ request: Request, _ context: ServiceContext, _ terms: Terms) async throws -> Response {
         let (control, deadline) = (terms.control, terms.deadline)
         if terms.isDirect {
-            // A direct request already runs outside the connection's task, so the current task is safe to cancel.
-            // Register the task with `control` first, so that a deadline that expires right away finds a task to
-            // cancel.
+            // This request already has a task apart from the connection's, so the current task is safe to cancel.
+            // Register it first, so that a deadline that expires right away finds a task to cancel.
             control.beginHandler(until: deadline)
             defer { control.endHandler() }
             return try await deadline.runInCurrentTask(on: time) {

@@ -2,9 +2,9 @@ import ApusRPC
 import Foundation
 import Hummingbird
 
-/// Normalizes a request target for route lookup (RFC 3986, section 6.2.2), so that a route matches every equivalent
-/// spelling. Characters that a path segment must escape, such as a slash, stay escaped until `ParameterDecoding`
-/// decodes them after routing. Dot segments are not resolved: `..` is an ordinary segment, whether escaped or not.
+/// Normalizes the percent-encoding of a request target (RFC 3986, section 6.2.2), so that a route matches every
+/// equivalent URL. Reserved characters stay escaped until after routing, so `%2F` does not split a path segment. `..`
+/// is not resolved, and is treated as an ordinary segment.
 struct TargetSpelling: Sendable {
     /// The literal route segments that a URI would have to escape, such as `grüße`.
     private let literals: Set<String>

@@ -6,7 +6,7 @@ import Logging
 
 /// A client's resilience policy and metrics for one service.
 final class Callee: Sendable {
-    /// An edge of the service call graph: the timer for the calls from `caller` that had one outcome (ok or error).
+    /// An edge of the service call graph: a timer for either the successful or the failed calls from `caller`.
     private struct Edge {
         let caller: String?
         let hasFailed: Bool

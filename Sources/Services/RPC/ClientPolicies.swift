@@ -31,8 +31,8 @@ struct ClientPolicies {
         return callees.values.filter { !$0.isDedicated } + (others.map { [$0] } ?? [])
     }
 
-    /// Gives `service` its own `configuration` instead of the default. The first time, this creates its policy and
-    /// returns nil. After that, it only returns the existing policy, which the caller must update outside the lock.
+    /// Creates a dedicated policy for `service` with `configuration`, and returns nil. If the service already has one,
+    /// returns that policy unchanged, for the caller to reconfigure after releasing the client's lock.
     mutating func dedicate(
         _ configuration: ResiliencePolicy.Configuration, to service: String, on time: TimeSource, _ logger: Logger
     ) -> Callee? {

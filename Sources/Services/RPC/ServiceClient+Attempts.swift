@@ -81,9 +81,10 @@ extension ServiceClient {
 
     /// Decides whether a failed attempt counts against the circuit breaker of the whole service.
     ///
-    /// An attempt that exceeds the policy's attempt timeout always counts. An `Attempt.Failure` counts at most once per
-    /// call. It does not count if the service's handler never ran, or if the call will be retried on another instance.
-    /// All other errors, such as a response that is too long, are ignored.
+    /// - Each attempt that times out counts.
+    /// - A failure of the instance counts once per call, unless the handler never ran or another instance will be
+    ///   tried.
+    /// - Other errors, such as a response that is too long, do not count.
     private func outcome(of error: any Error, of call: ClientCall, _ callee: Callee) -> CircuitBreaker.Outcome {
         guard let failure = error as? Attempt.Failure else { return Self.isTimeout(error) ? .failure : .ignored }
         if failure.problem.isBeforeWork { return .ignored }

@@ -2,8 +2,8 @@ import ApusPlacement
 
 /// Calls that send and expect JSON.
 ///
-/// When a call throws a 5xx `Problem`, its `failedService` names the service that failed. If a handler rethrows a
-/// problem that it received, its own response names that service in `ServiceResponse.failedServiceHeader`.
+/// A 5xx `Problem` thrown by these methods names the failed service in `failedService`. If a handler rethrows the
+/// problem, that name is passed on in a response header, so the original caller learns where the failure began.
 extension ServiceClient {
     /// Sends a GET request for `path` to `service`, and decodes the JSON response.
     ///

@@ -20,11 +20,10 @@ struct PartitionCallCounters: Sendable {
 extension ServiceClient {
     var mayCallPartitions: Bool { settings.partition != nil || directory.hasPartitions }
 
-    /// Returns the name to blame in the `apus-failed-service` header when a call to another partition has failed.
+    /// Returns a name for "another partition of `service`", for use in the `apus-failed-service` header.
     ///
-    /// Callers count a 5xx against the responding instance, unless that header blames a different service. But an
-    /// instance may only have forwarded the call to another partition of its own `service`. Giving that partition a
-    /// different name keeps the healthy instance from being blamed.
+    /// An instance sends this name when it has forwarded a call to another partition, and the call has failed there.
+    /// Its own service name would make the client count the failure against the forwarding instance, which is healthy.
     package static func otherPartition(of service: String) -> String { "\(service)-partition" }
 
     /// Sets `call.partition` and returns the `Callee` for that partition. Waits while no instance serves the partition.
@@ -83,8 +82,8 @@ extension ServiceClient {
         return try call.partition != nil && hasOwner(call)
     }
 
-    /// Returns the partition that owns a hash slot, or nil if unknown. For the slots of the client's own partition, it
-    /// trusts `settings.partition` over the registry, which may be out of date.
+    /// Returns the partition that owns a hash slot, or nil if unknown. The registry may be out of date, so only the
+    /// local settings decide whether a slot belongs to this process's own partition.
     private func partition(ofSlot slot: Int, in service: String) -> Int? {
         if let own = settings.partition, own.label.slots.contains(slot) { return own.number }
         let number: Int? = directory.partitions(of: service)?.partition(ofSlot: slot)

@@ -7,8 +7,8 @@ public struct ServiceResponse: Sendable {
     public let body: [UInt8]
     /// The ID of the instance that responded.
     public let instance: String
-    /// Whether a 5xx `status` must not count as a failure of the instance. For example, a 501 from an RPC only means
-    /// that the instance lacks the method. And net/rpc has no statuses, so the client has to make one up.
+    /// Whether a 5xx `status` says nothing about the instance's health. Examples are a 501 for an unknown RPC method,
+    /// and a status that the client made up for a net/rpc error, because that protocol has no statuses.
     var isInconclusive = false
 
     /// The header that marks a 503 as safe to retry, because the instance has not started the request.

@@ -90,8 +90,8 @@ struct LinkProber: Sendable {
                 return wasSilent
             }
             if endsSilence || pulse.hasChange != false { network.activity.wake() }
-            // The first response on a new probe connection has ended an outage. Replace `link`'s RPC connection,
-            // because TCP's retransmission backoff can keep it stalled long after the network recovers.
+            // If the endpoint responds again after an outage, but only on a fresh connection, also reconnect `link`.
+            // TCP's retransmission backoff can keep its old connection stalled long after the network recovers.
             if endsSilence, connection.responses == 1 { link.renew() }
         } catch {
             let isCurrent = state.withLock { state in

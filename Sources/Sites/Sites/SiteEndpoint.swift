@@ -23,8 +23,8 @@ public final class SiteEndpoint: Service {
     struct State {
         var report: (value: SiteReport, asked: MonotonicTime)?
         var drill: StoredDrill?
-        /// The number of drill commands that this endpoint has stored. If this count changes while `readDrill` reads
-        /// the store, `readDrill` discards its result, which may be outdated.
+        /// How often an operator has started or ended a failover drill through this endpoint. A read of the stored
+        /// drill is discarded as outdated if this count changed during the read.
         var orders = 0
         var knowsDrill = false
         var lastReady: MonotonicTime?
@@ -109,7 +109,7 @@ public final class SiteEndpoint: Service {
         }
     }
 
-    /// The site's latest health report, plus the replication progress of `settings` and `registry`.
+    /// The site's latest health report, plus the progress of replicating the settings and the service registry.
     var currentReport: SiteReport {
         let (last, knowsDrill) = state.withLock { ($0.report, $0.knowsDrill) }
         var report = last?.value ?? SiteReport(isReady: false)
@@ -139,8 +139,8 @@ public final class SiteEndpoint: Service {
         logger.notice(drill.map { "started the drill '\($0.rawValue)'" } ?? "ended the drill")
     }
 
-    /// The store key of the current drill. It includes the site's name, so that restoring another site's backup here
-    /// does not start that site's drill.
+    /// The store key of the current drill, an operator's simulated failure or drain of this site. The key includes the
+    /// site's name, so that restoring another site's backup here does not start that site's drill.
     private var drillKey: Bytes { Bytes("apus/sites/drills/\(endpoint.site)") }
 
     private var watchedPrefixes: [Bytes] {

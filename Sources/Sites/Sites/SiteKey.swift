@@ -7,10 +7,10 @@ import Foundation
 /// The secret that all sites share. Any holder is trusted as a site and as an operator.
 public struct SiteKey: Sendable, Equatable {
     private static let byteCount = 32
-    /// Marks a key as TLS-only. Every new key begins with these bytes (`apus+tls` in Base64), then 208 random bits.
+    /// The first bytes of every new key (`apus+tls` in Base64). The other 208 bits are random.
     ///
-    /// Older releases do not support TLS, and ignore this mark. To connect to a site that runs one, use a key without
-    /// the mark, or set `legacyHandshake: true` in the site file.
+    /// With such a key, a site accepts only TLS links, unless the site file sets `legacyHandshake: true`. It then
+    /// cannot connect to a site whose release predates TLS links.
     private static let prefix: [UInt8] = [0x6A, 0x9B, 0xAC, 0xFA, 0xD9, 0x6C]
 
     let secret: SymmetricKey

@@ -75,8 +75,8 @@ extension SiteNetwork {
         state.withLock { state in state.failures.filter { $0.key.site == site }.min { $0.key < $1.key }?.value }
     }
 
-    /// Returns the endpoint of `site` to try next. It stays with the last one while that responds promptly, because a
-    /// switch is costly. A replication cursor is valid only at one endpoint, so replication would start over.
+    /// Returns the endpoint of `site` to try next. The endpoint that was used last is preferred while it responds
+    /// promptly, because replication has to start over whenever the endpoint changes.
     private func nextLink(of site: String, except tried: [DoorID]) -> EndpointLink? {
         let untried = links.filter { $0.endpoint.site == site && !tried.contains($0.endpoint) }
         return state.withLock { state in

@@ -18,9 +18,9 @@ public final class SiteNetwork: Service {
     struct State {
         var health: SiteHealth
         var drill: SiteDrill?
-        /// The send time of the probe that reported `drill` (a failover exercise). Only a later probe may change
-        /// `drill`, because responses can arrive out of order. While this process hosts a `SiteEndpoint` itself,
-        /// `drill` is set directly, and `drillAsked` is `.distantFuture` so that no probe overrides it.
+        /// When `drill` was last asked for. Responses can arrive out of order, so only a later request may change
+        /// `drill`. It is `.distantFuture` while this process hosts an endpoint itself, and so knows the drill
+        /// first-hand.
         var drillAsked = MonotonicTime(nanoseconds: .min)
         /// The error of each endpoint whose last probe failed.
         var failures: [DoorID: String] = [:]
@@ -92,8 +92,8 @@ public final class SiteNetwork: Service {
 
     var otherSites: [String] { map.sites.map(\.name).filter { $0 != local } }
 
-    /// Records the state of an endpoint that this process hosts. `endpointState` is nil if the endpoint has closed.
-    /// `drill` is the site's current failover exercise. `.fail` simulates an outage, so the endpoint appears closed.
+    /// Records the state of an endpoint that this process hosts; `endpointState` is nil once it has closed. During a
+    /// simulated outage (the drill `.fail`), the endpoint is reported as closed too.
     func announce(_ endpointState: DoorState?, drill: SiteDrill?, of endpoint: DoorID) {
         state.withLock { state in
             (state.drill, state.drillAsked) = (drill, endpointState == nil ? time.now() : .distantFuture)

@@ -54,11 +54,10 @@ struct ActiveSagas: Sendable {
         return session
     }
 
-    /// Finishes the start of a new saga. `admit` gives the saga a slot, then the caller tries to store it in the
-    /// database, and then it calls this method. Normally the saga is added to `ready`, to be run.
+    /// Queues a new saga for running, once the caller has tried to store it. The saga must have a slot from `admit`.
     ///
-    /// The slot is freed instead if the saga was not created, or if the coordinator has stopped since `admit` returned
-    /// `session`. In the second case the saga is not lost: it is claimed from the database later.
+    /// The slot is freed instead if the saga was not created, or if the coordinator has stopped since `admit`. In the
+    /// second case the saga is not lost: it is claimed from the database later.
     ///
     /// - Returns: whether the caller has to wake the coordinator's main loop.
     mutating func hand(over saga: ClaimedSaga, isCreated: Bool, of session: Int) -> Bool {
@@ -80,8 +79,8 @@ struct ActiveSagas: Sendable {
         for saga in sagas { self.sagas[saga.record.id] = saga.progress }
     }
 
-    /// Frees the slot of the saga `id`, and returns whether the caller has to wake the coordinator's main loop. A saga
-    /// that has not ended will be due again, so the database must then be polled for the next due time.
+    /// Frees the slot of the saga `id`. Returns whether the caller has to wake the coordinator's main loop, for example
+    /// so that it can schedule the next run of a saga that has not ended.
     mutating func leave(_ id: String, hasEnded: Bool) -> Bool {
         sagas[id] = nil
         needsPoll = needsPoll || !hasEnded || hasBacklog || isStopping

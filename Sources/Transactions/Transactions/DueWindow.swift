@@ -13,7 +13,8 @@ struct DueWindow: Sendable {
     private var completeAt: Int64?
     private var oldestDue: Int64 = 0
 
-    /// Returns the times to search, in milliseconds since 1970.
+    /// Returns the range of due times in which to search for sagas, in milliseconds since 1970. Once a second this is
+    /// all times. In between, it starts shortly before the oldest due time that was last found.
     func times(at now: Int64) -> ClosedRange<Int64> {
         guard let completeAt, (0..<Self.spanMilliseconds).contains(now - completeAt) else { return Self.all }
         return (min(oldestDue, now) - Self.spanMilliseconds)...(now + Self.spanMilliseconds)

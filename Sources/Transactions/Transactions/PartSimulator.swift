@@ -1,4 +1,4 @@
-/// The hook through which a simulation observes an application's saga steps, handlers and jobs, and cancels its sagas.
+/// A hook that lets a test simulation observe saga steps, handlers and jobs, and cancel sagas.
 package protocol PartSimulator: AnyObject, Sendable {
     /// Registers a saga step, handler or job under a descriptive name, such as "the job 'purge'".
     func declare(_ part: String)
@@ -15,7 +15,7 @@ package protocol PartSimulator: AnyObject, Sendable {
 package enum PartRole: Sendable {
     /// The handler of a call or an event. A simulation may lose or duplicate the delivery, but never fails the handler.
     case handler
-    /// A job, a compensation, or a step at which the saga cannot be cancelled.
+    /// A job, a compensation, or a saga step during which the simulation must not cancel the saga.
     case work
     /// A saga step. The saga can be cancelled before the step, and also during it if the step has a compensation.
     case cancellableStep(hasCompensation: Bool)

@@ -55,15 +55,14 @@ public struct SagaCheckpoints: Hashable, Sendable {
     /// Saves the progress before each attempt of a step begins.
     public static let everyStep = SagaCheckpoints(name: "everyStep")
 
-    /// Saves less often, so that several steps can run between two saves.
+    /// Saves only before steps that cannot be undone, so that several steps can run between two saves.
     ///
-    /// A crash leaves no record of which of them ran. So each save marks the coming steps as "may have run". The marks
-    /// stop before the first step that cannot be undone: a TCC confirm, or a step without a compensation.
+    /// A step cannot be undone if it has no compensation or is a TCC confirm. The saga also saves after a failure or a
+    /// wait, after a step that calls `SagaContext.atCommit`, at its end, and when it is slow
+    /// (`SagaCoordinator.Settings.maxUnsavedTime`).
     ///
-    /// The saga saves again before a step that cannot be undone, after a failure or a wait, after a step that calls
-    /// `SagaContext.atCommit`, at its end, and when it is slow (`SagaCoordinator.Settings.maxUnsavedTime`). After a
-    /// crash it repeats all steps since the last save, even those that had succeeded. If the saga fails after a crash,
-    /// it compensates every marked step.
+    /// After a crash, it is unknown which steps ran since the last save. So the saga repeats them all. If it then
+    /// fails, it compensates every step that may have run.
     public static let decisions = SagaCheckpoints(name: "decisions")
 }
 
@@ -98,9 +97,9 @@ public struct SagaStep<State: Codable & Sendable>: Sendable {
 
     /// Creates a step.
     ///
-    /// During an outage, the action's call may not be sent at all (no instance, connection refused, open breaker). Such
-    /// a call is retried until `deadline`, without using up attempts. If `deadline` is nil, attempts count again once
-    /// the outage has lasted 60 s. `classify` can still end the retries by returning `.stop`.
+    /// If the called service is unreachable (no instance, connection refused, open breaker), the action is retried
+    /// without using up its attempts. These free retries continue until `deadline`, or for 60 s if there is none.
+    /// `classify` can still end them by returning `.stop`.
     ///
     /// - Parameters:
     ///   - retry: the maximum number of attempts of the action (three by default), and the backoff. An attempt that a
@@ -141,9 +140,9 @@ extension RetryPolicy {
 public struct SagaAbort: Error, Hashable, Sendable, CustomStringConvertible {
     /// A human-readable explanation, which is stored in the saga's status.
     public let reason: String
-    /// Whether the service would also reject a delayed duplicate of the call. If false, such a duplicate could still
-    /// take effect, so the saga also compensates the step that aborted.
-    /// The default (nil) is true, except for the try of a TCC (try-confirm-cancel) branch.
+    /// Whether it is certain that the action will never take effect. If false, the aborted step is compensated too, in
+    /// case a delayed duplicate of its request succeeds later. Nil means true, except in the first phase of a
+    /// try-confirm-cancel, where it means false.
     public let isFinal: Bool?
 
     public init(_ reason: String) {

@@ -39,8 +39,8 @@ final class SagaAttempt: Sendable {
             fencingToken: saga.fencingToken)
         context.writes = SagaWrite.Collector(list: execution.writes, ticket: work.ticket)
         if role == .timer || role == .signal {
-            // A signal step later looks up its signal, and times out if there is none and `now` is past the timeout.
-            // Read `now` before that lookup. A missing signal then proves that none arrived in time.
+            // Read the time before looking up the signal. In the other order, a signal that arrives between the two
+            // reads could be missed, and the step would time out although the signal came in time.
             context.waiting = .init(since: step.startedAt ?? 0, now: coordinator.clock.now())
             context.waiting.lead = coordinator.clock.lead
         }
@@ -75,8 +75,10 @@ final class SagaAttempt: Sendable {
         }
     }
 
-    /// - Parameter task: the current task, which a step timeout cancels. If nil, the step runs in a new task.
-    /// - Throws: `CancellationError` if the whole saga is being stopped. A step timeout is returned as an outcome.
+    /// Runs the attempt, and returns its outcome. A step timeout is an outcome too.
+    ///
+    /// - Parameter task: the task to run the step in, which a timeout cancels. If nil, a new task is started.
+    /// - Throws: `CancellationError` if the whole saga is being stopped.
     func run(in task: DeadlineTask? = nil) async throws -> SagaMachine.Outcome {
         try await TelemetryRecorder.isOn ? runInSpan(in: task) : runMeasured(in: task)
     }
@@ -143,9 +145,8 @@ final class SagaAttempt: Sendable {
             switch outcome {
             case .waits, .unreadable, .failed(_, .retry), .notSent: return outcome
             case .succeeded, .aborted, .failed:
-                // No signal came, yet the step stopped waiting, so it timed out. Its timeout handler may return
-                // normally, which gives `.succeeded`, or throw. Call `close` to reject late signals. If a signal has
-                // just arrived, run the step again to receive it.
+                // The wait has timed out, so reject any later signal. If a signal slipped in just before that, discard
+                // the outcome and run the step again to receive it.
                 let isClosed = try await coordinator.store.close(signal: step, for: context.sagaID)
                 return isClosed ? outcome : .waits(reason: "the signal has just come", pause: .zero)
             }

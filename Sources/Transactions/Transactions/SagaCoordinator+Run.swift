@@ -17,9 +17,8 @@ extension SagaCoordinator {
         monitor.markStarted()
         defer { metrics.stopped() }
         await withGracefulShutdownHandler {
-            // Draining an instance pauses its coordinator by cancelling `run`. If a shutdown begins during the pause,
-            // `run` is called again to finish the remaining sagas. `isStopping` is then already true and would skip
-            // the loop, so `wasPaused` forces one iteration.
+            // A paused coordinator may have `run` called again during a shutdown, to finish its remaining sagas. Run
+            // the loop once in that case, although `isStopping` is already true.
             var wasPaused: Bool = active.withLock { $0.isStopping && $0.hasRun }
             while exchange(&wasPaused, with: false) || !isStopping, !Task.isCancelled {
                 do {
@@ -46,10 +45,8 @@ extension SagaCoordinator {
 
     var isStopping: Bool { active.withLock { $0.isStopping } }
 
-    /// The time at which a graceful shutdown stops trying to finish sagas; nil if no shutdown has begun.
-    ///
-    /// The limit is short because a stopping coordinator still takes over sagas. If another coordinator has just died,
-    /// this one should stop before the dead one's claims expire and add to its work.
+    /// The time at which a graceful shutdown stops trying to finish sagas; nil if no shutdown has begun. It comes
+    /// early, so that a stopping coordinator is unlikely to take over the sagas of another one that has just died.
     private var finishingEnd: MonotonicTime? {
         active.withLock { $0.stoppingSince }.map { $0 + settings.shutdownTimeout / 3 }
     }

@@ -41,10 +41,11 @@ extension SagaCoordinator {
 
     /// Runs `body` and creates a saga in one transaction.
     ///
-    /// If this coordinator can run the saga immediately, the transaction also claims the saga and marks its first step
-    /// as begun. A saga that has to wait in the queue needs two more commits for that.
+    /// If this coordinator has room to run the saga immediately, the same transaction also claims it and begins its
+    /// first step, which saves two commits.
     ///
-    /// - Parameter body: the caller's own writes. If it returns a reason, they are committed but no saga is created.
+    /// - Parameter body: makes the caller's own writes. It returns nil to create the saga, or a reason not to create
+    ///   it. Its writes are committed in both cases.
     /// - Returns: what `body` returned.
     /// - Throws: the errors of `enqueue`, or the error of `body`.
     public func start<State, Reason: Sendable>(

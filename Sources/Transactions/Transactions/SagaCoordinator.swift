@@ -32,11 +32,11 @@ public final class SagaCoordinator: Service {
         public var retention: Duration = .seconds(7 * 86_400)
         /// The maximum number of ended sagas that one transaction deletes; at least 1.
         public var purgeBatch = 500
-        /// Limits how often failed steps are retried; nil is unlimited. Each step and each compensation has one budget,
-        /// which is shared by all sagas of the same name.
+        /// Limits how often failed steps are retried; nil is unlimited. Each kind of step and of compensation has a
+        /// budget of its own, which all sagas of that type share.
         ///
-        /// Each successful attempt earns `share` retries. While a service is down, nothing is earned. Its step is then
-        /// retried only `floorPerSecond` times a second in total, however many sagas wait.
+        /// By default, each successful attempt earns two retries. While the called service is down, nothing is earned,
+        /// so the step is retried only 10 times a second in total, however many sagas wait.
         public var retryBudget: RetryBudget.Configuration? = RetryBudget.Configuration(share: 2, floorPerSecond: 10)
         /// How long a compensation may keep failing, from its first attempt, before it is reported as overdue and
         /// listed for an operator. The retries continue. It also applies to the confirm and cancel of
@@ -49,7 +49,8 @@ public final class SagaCoordinator: Service {
         public init() {}
     }
 
-    /// Creates the saga tables. Apply them with `SQLDatabase.migrate` first. They form a separate migration group.
+    /// The migrations that create the saga tables. Pass them to `SQLDatabase.migrate` before running a coordinator.
+    /// They are tracked separately from the application's own migrations.
     public static let migrations: [SQLMigration] = SagaStore.migrations
 
     /// An optional migration that stores progress compactly and needs fewer index entries. It follows `migrations`.

@@ -33,7 +33,8 @@ final class SagaDefinition: Sendable {
     let actions: [String: Operation]
     let compensations: [String: Operation]
     let skipping: SagaMachine.Skipping
-    /// Decodes the state once, for all steps to share. Returns nil without `Saga.hasFixedState`, or if decoding fails.
+    /// Decodes a state that the steps never change, so that they can share one copy. Returns nil if the saga's state
+    /// can change, or if decoding fails.
     let fixedState: @Sendable ([UInt8]) -> (any Sendable)?
     private let checkState: @Sendable ([UInt8]) throws -> Void
 
@@ -63,8 +64,8 @@ final class SagaDefinition: Sendable {
             let hasCompensation: Bool = step.compensation != nil
             simulator.declare(part)
             return Operation(step, of: saga.name) { attempt in
-                // The simulator tests rollbacks by cancelling sagas. If a step has no compensation, nothing can undo an
-                // earlier attempt of it. So such a step is cancellable only before its first attempt.
+                // The simulator may cancel the saga at this step only if the step can be undone or has not been tried
+                // yet.
                 let isCancellable: Bool = canCancel && (hasCompensation || attempt.work.attempt == 1)
                 let role: PartRole = isCancellable ? .cancellableStep(hasCompensation: hasCompensation) : .work
                 return try await simulator.run(part, as: role, for: attempt.context.sagaID) { try await coded(attempt) }
@@ -88,8 +89,8 @@ final class SagaDefinition: Sendable {
             try checkState(record.state)
             return nil
         } catch {
-            // This version cannot decode the state, so leave the saga to a version that can. There are two exceptions:
-            // no version can decode invalid JSON, and the state is not needed if no step is left to run.
+            // Leave the saga to a program version that can decode its state. But take it anyway if the state is not
+            // even JSON, which no version can decode, or if no remaining step needs the state.
             guard SagaState.isJSON(record.state), !record.neededSteps.isEmpty else { return nil }
             return SagaState.unreadableState(record.state, of: name, error: error)
         }

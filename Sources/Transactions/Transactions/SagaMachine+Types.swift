@@ -44,8 +44,8 @@ extension SagaMachine {
     }
 
     enum Event: Hashable, Sendable {
-        /// The coordinator has claimed the saga. `postponed` holds the steps that are due for a retry but have no retry
-        /// budget left. It maps the index of each such step to the minimum time that the step must wait.
+        /// The coordinator has claimed the saga. `postponed` gives the extra wait, by step index, of each step whose
+        /// retry is due but rate-limited.
         case claimed(postponed: [Int: Duration] = [:])
         /// Marks the saga as stuck because it keeps crashing a process. That is either the coordinator's own process,
         /// or a service that a step calls. Such a service reports the crashes in its error response.
@@ -88,13 +88,13 @@ extension SagaMachine {
         case claimLost
     }
 
-    /// Determines when the save after a successful step is skipped. Skipping a save requires `Saga.hasFixedState`.
+    /// Determines which saves can be skipped after a successful step. Only a saga whose state never changes skips any.
     enum Skipping: Sendable {
         case nothing
         /// Skips the save when a step succeeds while the steps in parallel with it are still running. A save is needed
         /// before a new step begins, but none begins until those steps have finished too.
         case branches
-        /// Like `branches`, and also skips the save if an earlier save has marked the next steps as "may have run".
+        /// Like `branches`, and also skips the saves between consecutive steps that can all be compensated.
         case steps
     }
 }

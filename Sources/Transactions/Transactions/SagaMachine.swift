@@ -20,8 +20,8 @@ struct SagaMachine: Sendable {
     }
 
     private(set) var record: SagaRecord
-    /// The number of steps, counted from the first, that the last save has covered. To avoid a save before each step, a
-    /// save can mark upcoming steps as "may have run". Those steps can then begin without another save.
+    /// How many steps, counted from the first, may begin without another save. The last save has already recorded them
+    /// as "may have run", so they would be compensated even after a crash.
     private(set) var markedSteps = 0
     private(set) var hasUnsavedProgress = false
     private let skipping: Skipping
@@ -44,9 +44,8 @@ struct SagaMachine: Sendable {
         self.plans = plans
     }
 
-    /// The record to store. In this copy, pending steps among the first `markedSteps` are marked as "may have run".
-    /// After a crash, marked steps are treated as begun. `record` itself has no marks, so that this process does not
-    /// compensate steps that it knows never began.
+    /// A copy of `record` to store, in which upcoming steps are recorded as "may have run". This lets those steps begin
+    /// without another save. `record` itself stays exact, so that this process compensates only steps that did begin.
     var recordToSave: SagaRecord { record.marking(first: markedSteps) }
 
     /// - Parameter now: milliseconds since 1970.
@@ -238,9 +237,8 @@ struct SagaMachine: Sendable {
         case .aborted(let reason, _) where record.steps[index].mustEnd:
             backOff(work, because: reason, decision: .retry, at: now, using: &random)
         case .aborted(let reason, let isFinal):
-            // The step was rejected. Unless the rejection is final, a delayed duplicate of the call could still
-            // succeed. So set `isUncertain`, which makes the saga compensate this step too. If `isFinal` is nil, the
-            // rejection counts as final, except in the try phase of a try-confirm-cancel transaction.
+            // If a delayed duplicate of the rejected call could still succeed, this step must be compensated too. By
+            // default, that is assumed only for the first phase of a try-confirm-cancel.
             if !(isFinal ?? (record.steps[index].role != .try)) { record.steps[index].isUncertain = true }
             fail(index, because: reason, at: now)
         case .failed(let message, let decision):
@@ -339,8 +337,8 @@ struct SagaMachine: Sendable {
         for index in record.steps.indices where record.steps[index].isUnderWay {
             if record.steps[index].phase == .running { record.steps[index].isUncertain = true }
             record.steps[index].error = reason
-            // Crash detection looks for unfinished steps that have no `retryAt`. Set it now. Otherwise the saga would
-            // seem to have just crashed again when an operator resumes it.
+            // A step that is under way and has no retry scheduled looks as if a crash interrupted it. Schedule one, so
+            // that resuming the saga does not count as yet another crash.
             record.steps[index].retryAt = now
         }
         return markStuck(reason)

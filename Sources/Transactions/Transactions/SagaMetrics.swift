@@ -86,7 +86,7 @@ struct SagaMetrics: Sendable {
         gaugeLabels.withLock { $0 = [("partition", String(partition))] }
     }
 
-    /// Subtracts this coordinator's counts from the gauges, so that its sagas are not counted again with a successor's.
+    /// Removes this coordinator's contribution from the shared gauges, when it stops.
     func stopped() {
         counted(overdue: 0)
         counted(stuck: 0)

@@ -6,8 +6,8 @@ extension SagaRecord {
             return stage(of: first).filter { steps[$0].phase != .succeeded }
         }
         guard phase == .compensating, let last = steps.lastIndex(where: \.needsCompensation) else { return [] }
-        // A step may depend on earlier ones, so the stages (groups of parallel steps) are undone from last to first. No
-        // step can depend on the `.try` of a try-confirm-cancel branch, so every `.try` is undone immediately.
+        // Undo the groups of parallel steps from last to first, because a step may depend on earlier ones. The
+        // reservations of a try-confirm-cancel (`.try`) need no such order, and are all undone concurrently.
         let stage = stage(of: last)
         return steps.indices.filter { steps[$0].needsCompensation && (stage.contains($0) || steps[$0].role == .try) }
     }
@@ -23,7 +23,8 @@ extension SagaRecord {
         steps.firstIndex { $0.phase == .pending && !$0.hasCompensation } ?? steps.count
     }
 
-    /// Returns a copy in which the pending steps among the first `count` are marked as "may have run".
+    /// Returns a copy in which the pending steps among the first `count` are recorded as "may have run". That is stored
+    /// as a failure with an unknown outcome, so that a rollback after a crash compensates them.
     func marking(first count: Int) -> SagaRecord {
         var record = self
         for index in 0..<count where steps[index].phase == .pending {

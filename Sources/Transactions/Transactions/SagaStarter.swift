@@ -10,8 +10,8 @@ extension SagaCoordinator {
     ///
     /// - Parameters:
     ///   - key: two inputs with the same key are never passed to one call of `body`.
-    ///   - body: makes the callers' own writes, as for `SQLDatabase.batched(key:_:)`. For each input, it returns nil to
-    ///     create the saga, or a `Reason` not to create it. The input's writes are committed in both cases.
+    ///   - body: makes the application's writes for a batch of inputs. It returns one element per input: nil to create
+    ///     that saga, or a reason not to create it. The writes are committed in both cases.
     public func batchedStart<State, Input: Sendable, Key: Hashable & Sendable, Reason: Sendable>(
         _ saga: Saga<State>, key: @escaping @Sendable (Input) -> Key,
         _ body: @escaping @Sendable ([Input], any SQLConnection) throws -> [Reason?]

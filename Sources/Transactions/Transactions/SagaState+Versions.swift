@@ -15,9 +15,9 @@ extension SagaState {
     {
         if stored == before { return after }
         let merged: [UInt8] = applying(after, from: before, to: stored)
-        // Keeping unknown fields can do harm. Say a property was renamed, and the decoder still reads the old name. The
-        // old field would then override the new one. So check that `merged` and `after` decode alike. The check is only
-        // approximate: it ignores the order of the bytes, because equal `Set`s can be encoded in different orders.
+        // Use `merged` only if the fields that it preserves do not change the decoded state, as the old name of a
+        // renamed property could. The encoded bytes are sorted for this comparison, because the order of a `Set`
+        // varies.
         func value(of json: [UInt8]) -> [UInt8]? { try? encode(decode(json) as State).sorted() }
         return merged == after || value(of: merged) == value(of: after) ? merged : after
     }
@@ -30,14 +30,14 @@ extension SagaState {
 }
 
 extension SagaCoordinator {
-    /// Returns whether a start request repeats one that another program version made.
+    /// Returns whether a request to start the saga `id` is a retry of a request that another program version handled.
     ///
-    /// Call it when a request reuses a saga's `id`, but its `state` differs from that of the first request. The two may
-    /// still be the same request, because versions can have different fields in `State`.
+    /// The states of the two requests can differ, because the versions may have different fields in `State`.
     ///
     /// - Parameters:
     ///   - json: `state`, encoded with sorted members and without escaped slashes.
-    ///   - isOriginal: returns whether a text, formatted like `json`, is exactly the state of the first request.
+    ///   - isOriginal: gets a candidate for the first request's state, formatted like `json`, and returns whether it
+    ///     matches.
     package func wasStartedByOtherVersion<State>(
         _ saga: Saga<State>, id: String, state: State, json: [UInt8], isOriginal: (String) -> Bool
     ) async throws -> Bool {
@@ -50,9 +50,8 @@ extension SagaCoordinator {
             let completed: String = SagaStore.text(SagaState.applying(json, from: known, to: record.state))
             if isOriginal(completed.replacing("\\/", with: "/")) { return true }
         }
-        // Check whether this start request repeats one from an older version, whose `State` had fewer fields. To do so,
-        // ignore the fields that the stored state lacks. But nil fields are not stored either, so this could mistake a
-        // different request for a repeat. Do it only if the step names show that the version has changed.
+        // An older version may have had fewer fields, so compare only the fields that it stored. This comparison is
+        // lenient, so allow it only if different step names show that another version did start the saga.
         guard record.steps.map(\.name) != saga.records.map(\.name) else { return false }
         let stored = JSONFragment(accepted: record.state[...])
         return isOriginal(JSONFragment(accepted: json[...]).restricted(toMembersOf: stored).source)
@@ -80,13 +79,13 @@ extension JSONFragment {
         return .object(sorted.map { (name: $0.key, value: $0.value) })
     }
 
-    /// Returns the array `after`, with the unknown fields of its unchanged elements restored.
+    /// Merges a change to an array. `self` is the stored array, which may have fields that this version does not know.
+    /// `before` is what this version read from it, and `after` is what it wants to save.
     ///
-    /// `self` is the stored array, and `before` is the same array without the fields that this version does not know.
-    /// An element of `after` that is also in `before` has not changed, so its stored original is used.
+    /// Returns `after`, with each unchanged element replaced by its stored original, so that no unknown field is lost.
     private func changedArray(from before: JSONFragment, to after: JSONFragment) -> JSONFragment {
         var originals: [ArraySlice<UInt8>: ArraySlice<JSONFragment>] = [:]
-        // Pair the elements by position. Encoding can reorder a `Set`, so check that both are really the same element.
+        // Match each stored element with its decoded form. Skip pairs that differ, since decoding can reorder a `Set`.
         for (stored, known) in zip(elements, before.elements) where stored.includes(known) {
             originals[known.bytes, default: []].append(stored)
         }

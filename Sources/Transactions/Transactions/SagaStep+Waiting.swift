@@ -49,8 +49,8 @@ extension SagaStep {
                 return try receive(&state, payload)
             }
             let end = timeout.map { waiting.since + $0.milliseconds } ?? .max
-            // When a wait times out, an empty payload is stored to reject late senders. If this attempt finds that
-            // payload, the wait is already over. So pause only if nothing is stored.
+            // Keep waiting unless the timeout has passed, or an earlier attempt has already closed the wait. A closed
+            // wait is stored as an empty signal.
             if waiting.signal == nil, waiting.now < end { throw pause("waiting for the signal", until: end, waiting) }
             guard let onTimeout else { throw SagaAbort("the signal did not come in time") }
             try onTimeout(&state)
@@ -65,12 +65,9 @@ extension SagaStep {
     {
         waiting(name, as: .timer) { state, waiting in
             let end = end(state, waiting)
-            // `waiting.now` and `end` are times on the saga's own clock, which never goes back. If the wall clock is
-            // set back, the saga's clock is ahead of it by `lead`. A timer that waits for a date then ends `lead`
-            // later.
-            //
-            // Setting the wall clock forward again shrinks `lead`, so the timer can be due as early as `end - lead`.
-            // Sleep only until that time, and then check periodically.
+            // If the system clock was set back, `end` may include a correction of `lead` milliseconds. That correction
+            // disappears if the system clock is set right again. So wake at the uncorrected time, and recheck
+            // periodically from then on.
             let next = min(end, max(end - waiting.lead, waiting.now + recheckMilliseconds))
             if waiting.now < end { throw pause("waiting for the timer", until: next, waiting) }
         }

@@ -22,8 +22,8 @@ extension SagaStore {
     /// Stores a signal, and wakes a saga that is waiting for it by setting its due time to `now`. A saga that a process
     /// is running is left alone, because that process checks for signals when it releases the saga.
     ///
-    /// - Returns: false for a duplicate, which is ignored. The exception is a saga that is stuck because it cannot
-    ///   decode the first payload. Then the new payload replaces the first, and the result is true.
+    /// - Returns: false if a signal of this name is already stored, in which case the new one is ignored. If the saga
+    ///   is stuck because the stored payload cannot be decoded, the new one replaces it, and the result is true.
     func insert(signal name: String, _ payload: [UInt8], for id: String, at now: Int64) async throws -> Bool {
         try await database.transaction { try Self.insert(signal: name, payload, for: id, at: now, in: $0) }
     }

@@ -59,10 +59,10 @@ extension SagaStore {
         }
     }
 
-    /// The form of a save's UPDATE. Saves with the same SQL text are sent to PostgreSQL as one statement.
+    /// The kind of UPDATE that a save needs. Saves of the same kind are sent to PostgreSQL as one statement.
     ///
-    /// A save uses `other` if a step is overdue or awaits a signal, which needs extra SQL. Such a save may keep or
-    /// release the coordinator's claim on the saga. All remaining saves use `kept` or `released`, to match the claim.
+    /// `kept` keeps the coordinator's claim on the saga, and `released` gives it up. `other` is for the rare saves that
+    /// need extra SQL, because a step is overdue or awaits a signal.
     fileprivate enum Shape: CaseIterable {
         case kept, released, other
     }
@@ -105,8 +105,7 @@ extension SagaStore {
         }
     }
 
-    /// Writes progress that exists only in memory, because the saga skipped the save after a step. Does nothing if the
-    /// saga has begun a newer save since then.
+    /// Saves a saga's progress that so far exists only in memory. Does nothing if a newer save has already begun.
     func save(_ unsaved: SagaProgress.Unsaved) async throws {
         _ = try await write(
             Save(
@@ -117,8 +116,8 @@ extension SagaStore {
 
     /// Writes one batch of saves. The result is false for a save whose saga is no longer claimed by this coordinator.
     ///
-    /// An outdated save is skipped, so that it cannot overwrite newer progress. Its result is true. Batches run one at
-    /// a time, so no later batch can write between the check for an outdated save and the UPDATE.
+    /// A save that a newer one has superseded is skipped, and counts as successful. Batches run one at a time, so an
+    /// old save can never overwrite newer progress.
     static func write(_ calls: [Save.Call], in connection: any SQLConnection) throws -> [Result<Bool, any Error>] {
         let fallible: [Bool] = calls.map { $0.save.timer != nil }
         let shared = connection as? any SQLSavepoints

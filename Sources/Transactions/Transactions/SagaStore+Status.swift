@@ -32,8 +32,8 @@ extension SagaStore {
         try await database.query("SELECT COUNT(*) FROM apus_sagas WHERE overdue_at_ms IS NOT NULL")[0].decode(at: 0)
     }
 
-    /// Counts the stuck sagas. Besides those in the `stuck` phase, this includes a saga that has long been due if its
-    /// name is not among the registered names in `known`, or if a process has skipped it for being unable to run it.
+    /// Counts the sagas in the `stuck` phase, and the long overdue sagas that no process can run: those whose name is
+    /// not in `known`, and those that a process has marked as skipped.
     func countStuck(known: [String], at now: Int64) async throws -> Int {
         try await database.read { connection in
             try connection.queryValue(

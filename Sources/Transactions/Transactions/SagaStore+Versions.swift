@@ -16,12 +16,10 @@ extension SagaStore {
         """
     }
 
-    /// Detects a saga that is waiting for a process that can run it, and returns the reason to show it as stuck.
+    /// Returns why a long overdue saga is not being run: a process has marked it as skipped, or no saga of that name is
+    /// registered. Returns nil if neither applies, or if the saga is not overdue by `stuckAfterMilliseconds` yet.
     ///
-    /// There are two reasons: a process could not run the saga and left a `SkipMark`, or its name is not in `known`.
-    /// Returns nil if neither applies, or if the saga has been due for less than `stuckAfterMilliseconds`.
-    ///
-    /// - Parameter known: the registered sagas; nil accepts every name.
+    /// - Parameter known: the names of the registered sagas; nil accepts every name.
     static func obstacle(of row: SQLRow, known: Set<String>?, at now: Int64) throws -> String? {
         guard try row.decode("due_at_ms", as: Int64.self) <= now - stuckAfterMilliseconds else { return nil }
         if let mark = SkipMark(try row.decode("run", as: String?.self)) { return mark.reason }

@@ -125,8 +125,8 @@ final class SagaStore: Sendable {
     /// - Parameters:
     ///   - definitions: the sagas that this program defines. A stored saga that does not match its definition is
     ///     skipped, so that another version of the program can run it.
-    ///   - hasBacklog: whether more sagas were due than could be run. If so, the call saves time by ignoring sagas due
-    ///     well before the oldest one that the previous call found. One call per second still checks all due times.
+    ///   - hasBacklog: whether more sagas were due than could be run. If so, most calls search only a narrow range of
+    ///     due times, which is faster (see `DueWindow`).
     ///   - room: gets the number of due sagas, and returns how many of them to claim.
     /// - Returns: the claimed sagas, and when the next one will be due (nil if none is waiting).
     func claim(
@@ -171,8 +171,7 @@ final class SagaStore: Sendable {
                 ORDER BY due_at_ms LIMIT 1
                 """)
             try clock.synchronize(in: connection, isNeeded: next != nil)
-            // During a backlog, the query above looks only a short time ahead, to the end of `times`. If it found
-            // nothing, a saga may still be due later. So tell the caller to search again at the end of `times`.
+            // If the query covered only a limited range of times, a saga may be due after it. Search again at its end.
             guard let next else { return (claimed, times == DueWindow.all ? nil : times.upperBound) }
             guard gate?.isMoving == true else { return (claimed, next) }
             return (claimed, max(next, now + Self.movingIntervalMilliseconds))
@@ -194,8 +193,7 @@ final class SagaStore: Sendable {
             guard let row = found.first, var record = try decoded(row, in: connection) else { continue }
             let wasStuck: Bool = record.phase == .stuck
             record.resumeIfStuck()
-            // When `takeOver` resumes a stuck saga, it clears the `error` column, which should say why the saga is
-            // rolling back. The steps keep their own record of that failure, so copy the cause from there.
+            // A compensating saga that was resumed at startup has lost its error message. Restore it from the steps.
             record.restoreRollbackCause()
             if let definition = definitions[record.name],
                 let obstacle = try Self.obstacle(for: record, of: definition, in: connection)
@@ -277,8 +275,8 @@ final class SagaStore: Sendable {
             return (claims, try connection.execute("UPDATE apus_sagas SET \(retry) WHERE \(isStuck)"))
         }
         if let taken { return taken }
-        // `taken` is nil only if this database is one partition of a sharded store. A partition has one coordinator at
-        // a time. Any other owner is therefore gone, so release the claims of all owners.
+        // The database is one partition of a sharded store, and a partition has only one coordinator at a time. So all
+        // claims, whoever made them, are left over from a coordinator that is gone.
         return try await (releaseAdmitted(where: "owner IS NOT NULL", at: now), updateAdmitted(retry, where: isStuck))
     }
 

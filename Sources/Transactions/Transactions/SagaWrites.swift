@@ -15,9 +15,8 @@ public struct SagaWrites<Input: Sendable>: Sendable {
         self.init(timer: nil, body)
     }
 
-    /// - Parameter timer: pass one if `body` runs application code. Passing a timer turns on three safeguards.
-    ///   A slow `body` gets smaller batches. A failed batch is retried with a savepoint for each input. A `body` that
-    ///   changes session state, as `SET LOCAL` does, is rerun in a separate transaction for each saga.
+    /// - Parameter timer: pass one if `body` is user code, which may be slow or may fail. The batch size then adapts to
+    ///   its speed, and one input's failure or `SET LOCAL` is kept from affecting the other sagas in the commit.
     package init(timer: SQLBodyTimer?, _ body: @escaping @Sendable ([Input], any SQLConnection) throws -> Void) {
         self.body = SagaWrite.Body(timer: timer) { erased, connection in
             var inputs: [Input] = []
@@ -100,8 +99,8 @@ struct SagaWrite: Sendable {
     let ticket: Int
     private let crashScope: CrashScope? = CrashScope.current
 
-    /// Runs the writes of several sagas in batches. Each element of `attempts` holds the writes of one step attempt.
-    /// Those must stay in order. So the first writes of all attempts run first, then the second writes, and so on.
+    /// Runs the writes of several step attempts in batches: first every attempt's first write, then every second write,
+    /// and so on. This keeps each attempt's own writes in order.
     ///
     /// - Parameter shared: the savepoints of `connection` if other sagas share its transaction, and otherwise nil.
     static func run(_ attempts: [[SagaWrite]], in connection: any SQLConnection, shared: (any SQLSavepoints)?) throws {

@@ -1,13 +1,13 @@
 import ApusPrimitives
 import ApusSQL
 
-/// Waits for work in a table of sagas or workflows. The queries only test whether a matching row exists. They are
-/// written with `MIN`, because that makes PostgreSQL use an index.
+/// Waits for work in a table of sagas or workflows. The queries use `MIN` instead of `EXISTS` to test for a row,
+/// because that makes PostgreSQL use an index.
 extension SharedPolling {
     /// Calls `wake` after each poll that finds a due saga or workflow run in `table`, until the task is cancelled.
     ///
-    /// A search of all due times can be slow, because PostgreSQL keeps the index entries of ended runs while any older
-    /// transaction is open. So this poll covers only the last 10 s. `waitForMaintenance` covers the rest.
+    /// To stay fast, the poll looks only for runs that became due in the last 10 s. Older ranges of the index can be
+    /// full of dead entries on PostgreSQL. `waitForMaintenance` notices runs that became due earlier.
     func whenDue(in table: String, by clock: SteadyClock, _ wake: () -> Void) async {
         while !Task.isCancelled {
             await wait { hasDue(in: "\($0).\(table)", "BETWEEN \(clock.now() - 10_000) AND \(clock.now())") }
@@ -15,8 +15,8 @@ extension SharedPolling {
         }
     }
 
-    /// Waits until `table` has a run that needs periodic maintenance. That is a run with a due time (past or future),
-    /// a stuck run, or a run that ended more than `retention` ago and can be purged.
+    /// Waits until the periodic background pass has something to look at in `table`: a scheduled or running run, a
+    /// stuck run, or a run that ended more than `retention` ago.
     func waitForMaintenance(of table: String, retention: Duration, by clock: SteadyClock) async {
         await wait { schema in
             let name: String = "\(schema).\(table)"
@@ -30,7 +30,8 @@ extension SharedPolling {
 }
 
 extension SQLDatabase {
-    /// Returns how often a coordinator or worker polls by itself: `interval`, or daily if `sharedPoll` polls for it.
+    /// Returns how often a coordinator or worker must poll this database itself: every `interval`, or only once a day
+    /// if a shared poller wakes it when there is work.
     func ownPollInterval(_ interval: Duration) -> Duration { sharedPoll == nil ? interval : .seconds(86_400) }
 }
 

@@ -34,8 +34,8 @@ final class SteadyClock: Sendable {
     func now() -> Int64 {
         state.withLock { state in
             let wall = wall()
-            // `lead` is an offset that makes up for a wall clock that was set back. Drop the offset once the wall clock
-            // reaches the previous reading. That takes a forward jump, or a gap of at least `lead` between two calls.
+            // `lead` is added to the wall clock after that was set back, so that this clock never runs backwards. Drop
+            // it as soon as the wall clock alone has caught up with the last time that this method returned.
             if wall >= state.last, state.lead > Self.toleranceMilliseconds { state.lead = 0 }
             if wall + state.lead < state.last - Self.toleranceMilliseconds { state.lead = state.last - wall }
             state.last = wall + state.lead
@@ -52,9 +52,9 @@ final class SteadyClock: Sendable {
         try !connection.query("SELECT 1 FROM \(raw: table)").isEmpty
     }
 
-    /// Advances this clock to the time stored in the database, if the stored time is later.
+    /// Advances this clock to the time stored in the database, if that is later, and optionally stores its own time.
     ///
-    /// - Parameter isNeeded: whether a saga or workflow is waiting for a due time. If so, this clock's time is stored.
+    /// - Parameter isNeeded: whether to store the time. Pass true while any saga or workflow waits for a due time.
     func synchronize(in connection: any SQLConnection, isNeeded: Bool) throws {
         let stored: Int64 = try connection.queryValue("SELECT time_ms FROM \(raw: table)") ?? 0
         state.withLock { $0.last = max($0.last, stored) }

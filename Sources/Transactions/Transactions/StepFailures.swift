@@ -24,8 +24,8 @@ struct StepFailures: Hashable, Sendable, Codable {
         return true
     }
 
-    /// Moves `outageStart` forward by the time that this retry is late, for example because no process was running.
-    /// That time says nothing about the called service, so it must not count toward `maxFreeOutage`.
+    /// Excludes a retry's lateness from the measured length of the outage. A retry can be late because no process was
+    /// running, which says nothing about the called service.
     mutating func beginRetry(due: Int64?, at now: Int64) {
         outageStart = outageStart.map { $0 + max(0, now - (due ?? now)) }
     }

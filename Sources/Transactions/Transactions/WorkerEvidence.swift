@@ -11,15 +11,15 @@ struct WorkerEvidence: Sendable {
     /// If a saga or workflow run is overdue by more than this, the check concludes that no worker is running.
     let claimTTL: Duration
 
-    /// Returns the readiness check for a new coordinator or worker: its tables exist, and some process runs its work.
+    /// Returns a readiness check that passes if the tables exist, and this or another process executes the queued work.
     func monitor(named name: String, migrations: [SQLMigration]) -> PartMonitor {
         let start = clock.wall()
         let hasSeenWorker = Locked(false)
         return PartMonitor(name, mustRun: false) {
             try await database.missingMigrations(migrations, named: "\(name).migrations")
         } runsElsewhere: {
-            // This check only catches a setup in which no process runs the work. So once a worker has been seen, it
-            // always passes. A later outage of that worker must not make this process unready.
+            // Having seen a worker once is enough. The check is meant to catch a deployment without any worker, and
+            // must not make this process unready when a worker has an outage.
             if hasSeenWorker.withLock({ $0 }) { return true }
             return try await database.read { connection in
                 guard try hasWorked(since: start, in: connection) else { return try mayBeIdle(in: connection) }
@@ -34,7 +34,7 @@ struct WorkerEvidence: Sendable {
             || hasRow("due_at_ms > \(clock.now()) AND ended_at_ms IS NULL AND owner <> \(owner)", in: connection)
     }
 
-    /// Returns whether a worker may exist but have nothing to do: one has used the database, and no work is overdue.
+    /// Returns whether the lack of activity could be mere idleness: a worker has run before, and no work is overdue.
     private func mayBeIdle(in connection: any SQLConnection) throws -> Bool {
         try (clock.isMarkedAsUsed(in: connection) || hasRow("ended_at_ms IS NOT NULL", in: connection))
             && !hasRow("due_at_ms < \(clock.now() - claimTTL.milliseconds) AND ended_at_ms IS NULL", in: connection)

@@ -51,7 +51,7 @@ struct Probes: Sendable {
     mutating func start(at now: MonotonicTime) -> UInt64? {
         if isFull {
             guard timeUntilSlot(at: now) == .zero else { return nil }
-            // Replace the oldest running probe, if any. Finished probes also hold slots, so `started` can be empty.
+            // Take over the slot of the oldest running probe, if there is one. It has exceeded `timeout`.
             if !started.isEmpty { overdue.append(started.removeFirst().id) }
             if overdue.count > Self.maxOverdue { overdue.removeFirst() }
         }

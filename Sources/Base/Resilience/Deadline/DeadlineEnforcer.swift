@@ -1,10 +1,10 @@
 public import ApusPrimitives
 import Synchronization
 
-/// Tracks the task that a deadline cancels.
+/// Remembers which task will be cancelled when a deadline passes.
 ///
-/// An unstructured `Task` inherits `Deadline.current`, but is not cancelled when that deadline passes. Code that relies
-/// on the deadline to cancel it must therefore check `isCurrentTask`.
+/// An unstructured `Task` inherits the value of `Deadline.current`, but the deadline does not cancel that task. Code
+/// can read `isCurrentTask` to find out whether the deadline will cancel the task in which it runs.
 @usableFromInline
 final class DeadlineEnforcer: Sendable {
     /// The address of the task that runs the body of `Deadline.run`. It is 0 until `begin()`; `end()` sets it to -1.
@@ -25,8 +25,7 @@ final class DeadlineEnforcer: Sendable {
     @usableFromInline
     func begin() {
         withUnsafeCurrentTask { task in
-            // The task that created this object may already have been cancelled. A task that it then starts does not
-            // inherit the cancellation, so pass it on here.
+            // A new unstructured task does not inherit its creator's cancellation, so pass that on by hand.
             if wasCancelled { task?.cancel() }
             self.task.store(Self.address(task), ordering: .relaxed)
         }

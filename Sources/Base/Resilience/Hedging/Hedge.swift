@@ -50,9 +50,9 @@ public struct Hedge: Sendable {
         return delay
     }
 
-    /// Returns whether an extra call may start after the delay, and if so charges it to the budget.
+    /// Returns whether an extra (hedging) call may start, and if so charges it to the budget.
     ///
-    /// - Parameter extra: the number of the extra call within its original call, from 1.
+    /// - Parameter extra: 1 for the first extra call that duplicates an original call, 2 for the second, and so on.
     public mutating func startExtraCall(_ extra: Int = 1) -> Bool {
         guard extra <= configuration.maxExtraCalls, credit >= Self.oneCall else { return false }
         credit -= Self.oneCall

@@ -67,8 +67,8 @@ struct BulkheadState<Waiter: Sendable>: Sendable {
         return passOn()
     }
 
-    /// Frees a permit and returns the waiter that gets it. Unlike `release`, it does not measure the time between
-    /// finished calls. So use it for a permit that was never used, because its waiter had just given up.
+    /// Frees a permit that was never used, and returns the waiter that gets it next. No call has finished, so the
+    /// measured time between releases is not updated.
     mutating func passOn() -> Waiter? {
         running = max(running - 1, 0)
         return admitNext()

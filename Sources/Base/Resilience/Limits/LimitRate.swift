@@ -32,15 +32,14 @@ struct LimitRate: Sendable {
         Int128(nanoseconds) &* Int128(permits)
     }
 
-    /// Returns the time needed to earn `units`, in nanoseconds, rounded up. The rate is `permits` permits per `period`
-    /// nanoseconds. One permit is divided into `period` units, so each nanosecond earns `permits` units.
+    /// Returns how many nanoseconds it takes to earn `units` (fractions of a permit) at this rate, rounded up.
     func wait(for units: Int128) -> Int64 {
         let (whole, rest) = units.quotientAndRemainder(dividingBy: Int128(permits))
         return Int64(clamping: rest > 0 ? whole + 1 : whole)
     }
 
-    /// Converts a token bucket's `level` after the rate has changed from `old` to this one. One permit is `period`
-    /// units, so the level is rescaled to keep its number of permits. It is then clamped to `-longestDebt...capacity`.
+    /// Converts a token bucket's fill level after the rate has changed from `old` to this one. Levels are fixed-point
+    /// numbers, scaled by the rate's `period`. The result is clamped to the range that the new rate allows.
     func level(_ level: Int128, under old: LimitRate) -> Int128 {
         let (whole, rest) = level.quotientAndRemainder(dividingBy: Int128(old.period))
         let converted = whole * Int128(period) + rest * Int128(period) / Int128(old.period)

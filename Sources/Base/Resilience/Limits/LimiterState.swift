@@ -31,11 +31,11 @@ struct LimiterState: Sendable {
         return wait <= limit ? take(count, rate, at: now, limit: limit) : wait
     }
 
-    /// Offers the permits of a cancelled wait to later calls. `due` is when that wait would have ended.
+    /// Makes reserved permits available to later calls, after the call that waited for them was cancelled. `due` is the
+    /// time for which the permits were reserved.
     mutating func giveBack(_ count: Int, _ rate: LimitRate, due: MonotonicTime, at now: MonotonicTime) {
-        // Calls are served in order, so a valid `due` is never after the time when a new call would get its permit.
-        // A later `due` is a caller's mistake or predates a settings change. In that case, drop the permits.
-        // With `limit: -1`, `take` takes nothing and only returns how long a new call would wait.
+        // Reservations are made in order, so no valid one lies beyond the next free permit. Ignore a `due` that does.
+        // With `limit: -1`, `take` reserves nothing, and only returns the wait for the next free permit.
         guard now + .nanoseconds(take(1, rate, at: now, limit: -1)) >= due else { return }
         cancelled.add(count, due: due, at: now)
     }

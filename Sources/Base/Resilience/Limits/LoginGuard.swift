@@ -30,7 +30,8 @@ public final class LoginGuard: Sendable {
         self.time = time
     }
 
-    /// Returns the result of `check`, which must be nil for a wrong password. If `check` throws, no failure is counted.
+    /// Runs the password check `check` unless the account is blocked, and returns its result. `check` must return nil
+    /// for a wrong password, which counts as a failed login. If it throws, no failure is counted.
     ///
     /// - Parameter account: the account's canonical name, which must be of bounded length.
     /// - Throws: `BlockedError`, `CancellationError`, or the error of `check`.
@@ -52,8 +53,10 @@ public final class LoginGuard: Sendable {
         }
     }
 
-    /// Starts a login attempt and returns nil. If the account is blocked while another of its attempts is still being
-    /// checked, returns a signal that fires when that check ends. The caller waits for it and then tries again.
+    /// Starts a login attempt and returns nil, or throws if the account is blocked.
+    ///
+    /// An unfinished attempt counts as a failure until it succeeds, so a block may be about to end. If there is such an
+    /// attempt, this returns a signal instead of throwing. Wait for the signal, and then call this method again.
     private func begin(_ account: String, _ limits: LoginThrottle.Limits) throws -> Signal<Void>? {
         try state.withLock { state -> Signal<Void>? in
             guard let backoff = state.throttle.begin(account, limits: limits, at: time.now()) else {

@@ -25,11 +25,10 @@ struct PermitPool: ~Copyable, Sendable {
         return false
     }
 
-    /// Tries to put a permit back without locking. If it returns false, release the permit under the bulkhead's lock.
+    /// Tries to put a permit back without locking. If this returns false, release the permit under the bulkhead's lock.
     ///
-    /// It fails if the pool is empty, because a waiting call may need the permit. It also fails if the pool looks full.
-    /// Then either a permit was released twice, or another thread is resizing the pool. The caller finds out which
-    /// under the lock.
+    /// There are two cases that need the lock. If no permit is free, a call may be waiting and must be woken. If all
+    /// permits seem to be free already, the pool is being resized or the permit was released twice.
     func giveBack() -> Bool {
         var seen = free.load(ordering: .acquiring)
         while seen > 0, seen < all.load(ordering: .relaxed) {

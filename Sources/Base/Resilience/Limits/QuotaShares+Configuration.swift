@@ -12,8 +12,9 @@ extension QuotaShares {
         /// The fraction of the limit that is divided evenly among the instances regardless of demand, so that an idle
         /// instance can admit calls as soon as they arrive: 0 to 1.
         public let evenShare: Double
-        /// The minimum number of instances to assume while the shared store is down: 1 to 100,000. During such an
-        /// outage, the limit is divided evenly by the last known number of instances, but by at least this number.
+        /// The minimum number of instances to assume while the shared store is down: 1 to 100,000. During an outage,
+        /// each instance gets `permits / n`, where `n` is the larger of this value and the last known number of
+        /// instances.
         public let expectedInstances: Int
 
         public init(

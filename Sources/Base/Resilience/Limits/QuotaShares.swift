@@ -39,13 +39,14 @@ public struct QuotaShares: Sendable {
     public enum Standing: String, Hashable, Sendable {
         /// The instance has not started or has stopped, and the share is zero. → `starting` on `start`.
         case stopped
-        /// The store has neither responded nor failed yet, and the share is zero. → `granted` or `alone`.
+        /// The instance awaits the store's first response, and its share is zero. It then becomes `granted`, or `alone`
+        /// if the request fails.
         case starting
         /// The store has reserved the share for this instance. → `cautious` when the grant expires.
         case granted
-        /// The grant has expired. Other disconnected instances may still hold large grants, so taking more now could
-        /// exceed the limit. This instance therefore uses its old grant, capped at an even split of the limit.
-        /// → `granted` on renewal. → `alone` after another `lifetime`, when those other grants have expired too.
+        /// The grant could not be renewed in time. The instance keeps its previous share, but at most an even split of
+        /// the limit. It takes no more yet, because other instances may still hold valid grants. It becomes `granted`
+        /// on renewal, or `alone` once those other grants must have expired too.
         case cautious
         /// The store is unavailable, and the instances split the limit evenly. → `granted` when the store is back.
         case alone
@@ -63,8 +64,7 @@ public struct QuotaShares: Sendable {
     private let lifetime: Duration
     /// The share that this instance may use until `expires`. It never exceeds the share recorded in the store.
     private var granted = 0
-    /// A write of this instance's share can time out and still take effect later. This is the revision that such a
-    /// write expects to find in the store, or nil if no write is in doubt.
+    /// Set while a write that timed out may still take effect: the share's revision before that write.
     private var unknown: Int64?
     /// The store's revision of this instance's share at the last read.
     private var revision: Int64 = 0
@@ -135,9 +135,8 @@ public struct QuotaShares: Sendable {
         }
         let raised = min(target, stored + max(total - taken, 0))
         if raised > stored, !isClose || stored == 0 { return .raise(to: raised) }
-        // `unknown` is set if an earlier write got no response. That write could still arrive and change the share. To
-        // prevent that, write the `stored` share again. The store accepts a write only if the share has not been
-        // written since it was read, so it will then reject the earlier one.
+        // An earlier write timed out, and could still arrive and change the share. Writes are compare-and-swap on the
+        // share's revision. So write the current share again: that raises the revision, and makes the late write fail.
         return unknown == nil ? nil : .raise(to: stored)
     }
 

@@ -45,8 +45,8 @@ public struct RateLimiter: Sendable {
 
     /// Gives back permits that were reserved in advance and will not be used.
     ///
-    /// The permits stay scheduled for `due`, because using them earlier could exceed the rate. They go to the next call
-    /// that would otherwise have to wait past `due`. If no such call arrives in time, they are lost.
+    /// The permits can be reused only at their reserved time, `due`, because using them earlier could exceed the rate.
+    /// A call that would otherwise have to wait beyond that time gets them. If there is no such call, they are lost.
     ///
     /// - Parameter due: when the permits were to be used: the time passed to `acquire`, plus the wait that it returned.
     public mutating func giveBack(_ permits: Int = 1, due: MonotonicTime, at now: MonotonicTime) {

@@ -76,8 +76,9 @@ public struct OutlierDetector<Host: Hashable & Sendable>: Sendable {
 
     /// Returns the share of its usual traffic that the host should get: 0 to 1, and 1 for an unknown host.
     ///
-    /// An ejected host has weight 0. When the ejection ends, the weight becomes 1 so that the host gets a trial call,
-    /// and is 0 while that call runs. After a successful trial, it rises from 0.1 to 1.
+    /// - An ejected host has weight 0.
+    /// - When the ejection ends, the host has weight 1 until it gets a trial call, and 0 while that call runs.
+    /// - After a successful trial, the weight rises from 0.1 to 1 over the configured `slowStart` period.
     ///
     /// A load balancer should use the weight as the probability of keeping the host as a candidate. If no candidate
     /// remains, it should use any host with a weight above 0, or else any host.

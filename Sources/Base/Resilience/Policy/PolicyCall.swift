@@ -8,7 +8,7 @@ struct PolicyCall: Sendable {
     private var expires: MonotonicTime?
     /// Whether `expires` comes from the caller's `Deadline.current`, and not from the policy's own time limit.
     private var isCallers = false
-    /// Whether the caller's deadline already cancels this task at `expires`.
+    /// Whether the caller's deadline will cancel this task at `expires`, so that the policy needs no timer for it.
     private(set) var isEnforced = false
     /// The policy's settings; nil before the call arrives and after it ends.
     var settings: PolicySettings?
@@ -101,7 +101,8 @@ struct PolicyCall: Sendable {
             self.isOurs = isOurs
         }
 
-        /// Uses the earlier of `now + timeout` and `expires`. `isEnforced` means that the caller cancels at `expires`.
+        /// Creates the cut-off of an attempt: `now + timeout` or the call's deadline `expires`, whichever is earlier.
+        /// Pass true for `isEnforced` if an existing timer already cancels the task at `expires`.
         init(after timeout: Duration?, within expires: MonotonicTime?, isEnforced: Bool, from now: MonotonicTime) {
             let own = timeout.map { now + $0 }
             if let own, expires.map({ own < $0 }) ?? true {

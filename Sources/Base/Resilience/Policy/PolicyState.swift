@@ -80,8 +80,6 @@ struct PolicyState: Sendable {
     }
 
     /// Counts a rejection by `part`, and releases the call's load-shedding permit.
-    /// Returns the new concurrency limit if it changed, so that the caller can report it, as it does for `abandon`.
-    /// In practice this is always nil, because releasing a permit as `.ignored` never changes the limit.
     mutating func recordRejection(
         _ call: PolicyCall, by part: ResiliencePolicy.Part, _ error: ResilienceError, at now: MonotonicTime
     ) -> Int? {

@@ -119,8 +119,7 @@ extension ResiliencePolicy {
         return PolicyState.Failure(
             error: error, lateness: lateness,
             outcome: isExcused ? .ignored : Self.verdict(on: error, lateness, outcome), decision: decision,
-            // Some callers enforce their deadline by cancelling this task. The error is then `.deadlineExceeded`. Treat
-            // that as a timeout, which is a failure, and not as a cancellation.
+            // A cancelled attempt that failed with `.deadlineExceeded` counts as a timeout, not as a cancellation.
             isCancelled: isCancelled && known?.code != .deadlineExceeded,
             isDropped: !isExcused && (lateness != .inTime || ConcurrencyLimit.Outcome.of(error) == .dropped))
     }

@@ -1,7 +1,7 @@
 import ApusPrimitives
 
 extension ConcurrencyLimit {
-    /// The lower bound of the factor that reduces the limit under high latency. One adjustment can at most halve it.
+    /// The smallest factor by which one adjustment can multiply the limit.
     private static let steepest = 0.5
     /// The minimum time between periodic probes, as a multiple of `baseline` (the latency without queueing). A probe
     /// briefly halves the limit to measure `baseline`.
@@ -88,8 +88,8 @@ extension ConcurrencyLimit {
         // Requests may still be queueing in two cases. If the latency fell, halving the limit may have removed only
         // part of the queue. If the latency rose despite the lower limit, the queue was still growing.
         let mayQueue = median.seconds < last.seconds * Self.improvement || exceeds(median, last)
-        // If so, halve the limit again to find a lower `baseline`. Skip that if `median` is already far below
-        // `targetLatency`. Latencies up to that target are always accepted, so a lower `baseline` would change nothing.
+        // Halve the limit again to drain the queue further. Skip that if `median` is far below `targetLatency`: such a
+        // latency is acceptable in any case, so a more exact measurement would not change the limit.
         if mayQueue, probe.limit > configuration.minimumLimit, median * configuration.tolerance >= targetLatency {
             probes += 1
             let next = max(probe.limit / 2, configuration.minimumLimit)

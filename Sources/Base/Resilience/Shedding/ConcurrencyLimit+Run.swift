@@ -3,10 +3,11 @@ public import ApusPrimitives
 extension Locked where State == ConcurrencyLimit {
     /// Calls `body` if the limit allows it, and records the outcome.
     ///
-    /// A cancelled call counts as `.dropped` if `Deadline.current` has passed. Otherwise `outcome` classifies it.
+    /// A call that is cancelled after `Deadline.current` has passed is recorded as `.dropped`, a sign of overload.
     ///
-    /// - Parameter outcome: classifies an error. By default, a timeout or a downstream overload is `.dropped`. Any
-    ///   other error is `.ignored`: the limit adapts to latency, and quick failures would make the callee look fast.
+    /// - Parameter outcome: classifies all other errors. By default, a timeout or a downstream overload is `.dropped`.
+    ///   Any other error is `.ignored`: the limit adapts to latency, and quick failures would make the callee look
+    ///   fast.
     /// - Throws: a `ResilienceError` with the code `.overloaded` at the limit, or the error of `body`.
     public func run<Value>(
         _ priority: RequestPriority = .current, on time: TimeSource = .continuous,

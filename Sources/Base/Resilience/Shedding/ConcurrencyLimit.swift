@@ -2,12 +2,12 @@ public import ApusPrimitives
 
 /// An adaptive limit on concurrent requests, which admits only as many as can run without long queueing.
 ///
-/// It combines the gradient of Netflix's concurrency-limits (`Gradient2Limit`, 2018) with the measured baseline of
-/// Envoy's adaptive concurrency. The limit doubles until queueing first appears. After that, each adjustment moves it
-/// towards `limit × gradient + √limit`. The gradient is `tolerance × baseline ÷ current latency`, clamped to 0.5...1.
-/// The baseline is the latency without queueing. It is measured whenever less than half of the limit is in use. Under
-/// more load, an occasional probe halves the limit until the latency is steady, so that queueing does not inflate the
-/// baseline. This is a value type, and its owner passes in the time.
+/// The limit doubles until requests first queue. After that, each adjustment moves it towards `limit × gradient +
+/// √limit`, where `gradient` is `tolerance × baseline ÷ current latency`, clamped to 0.5...1. The formula is that of
+/// Netflix's `Gradient2Limit` (2018).
+///
+/// The baseline is the latency without queueing, and is measured while less than half of the limit is in use. Under
+/// more load, the limit is occasionally lowered for a short time to measure it, as in Envoy's adaptive concurrency.
 ///
 /// Call `acquire` before each request and `release` once after it, even if it failed. `Locked<ConcurrencyLimit>.run`
 /// does both.
@@ -132,7 +132,7 @@ public struct ConcurrencyLimit: Sendable {
     @discardableResult
     public mutating func release(_ permit: Permit, _ outcome: Outcome, at now: MonotonicTime) -> Int? {
         inFlight = max(inFlight - 1, 0)
-        // A probe measures the latency under its lowered limit, so it ignores requests admitted before it began.
+        // A `probe` lowers the limit for a while to measure the latency. Requests admitted before it do not count.
         guard outcome != .ignored, probe == nil || permit.probe == probe?.number else { return nil }
         if outcome == .dropped {
             window.dropped += 1

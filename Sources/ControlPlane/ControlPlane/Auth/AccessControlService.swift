@@ -138,8 +138,8 @@ struct AccessControlService: Sendable {
         service.unary("RoleGrantPermission", by: member) {
             (request: EtcdAuthRoleGrantPermissionRequest, caller) async throws(EtcdError) in
             let permission = request.hasPerm ? AuthPermission(request.perm) : nil
-            // Reject an empty key or range here, before the request enters the Raft log. It cannot be rejected when the
-            // log is applied: earlier releases accept it there, and all members must get the same result.
+            // Reject an empty key or range before the request enters the Raft log. The check cannot be part of applying
+            // the log, because members of an older release lack it and would reach a different state.
             if let permission, permission.key.isEmpty || permission.range.isEmpty {
                 try await member.read(linearizable: true) { machine throws(EtcdError) in
                     try machine.auth.checkRoot(caller)

@@ -62,8 +62,8 @@ final class ClusterHost: Sendable {
         guard let member = member.withLock({ $0 }) else { return }
         member.node.readLocally { [self] result in
             guard case .success(let machine) = result else { return }
-            // The asking member uses the reply to find out whether it has run before. If it has and its data are lost,
-            // it must not start. `machine` may lack that fact until the log is replayed, so wait for the replay.
+            // The reply must describe the current members: a member that has lost its data relies on it to notice that.
+            // So wait until this node has replayed its own log after starting.
             guard member.observer.view.appliedIndex >= member.recovered else {
                 member.observer.watches.eventLoop.scheduleTask(in: Self.pollInterval) { self.introduce(reply) }
                 return

@@ -135,8 +135,7 @@ extension ClusterPlan {
                 "member \(id) was removed from its cluster: to join it again, use `member add` and "
                     + "--initial-cluster-state existing")
         }
-        // Every member publishes its client URLs when it starts. So a member without any has never run, and may start
-        // with no data. Testing for a name would not work: initial members have one before they first start.
+        // A member publishes its client URLs at its first start. If it has none, it is new and rightly has no data.
         guard !own.clientURLs.isEmpty else { return }
         throw ControlPlaneError(
             .cannotJoin,

@@ -21,8 +21,9 @@ package struct DataFolder {
         self.path = path.count > 1 && path.hasSuffix("/") ? String(path.dropLast()) : path
     }
 
-    /// Returns the directory's manifest, the list of files that it must have.
-    /// Checking the manifest throws an error if a file is missing. `wayOut` selects the recovery advice in that error.
+    /// Returns the manifest of the files that this directory must have.
+    ///
+    /// - Parameter wayOut: selects the recovery advice that the manifest's errors give when a file is missing.
     package func installation(wayOut: Installation.WayOut = .newDirectory) -> Installation {
         let advice =
             wayOut == .withoutPart
@@ -50,7 +51,8 @@ package struct DataFolder {
 
     private var guardPath: String { "\(logPath)/\(Self.guardName)" }
 
-    /// Creates the log directory and the file that stops etcd from starting here. Call it before `MemberFile.write`.
+    /// Creates the log directory, with a guard file that makes etcd fail if it is started on this data directory by
+    /// mistake. Call it before `MemberFile.write`, so that a member's directory is never without the guard.
     func found() throws {
         do {
             try FileManager.default.createDirectory(
@@ -71,8 +73,7 @@ package struct DataFolder {
     /// - Throws: `ControlPlaneError` `.badData`.
     func checkIsWhole() throws(ControlPlaneError) {
         guard try (Self.names(in: logPath) ?? []).isEmpty else {
-            // The log exists. etcd needs a directory at `<data directory>/member/snap`, so a regular file at that path
-            // stops an etcd that is started by mistake. Despite its name, `found()` creates the file if it is missing.
+            // The log is present. Also restore the guard file that keeps etcd out of this directory, if it is missing.
             try? found()
             return
         }
@@ -135,8 +136,7 @@ package struct DataFolder {
     /// The existing directories `<path>.etcd`, `<path>.etcd2` and so on, to which migrations have moved etcd's data.
     fileprivate var setAsides: [String] { (1...).lazy.map(setAside).prefix { !Self.isMissing($0) } }
 
-    /// The first unused path of that series. A migration renames etcd's directory to it with `mv`. If the path already
-    /// existed, `mv` would move the directory inside it instead.
+    /// The first of the paths `<path>.etcd`, `<path>.etcd2` and so on that does not exist yet.
     fileprivate var nextSetAside: String { setAside(setAsides.count + 1) }
 
     private func setAside(_ number: Int) -> String { "\(path).etcd\(number == 1 ? "" : "\(number)")" }
@@ -187,8 +187,8 @@ extension ControlPlaneError {
                 "\(found) has part of the data of etcd, but the database, \(database), is missing: is a disk not mounted? "
                     + "To create an empty store, use another directory or remove those files")
         }
-        // Build the migration command that the error suggests. It normally renames etcd's directory first. A mount
-        // point cannot be renamed, so there it leaves etcd's files in place and writes a converted copy to `apus/`.
+        // The error message suggests a shell command that converts etcd's data. The command normally moves etcd's
+        // directory aside first. A mount point cannot be moved, so its data are converted into a subdirectory instead.
         let stays = !isSetAside && folder.isMountPoint
         let new = stays ? "\(folder.path)/apus" : folder.path
         var words = [

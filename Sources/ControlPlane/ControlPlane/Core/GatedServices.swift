@@ -3,7 +3,8 @@ import ApusEtcdAPI
 import ApusGRPC
 
 extension [GRPCService] {
-    /// Wraps the services for the JSON gateway: each call waits until the member has joined, and must then pass `gate`.
+    /// Wraps these services so that each call waits until this member has joined its cluster, and is then checked by
+    /// `gate`. The JSON API needs this because its calls do not pass through the gRPC server's checks.
     func behind(_ gate: MemberGate, once joined: Signal<Void>) -> [GRPCService] {
         let methods: GRPCLocalServices = gate.methods
         let passed: @Sendable (GRPCServerCall) async throws -> GRPCRequestHead = { call in

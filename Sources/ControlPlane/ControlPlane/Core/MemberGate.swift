@@ -17,9 +17,8 @@ struct MemberGate: GRPCServerMiddleware {
             throw EtcdError.notSupportedForLearner.status
         }
         guard !monitor.hasLeader, head.wantsLeader else { return }
-        // There is no leader. Reject a unary call now, but a stream only after three election timeouts without one.
-        // The reason is that etcd's client never retries a watch that fails with `noLeader`. A client that reconnects
-        // during a brief leadership transfer would lose its watch for good.
+        // There is no leader, so reject unary calls. Reject streams only once the leader has been missing for three
+        // election timeouts: etcd's client never retries a watch that fails this way, even during a brief election.
         if monitor.isLeaderLost || methods.isStream(head.path) != true { throw EtcdError.noLeader.status }
     }
 }

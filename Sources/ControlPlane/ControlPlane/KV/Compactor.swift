@@ -27,8 +27,7 @@ struct Compactor: Sendable {
 }
 
 extension Result<ControlOutcome, EtcdError> {
-    /// A compaction is split into steps, each one a Raft command. This is true if the step with this result succeeded,
-    /// or if the history that it targeted was already compacted.
+    /// Whether a step of a compaction reached its goal: it succeeded, or that history was already compacted.
     fileprivate var isStep: Bool {
         guard case .success(let outcome) = self else { return false }
         if case .failure(let error) = outcome.result { return error == .compacted }

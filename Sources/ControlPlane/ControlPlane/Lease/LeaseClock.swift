@@ -37,8 +37,7 @@ struct LeaseClock: Sendable {
         }
         entries[lease] = Entry(ends: ends, queued: ends)
         queue.insert(Moment(time: ends, lease: lease))
-        // When a lease ends, its entry stays in `queue`. Once most of `queue` is obsolete, rebuild it from the live
-        // leases to free the memory.
+        // Ending a lease does not remove it from `queue`. Rebuild `queue` once most of its elements are obsolete.
         if queue.count > 2 * entries.count + 1_024 {
             entries = entries.mapValues { Entry(ends: $0.ends, queued: $0.ends) }
             queue = Heap(entries.map { Moment(time: $0.value.ends, lease: $0.key) })

@@ -24,8 +24,8 @@ extension LeaseManager {
             }
             reply(.success(response.encoded()))
         }
-        // `respond` renews the lease only after the linearizable read below, which may have to wait for a slow disk.
-        // The lease could expire meanwhile, so also renew it right now.
+        // The linearizable read below may have to wait for a slow disk. Renew the lease locally first, so that it does
+        // not expire during that wait. `respond` renews it again before it replies.
         if case .keepAlive(let id) = request {
             node.readLocally { machine in
                 if case .success(let machine) = machine { _ = try? self.keepAlive(id, machine.store) }

@@ -70,9 +70,8 @@ struct DatabaseDecoder {
             // Drop the tombstones that remain from before the compaction.
             history: history.filter { !$0.isDeletion || $0.kv.modRevision.rawValue >= compacted }, leases: leases,
             compacted: Revision(finished), minimumLeaseTTLSeconds: Self.minimumLeaseTTLSeconds)
-        // etcd records a compaction as `scheduled` when it starts, and as `finished` when it ends. If one was in
-        // progress, complete it now. It may already have deleted the newest record, from which the store derives its
-        // current revision. `advancingTo` corrects that by raising the revision to at least `scheduled`.
+        // Complete a compaction that etcd had scheduled but not finished. This also raises the store's revision to at
+        // least `scheduled`, because etcd may already have deleted the records of that revision.
         if scheduled > finished { try machine.store.compact(advancingTo: Revision(scheduled)) }
         machine.auth = auth
         machine.alarms = alarms

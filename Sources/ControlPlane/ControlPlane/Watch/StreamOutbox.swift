@@ -69,8 +69,8 @@ final class StreamOutbox<Element: Sendable>: Sendable {
         self.whenRoom = whenRoom
     }
 
-    /// Returns how many more bytes may be added. Pass `share` to apply a lower limit than `limitBytes`.
-    /// If the result is zero or negative, `whenRoom` is called once a `take` leaves the queue below `limitBytes`.
+    /// Returns how many more bytes may be added before the queue holds `limitBytes`, or `share` if that is lower. If
+    /// there is no room, `whenRoom` is called later, after the queue has drained.
     func room(_ share: Int = .max) -> Int {
         state.withLock { state in
             let room = min(share, limitBytes) - state.bytes - state.takenBytes
@@ -86,8 +86,7 @@ final class StreamOutbox<Element: Sendable>: Sendable {
         keep(elements, bytes: bytes)
     }
 
-    /// Queues elements, and treats the queue as full until they have been sent. A watch stream does this for a large
-    /// response, so that the `whenRoom` callback tells it when that response has been sent.
+    /// Queues elements, and treats the queue as full until they have been sent, whatever their size.
     func fill(_ elements: [Element]) { keep(elements, bytes: limitBytes) }
 
     private func keep(_ elements: [Element], bytes: Int) {

@@ -262,8 +262,8 @@ final class WatchHub: @unchecked Sendable {
                 let bytes = sendResponse(next, on: stream)
                 guard WatchResponseBytes.isLarge(bytes, share: shareBytes) else { continue }
                 responseBytes.hold(bytes, for: stream)
-                // A large response counts against a memory budget (`hold`) for as long as the stream's buffer is full.
-                // If the buffer is not full, release it now. Otherwise it is released once the client has read enough.
+                // Normally the response's bytes are released when the client has read enough of the stream's buffer.
+                // That event never comes if the buffer did not fill up, so in that case release them now.
                 if stream.hasNewRoom(shareBytes) { responseBytes.release(stream) }
             }
         }
@@ -345,8 +345,8 @@ final class WatchHub: @unchecked Sendable {
         return .now() + .nanoseconds(interval + .random(in: 0...interval / 10))
     }
 
-    /// Returns whether the watch has no events left to send through `revision`. Events in the outbox count as sent. It
-    /// is false for a watch that starts after `revision`, and true for one that has ended.
+    /// Returns whether the watch has sent or queued all its events up to and including `revision`. A watch that starts
+    /// after `revision` is not synced yet. One that has ended counts as synced.
     private func isSynced(_ watch: WatchStream.Watch, on stream: WatchStream, at revision: Revision) -> Bool {
         guard let watcher = watch.watcher else { return true }
         return watch.start <= revision && stream.unsent.isEmpty && set.progress(of: watcher) == revision

@@ -1,6 +1,7 @@
-/// Limits the size of watch responses. etcd puts up to 1,000 past revisions in one response, however large it gets.
-/// This server does the same, but such responses use memory until the client reads them. So it counts their unread
-/// bytes (`held`), and switches to smaller responses when these reach a budget.
+/// Limits the memory that unread watch responses use.
+///
+/// Like etcd, this server puts up to 1,000 past revisions in one response, which can make the response very large. Once
+/// the unread large responses reach a total budget, new responses are made smaller.
 struct WatchResponseBytes {
     /// The response size limit once `maximumHeld` is used up. A single revision that is larger is still sent whole.
     private static let usual = 256 << 10

@@ -90,7 +90,7 @@ final class WatchStream: @unchecked Sendable {
         return knownRoom > 0
     }
 
-    /// Whether the stream buffers less than `share` bytes, according to the outbox and not the cached `knownRoom`.
+    /// Like `hasRoom`, but ignores the cached `knownRoom` and checks the stream's buffer again.
     func hasNewRoom(_ share: Int) -> Bool {
         knownRoom = 0
         return hasRoom(share)

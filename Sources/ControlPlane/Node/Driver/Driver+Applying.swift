@@ -79,8 +79,9 @@ extension Driver {
                 metrics.applied(waiter, at: applyingAt)
                 finish(waiter) { machine.apply(command, at: index, term: term, for: $0) }
             case .duplicate:
-                // The command was sent twice, and the first copy has already taken effect. A `waiter` is left only if
-                // this node received that copy inside a snapshot. A snapshot holds no results, so the result is lost.
+                // The command was sent twice, and the first copy has already taken effect. Normally its proposer got
+                // the result then. If the proposer still waits, the first copy arrived inside a snapshot, which has no
+                // results.
                 if isOwn, let waiter = outstanding.remove(header.sequence) {
                     finish(waiter) { $0.fail(answerLost()) }
                 }

@@ -7,8 +7,8 @@ import NIOCore
 // uses to skip all but the first copy.
 extension Driver {
     private static let commandsPerBatch = 4_096
-    /// The maximum number of proposals that may be sent, counting from the oldest one that is still outstanding. This
-    /// limits how many sequence numbers `Sessions` must remember in order to detect copies.
+    /// The maximum distance between the sequence numbers of the oldest unfinished proposal and the newest one. This
+    /// limits how many sequence numbers must be remembered to detect duplicates.
     private static let window = 65_536
 
     func arrived(_ proposals: [ProposalWaiter]) {

@@ -13,8 +13,7 @@ extension Driver {
         takeSnapshot { _ in }
     }
 
-    /// The upper limit on how far a large snapshot can postpone the next one, in bytes of log. The limit exists because
-    /// a restart must load and replay all entries since the last snapshot.
+    /// Large snapshots are taken less often. This caps the log between two snapshots, which a restart must replay.
     private static let maximumBytesBetweenSnapshots = 256 << 20
     private static let ticksAfterFailedSnapshot: UInt64 = 100
 

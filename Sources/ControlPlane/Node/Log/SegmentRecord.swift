@@ -1,13 +1,15 @@
 import ApusPrimitives
 import ApusStorage
 
-/// The format of a log record, which holds the data of one sync: a 32-byte header, the payload, and padding (0xFF, at
-/// least one byte) to a multiple of 32.
+/// The format of a log record: a 32-byte header, the payload, and 0xFF padding (at least one byte) to a multiple of 32.
 ///
-/// With one record for each sync, only the last record can be torn. The alignment keeps a header within one sector. The
-/// header's little-endian fields are: record length (4 bytes), payload length (4), number of all-zero sectors (4),
-/// checksum of payload and padding (4), sequence number (8), header checksum (4), and a magic number whose last byte is
-/// not zero (4). The header checksum covers the first 24 bytes, the segment's salt and the record's file offset.
+/// Each record is synced before the next is written, so a crash can tear only the last one. The alignment keeps a
+/// header within one disk sector. The header has these little-endian fields:
+/// - The record's length (4 bytes) and the payload's length (4).
+/// - The number of the record's sectors that contain only zeros (4), which helps to recognize a torn write.
+/// - The checksum of the payload and padding (4), and the sequence number (8).
+/// - The checksum of the preceding fields, the segment's random salt and the record's file offset (4).
+/// - A magic number whose last byte is not zero (4).
 enum SegmentRecord {
     static let headerBytes = 32
     static let alignment = 32
@@ -27,8 +29,8 @@ enum SegmentRecord {
         let recordBytes = buffer.count
         buffer.withUnsafeMutableBytes { bytes in
             let content = UnsafeRawBufferPointer(rebasing: bytes[headerBytes...])
-            // Recovery detects a torn write by counting the record's all-zero disk sectors. The header is not filled in
-            // yet, so its sector could be wrongly counted as all-zero. Set one header byte to prevent that.
+            // The header stores how many of the record's sectors are all zeros. If recovery finds more, the write was
+            // torn. The header itself is still blank here, so set one of its bytes to keep its sector out of the count.
             bytes[0] = UInt8.max
             let zeroSectors = DiskSectors.zeros(in: UnsafeRawBufferPointer(bytes), at: offset)
             bytes.store(UInt32(recordBytes), at: 0)

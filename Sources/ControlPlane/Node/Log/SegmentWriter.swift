@@ -79,8 +79,8 @@ struct SegmentWriter {
         let (file, offset) = (current.file, current.offset)
         try file.write(record.writer.bytes, at: offset)
         let end = offset + record.count
-        // Records may only be written over zeros that are already synced. If few zeros are left, write more now. They
-        // then share this record's sync, instead of needing their own later.
+        // The file is filled with zeros ahead of the records (see `zeros`). If that region is nearly used up, extend it
+        // now, so that the extension shares this record's sync.
         let isNear = current.zeroEnd - end < Self.zeros.count / 2
         let zeroEnd = isNear ? try writeZeros(upTo: current.zeroEnd + Self.zeros.count) : current.zeroEnd
         try file.sync()
@@ -177,8 +177,8 @@ struct SegmentWriter {
         spares += recycled
     }
 
-    /// Marks all earlier segments as having no entries, so that `drop` can remove them. Call it after writing a record
-    /// that replaces the whole log with a snapshot. `highestIndex` is the highest entry index in that record.
+    /// Lets `drop` remove all earlier segments. Call it after writing a record that replaces the whole log with a
+    /// snapshot. `highestIndex` is the index of the last entry that the record holds beside the snapshot, or zero.
     mutating func forgetOlder(keeping highestIndex: LogIndex) {
         for index in old.indices { old[index].highestIndex = .zero }
         current.highestIndex = highestIndex

@@ -51,7 +51,7 @@ enum SnapshotFormat {
     static func frame(of file: DiskFile, at offset: Int, index: UInt64) throws(DiskError) -> [UInt8]? {
         let head = try file.read(at: offset, count: DiskFrame.headerBytes)
         guard let header = DiskFrame.header(of: head[...]), header.index == UInt32(truncatingIfNeeded: index),
-            // A longer frame is damaged. Even the metadata of thousands of members fits in `fullFrameBytes`.
+            // No valid frame is longer than `fullFrameBytes`, so a greater length means damage.
             header.length <= fullFrameBytes
         else { return nil }
         let payload = try file.read(at: offset + DiskFrame.headerBytes, count: header.length)

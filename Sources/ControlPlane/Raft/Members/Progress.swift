@@ -76,7 +76,7 @@ struct Progress: Sendable {
         forgetInflight()
     }
 
-    /// Switches to pipelined appends, without resending the entries sent in `probe`, even if they are unacknowledged.
+    /// Switches from probing to pipelined appends. Entries that were already sent while probing are not sent again.
     mutating func replicate() {
         state = .replicate
         nextIndex = max(matchIndex, probedIndex).next

@@ -92,8 +92,7 @@ extension ClientConnection {
     func send(_ call: ClientStream, _ pipe: MessagePipe) {
         guard call.phase == .open, let stream = call.stream else { return }
         let outgoing: [MessagePipe.Outgoing] = pipe.takeOutgoing()
-        // The loop below learns whether the send queue is full by sending. Without anything to send, this method would
-        // tell `pipe` that there is room, and wake its waiting writers even if the queue is still full.
+        // Return early, or `pipe.sent` below would report room and wake the writers even if the send queue is full.
         guard !outgoing.isEmpty else { return }
         var isFull = false
         for item in outgoing {

@@ -168,8 +168,8 @@ final class ClientCore: Sendable {
             for (id, waiting) in state.waiting.sorted(by: { $0.key < $1.key }) {
                 switch state.balancer.pick(for: key(of: waiting.head), at: now) {
                 case .endpoint(let index, let lease):
-                    // `lease` makes the balancer count this call as in flight. The waiting call may be cancelled before
-                    // it starts, and then nothing would end the lease. So end it now.
+                    // End the balancer's in-flight count for this call right away. If the waiting call were cancelled
+                    // before it starts, nothing else would end it.
                     if let lease { state.balancer.ended(lease, .ignored, at: now) }
                     guard let handle = state.handles[index] else { continue }
                     state.waiting[id] = nil

@@ -124,8 +124,8 @@ final class Admission: Sendable {
         if let retry = connection?.retry, retry.client == client, retry.time > start {
             try await time.sleep(until: min(retry.time, halfway))
         }
-        // The queue serves clients round-robin. All critical requests are queued as one client, with key 0. That gives
-        // them a permit in every round. It also keeps a flood of supposedly critical requests from starving the others.
+        // The queue serves clients round-robin. All critical requests share one turn, as client 0. So they do not wait
+        // behind their client's other requests, and a flood of them cannot starve other clients.
         if terms.priority >= .normal,
             let permit = try await permit(of: terms.priority == .critical ? 0 : client, until: deadline, on: time)
         {
@@ -155,8 +155,7 @@ final class Admission: Sendable {
         var retryAfter: Duration = rejection.retryAfter
         if rejection.isFlood, connection?.hasEnded == false, delayed.withLock({ $0 < Self.maxDelayed }) {
             // So many requests are being rejected that clients are probably ignoring `Retry-After`. Slow them down by
-            // delaying this 503. Delaying only their next request is not enough: that delay is tracked per connection,
-            // so a client could avoid it by reconnecting.
+            // holding back this 503, which they cannot avoid by reconnecting.
             delayed.withLock { $0 += 1 }
             defer { delayed.withLock { $0 -= 1 } }
             try await time.sleep(until: min(now + retryAfter, halfway))

@@ -8,8 +8,7 @@ import DequeModule
 struct AdmissionQueue<Request: AnyObject> {
     struct Rejection {
         let retryAfter: Duration
-        /// To spread out retries, each rejected request gets a later retry time than the previous one. This flag is
-        /// true when that time would be more than `maxRetryAfter` away.
+        /// Whether rejections are so frequent that their retries cannot be spread out within `maxRetryAfter`.
         let isFlood: Bool
     }
 
@@ -22,7 +21,7 @@ struct AdmissionQueue<Request: AnyObject> {
 
     static var maxRetryAfter: Duration { .seconds(5) }
     private static var windowLength: Duration { .milliseconds(500) }
-    /// The maximum rate of retries, as a fraction of `throughput`. `reject` spaces out `Retry-After` to stay below it.
+    /// The `Retry-After` values are chosen so that retries arrive at no more than this fraction of the throughput.
     private static var retryShare: Double { 0.25 }
 
     var limit: ConcurrencyLimit
@@ -59,14 +58,13 @@ struct AdmissionQueue<Request: AnyObject> {
         let maxWait: Duration = remaining - min(max(remaining / 5, (limit.latency ?? .zero) * 2), remaining / 2)
         let own: Int = clients[client]?.count ?? 0
         let ahead: Int = servesNewest ? 0 : min(waiting, (own + 1) * clients.count)
-        // Reject the request if serving those ahead of it would take longer than `maxWait`. A short queue is exempt,
-        // because `throughput` may be too low if it was measured during an earlier stall.
+        // Reject the request if serving those ahead of it would take longer than `maxWait`. A recent stall can make
+        // that estimate too pessimistic, so apply it only if more requests are ahead than can run concurrently.
         if let throughput, ahead > limit.limit, Double(ahead) > throughput * maxWait.seconds { return nil }
         var evicted: Request?
         if waiting >= maxWaiting {
-            // The queue is full. For fairness, make room at the expense of the client with the most waiting requests.
-            // That client must have at least two more than this one has (`own`). The first condition is only an
-            // optimization: it skips the search when no client can have that many.
+            // The queue is full. Evict a request of the client with the longest queue, but only if that queue is longer
+            // than this client's by two or more. The first condition skips the search if no queue can be that long.
             guard waiting - own - (clients.count - min(own, 1)) > own,
                 let longest = rotation.max(by: { clients[$0]?.count ?? 0 < clients[$1]?.count ?? 0 }),
                 let count = clients[longest]?.count, count > own + 1

@@ -27,9 +27,8 @@ extension ServiceResponder {
         let length: Int? = request.headers[.contentLength].flatMap { Int($0) }
         var isUpload: Bool = false
         if let length, length > 0 {
-            // Read a small body before queuing, so that a slow sender does not hold a concurrency permit. Other bodies
-            // are queued unread, as uploads. `waitsForBody` means that the body is exempt from the read timeout, so
-            // even a small one may take long to arrive.
+            // Read a small body before queuing, so that a slow sender does not hold a concurrency permit. A body that
+            // is large or has no read timeout may take long to arrive, so it is queued unread, as an upload.
             isUpload = length > min(Self.maxSmallBodyBytes, context.maxUploadSize) || control.waitsForBody
             if !isUpload { _ = try await request.collectBody(upTo: length) }
         } else if length == nil {

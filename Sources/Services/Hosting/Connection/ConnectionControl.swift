@@ -32,8 +32,8 @@ final class ConnectionControl: Sendable {
     /// Whether the client has disconnected or closed its sending side. A client that stops sending has usually left.
     var hasEnded: Bool { state.withLock { $0.isGone || $0.hasInputEnded } }
 
-    /// The last overload rejection, kept to delay an early retry. `time` is when its `Retry-After` ends. `client` is a
-    /// hash of the caller's credentials or address, because callers behind a proxy can share a connection.
+    /// The client that was last rejected for overload on this connection, and when it may retry. If it retries sooner,
+    /// it is made to wait. Clients behind a proxy share a connection, so `client` is a hash of credentials or address.
     var retry: (client: Int, time: MonotonicTime)? {
         get { state.withLock { $0.retry } }
         set { state.withLock { $0.retry = newValue } }
@@ -52,7 +52,7 @@ final class ConnectionControl: Sendable {
         set { state.withLock { $0.directTask = newValue } }
     }
 
-    /// Stores a finished handler's response of large or unknown length, for Hummingbird's request loop to stream.
+    /// Stores a response that must be streamed, until Hummingbird's request loop fetches it with `takeResponse`.
     func handOver(_ response: Response) { state.withLock { $0.response = response } }
 
     func takeResponse() -> Response? { state.withLock { $0.response.take() } }

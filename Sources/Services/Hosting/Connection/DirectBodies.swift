@@ -8,11 +8,11 @@ import NIOCore
 import NIOHTTPTypes
 import NIOPosix
 
-/// Creates the `Request` values for direct requests, which bypass Hummingbird's per-connection request loop.
+/// Creates Hummingbird `Request` values for direct requests, which bypass Hummingbird's per-connection request loop.
 ///
-/// Hummingbird's `consumeWithInboundCloseHandler` traps unless the `Request` was initialized with a body from that
-/// loop. So `init` runs the loop once on a dummy channel to get such a body, `ancestor`. Each direct request is
-/// initialized with `ancestor`, and is then given its real body.
+/// This works around a trap: `consumeWithInboundCloseHandler` requires that the request was initialized with a body
+/// made by that loop. So `init` runs the loop once on a dummy channel, and keeps the body as `template`. Each request
+/// is initialized with `template`, which satisfies the check, and then gets its real body.
 struct DirectBodies: Sendable {
     private let ancestor: RequestBody
 
@@ -32,7 +32,7 @@ struct DirectBodies: Sendable {
         let body = Locked<RequestBody?>(nil)
         let loop = HTTP1Channel { request, _, _ in
             body.withLock { $0 = request.body }
-            // This loop runs only to obtain one body. Throw to end it, which also closes the dummy channel.
+            // The body is all that we wanted. Throw to end Hummingbird's request loop and close the channel.
             throw ClientDisconnected()
         }
         await loop.handle(value: parts, logger: logger)

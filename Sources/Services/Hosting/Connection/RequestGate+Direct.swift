@@ -31,17 +31,15 @@ extension RequestGate {
         }
     }
 
-    /// Starts the request's handler. A connection's handlers start on the event loop until one of them suspends, which
-    /// sets `hasWaited`. Later ones run in a worker task.
+    /// Starts the request's handler, on the event loop if that is enabled, and otherwise on the global thread pool.
+    /// Once a handler on this connection has suspended (`hasWaited`), all later ones run on the pool too.
     func serve(_ head: HTTPRequest, body: ByteBuffer, _ context: ChannelHandlerContext) {
         let request = DirectRequest(head, body: body, arrival: service.responder.arrival(of: head, isDirect: true))
-        // `directRoutes` is non-nil only when the `requestsOnEventLoop` setting is off. Handlers must then run on the
-        // global thread pool. ("Direct" means bypassing Hummingbird's request loop, not running on the event loop.)
         guard service.directRoutes == nil else { return startOnPool(request, context) }
         guard hasWaited else {
             direct = .starting
-            // Queue the handler instead of calling it now. A busy loop then reads all requests first, and runs their
-            // handlers back to back. System calls between the handlers would evict their data from the CPU's caches.
+            // Queue the handler instead of calling it now. A busy event loop then reads from all its sockets first, and
+            // runs the handlers back to back, which keeps their code and data in the CPU's caches.
             return context.eventLoop.assumeIsolatedUnsafeUnchecked().execute { self.start(request, context) }
         }
         if let worker = idleWorker.take() {
@@ -87,10 +85,8 @@ extension RequestGate {
         direct = .waiting(service.responder.time.setAlarm(at: expires) { [control] in control.deadlinePassed(expires) })
     }
 
-    /// Starts a task that serves one request after the other on the global pool.
-    ///
-    /// The alternative is to start a new task on the event loop for each request. That saves a thread switch, but
-    /// allocating each task's stack costs several times as much. A handler that suspends moves to the pool anyway.
+    /// Starts a task that serves this connection's requests one after the other on the global pool. Reusing one task
+    /// costs a thread switch per request, which is several times cheaper than allocating a new task's stack.
     private func startWorker(with first: DirectRequest, _ context: ChannelHandlerContext) {
         let loop = context.eventLoop
         let bound = NIOLoopBound((gate: self, context: context), eventLoop: loop)
@@ -114,7 +110,7 @@ extension RequestGate {
 
     func stopIdleWorker() { idleWorker.take()?.resume(returning: nil) }
 
-    /// Sends a handler's reply. If the handler's task waits to serve another request, it is passed as `worker`.
+    /// Sends a handler's reply. `worker` resumes the task that ran the handler; it is nil if that task has ended.
     private func completed(_ reply: DirectReply, by worker: IdleWorker?, _ context: ChannelHandlerContext) {
         if case .waiting(let alarm) = direct { alarm.cancel() }
         if worker == nil { control.directTask = nil }

@@ -35,7 +35,7 @@ extension RequestGate {
         guard var open = exchange else { return }
         switch part {
         case .head(let head):
-            // Unless the whole request has been read (`.paused`), do not reuse the connection: the rest may be slow.
+            // Close the connection after this response if part of the request is still unread, rather than wait for it.
             if isDraining || reading != .paused { open.isReusable = false }
             write(head, answering: &open)
             exchange = open

@@ -40,13 +40,12 @@ final class ServiceChannel: ServerChildChannel {
         let peer: MutualPeer?
     }
 
-    /// The maximum number of a connection's HTTP/2 streams that are not yet being served. Further streams are reset.
+    /// The maximum number of HTTP/2 streams of one connection that wait for their handler to start. Others are reset.
     private static let maxWaiting = 1024
 
     let responder: ServiceResponder
     let tls: TLSFront?
-    /// Despite its name, builds a whole `Request` from an incoming head and body. The request then goes straight to
-    /// `responder`, bypassing Hummingbird's request loop. If this is nil, every request goes through that loop.
+    /// Creates the requests that bypass Hummingbird's request loop. If this is nil, all requests go through that loop.
     let directBodies: DirectBodies?
     /// Restricts the bypass to certain routes. If nil, `directBodies` alone decides whether the bypass is available.
     let directRoutes: DirectRoutes?

@@ -165,8 +165,8 @@ final class StreamChannel: Channel, ChannelCore, @unchecked Sendable {
     func tick(now: MonotonicTime) {
         if let writeDue, writeDue <= now { return gate.http2.reset(stream, .cancel) }
         if let moment = readDue, moment <= now {
-            // The request body is overdue. Extend the deadline if the handler is the slow side (it has unread bytes),
-            // or if the route has its own timeout, which replaces the read timeout (`waitsForBody`).
+            // The request body is overdue. Allow more time if the delay is the handler's fault (it has unread bytes),
+            // or if this request is exempt from the read timeout.
             if unreadBytes > 0 || control.waitsForBody { readDue = due(limits.readTimeout) } else { fail(.bodyTimeout) }
         }
         gate.wake(at: min(readDue ?? .distantFuture, writeDue ?? .distantFuture))

@@ -18,7 +18,7 @@ package struct HostMesh: Sendable {
         package var header: @Sendable (String) -> [String] = { _ in [] }
         /// The names of all headers, in lower case.
         package var headerNames: @Sendable () -> [String] = { [] }
-        /// Receives the response changes that `HostMesh.decide` asks for; nil unless the request came by HTTP.
+        /// Where the authorization service's edits to the response headers are collected; nil unless this is HTTP.
         package var reply: Locked<Reply>?
 
         /// A copy of the call without empty path segments, or nil if the path has no empty segment. The router skips
@@ -79,7 +79,7 @@ package struct HostMesh: Sendable {
     /// Authorizes a call synchronously, or returns nil if the asynchronous `decide` is needed.
     let check: @Sendable (Call) -> Verdict?
     let decide: @Sendable (Call) async -> Verdict
-    /// Throws if the policy denies the call under any of the HTTP paths of its RPC method, such as the REST path.
+    /// One RPC method can be reached by several HTTP paths. This closure throws if the policy denies any of them.
     package var checkPaths: @Sendable (Call, [CallPath]) async throws -> Void = { _, _ in }
 
     package init(

@@ -37,8 +37,8 @@ public final class ReloadHandler: Service {
         self.init(name, isWatched: false, action: action)
     }
 
-    /// - Parameter isWatched: whether other code also reloads the files, without SIGHUP. If so, the gauge `metric` is
-    ///   not recorded, because it would miss those reloads.
+    /// - Parameter isWatched: whether the configuration is also reloaded without SIGHUP. This handler does not see
+    ///   those reloads, so it then records no gauge for the result of the last reload.
     package init(_ name: String, isWatched: Bool, action: @escaping @Sendable () async throws -> Void) {
         self.name = name
         self.isWatched = isWatched

@@ -66,8 +66,8 @@ package final class BatchQueue<Input: Sendable, Output: Sendable>: BatchHolding 
     package func release() {
         state.withLock { state in
             state.holds -= 1
-            // Each `hold()` delays the batch that is collecting calls (`open`). Start it at the first release. On a
-            // busy server the holds can keep overlapping, so their count might never reach zero.
+            // Start the collected batch at the first release. Waiting for `holds` to reach zero could take forever on a
+            // busy server, where holds keep overlapping.
             if let batch = state.open { schedule(batch) }
         }
     }

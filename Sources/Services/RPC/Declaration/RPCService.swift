@@ -87,8 +87,8 @@ public struct RPCService: Sendable {
 }
 
 extension RPCMethod {
-    /// Runs `handler` if the access `check` allows the call. Inlining this function would enlarge its caller's async
-    /// frame, which every call needs, even one that has no access check.
+    /// Runs `handler` if the access `check` allows the call. It is not inlined, so that RPCs without an access check do
+    /// not allocate memory for its local variables.
     @inline(never)
     fileprivate func respond(
         _ payload: any RPCPayload, checkedBy check: CallPath.Check, _ handler: (Input) async throws -> Output

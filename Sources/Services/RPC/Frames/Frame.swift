@@ -34,11 +34,10 @@ struct Frame: Equatable, Sendable {
     static let preface = Array("\0APUS/1\n".utf8)
     /// The header size: 4 bytes for the payload length, 1 for the kind and 8 for the call ID.
     static let headerBytes = 13
-    /// The feature bit in a `hello` frame that says that the server accepts a bearer token in a `FrameCallHead`.
+    /// A feature bit of the server's `hello` frame: calls may carry a bearer token.
     static let tokensFeature: UInt8 = 1
-    /// The feature bit in a `hello` frame that says that the server's schema hash for each method follows.
-    /// Values normally identify their fields by protobuf field number, which requires matching schemas. A server that
-    /// sets this bit also accepts JSON with field names, which a client sends if its own hash differs.
+    /// A feature bit of the server's `hello` frame: the frame also lists a schema hash for each method. A client whose
+    /// own hash differs cannot rely on protobuf field numbers, and sends JSON with field names instead.
     static let schemasFeature: UInt8 = 2
 
     let kind: Kind

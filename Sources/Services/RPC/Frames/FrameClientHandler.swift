@@ -9,7 +9,7 @@ final class FrameClientHandler: ChannelInboundHandler, @unchecked Sendable {
     typealias InboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer
 
-    /// The error for a call that is not sent, because the server does not list the call's `fingerprint`.
+    /// The error for a call that is not sent, because the server has a different schema for the method, or none.
     struct SchemaMismatch: Error {}
 
     // Safe: the event loop sets `stream` once, before the caller wakes up to read it. Only the loop uses `number`.

@@ -58,9 +58,8 @@ final class FrameStream: RPCStreamPayload {
             let left = credit.withLock { credit -> Int? in
                 guard credit.ours > 0 else { return nil }
                 credit.ours -= Self.cost(of: bytes)
-                // Post under the lock, so that concurrent senders cannot reorder values. A value may be sent while any
-                // credit is left, even if it costs more than that. If such a value overtook an earlier one, the peer
-                // would find no credit left for the earlier one, and reject it.
+                // Post under the lock, so that values are sent in the order in which their credit was taken. Otherwise
+                // a large value that overdraws the credit could arrive first, and the peer would reject the next one.
                 post(Frame(.value, call, bytes))
                 return credit.ours
             }

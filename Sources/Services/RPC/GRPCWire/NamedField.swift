@@ -16,9 +16,9 @@ enum NamedField: UInt32 {
     private static let lengthBytes: Int = 4
     private static let tagBytes: Int = 3
 
-    /// Returns a message that starts with this field, which holds `value` as JSON for peers with a different schema.
-    /// - Parameter positions: despite its name, `value` encoded as ordinary protobuf, for peers that skip the JSON. It
-    ///   is appended after the field. Omit it if the peer is known to read the JSON.
+    /// Returns a protobuf message whose first field holds `value` as JSON, for peers with a different schema.
+    /// - Parameter protobuf: the ordinary protobuf encoding of `value`, which is appended for peers that ignore the
+    ///   JSON field. Omit it if the peer is known to read the JSON.
     /// - Throws: `EncodingError`; `Problem` 413 if the JSON is too long for the length prefix.
     func encode(_ value: some Encodable, before positions: ByteBuffer = ByteBuffer()) throws -> ByteBuffer {
         let json: Data = try ExactJSON.encode(value)

@@ -26,8 +26,9 @@ final class GobReader {
         let start: Int
         let structure: GobStructure?
         let firstPosition: Int
-        /// The index of the last field located in the input. `isUnread` is true until that field's value is decoded.
+        /// The index of the field that the scan found most recently.
         var last = -1
+        // Whether the value of the field `last` has yet to be decoded.
         var isUnread = false
         /// The byte offset at which the scan for fields resumes. If `isDone`, it is the offset of the end of the value.
         var next: Int

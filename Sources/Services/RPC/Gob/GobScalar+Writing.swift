@@ -1,7 +1,7 @@
 import Foundation
 
-/// A gob stream declares each field's type (`kind`) before any value. Apus infers these types from `init(from:)`. A
-/// hand-written `encode(to:)` may write other types and corrupt the stream. So `write` throws on a mismatch.
+/// Writes scalars to a gob stream. The stream has already declared each field's type, passed here as `kind`. `write`
+/// throws if the value has another type, as can happen with a hand-written `encode(to:)`.
 extension GobScalar {
     func misfit(_ writer: GobWriter, _ kind: GobPlan.Kind) -> EncodingError {
         writer.error(self, "\(Self.self) where the type decodes \(kind)")

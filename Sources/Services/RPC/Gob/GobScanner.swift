@@ -7,15 +7,15 @@ struct GobScanner {
 
     private enum Step {
         case value(Int)
-        /// A top-level value, which is preceded by a zero unless it is a structure.
+        /// A top-level value, with its type ID. Gob puts a zero byte before such a value, unless it is a structure.
         case whole(Int)
         case fields(GobStructure, last: Int)
         case elements(Int, left: UInt64)
         case pairs(key: Int, value: Int, left: UInt64)
         /// Reads the ID of an interface value's concrete type, or an inline type definition.
         case concrete
-        /// An inline type definition splits the data into chunks, each prefixed with its byte count. This step skips
-        /// the next chunk's byte count, and waits for the next gob message if the current one has ended.
+        /// Resumes a value after an inline type definition. Skips the byte count that precedes the rest of the value,
+        /// which may be in the next gob message.
         case continued
     }
 

@@ -127,8 +127,8 @@ private struct ProtobufSingleWriter: SingleValueEncodingContainer {
     }
 
     func encode<Value: Encodable>(_ value: Value) throws {
-        // A wrapper type can encode itself as the message that it wraps (`value`). The writer has already opened the
-        // field for the wrapper, and `writer.value` would open it a second time. So encode `value` directly.
+        // A nested message's tag has already been written at this point. So encode only its content: calling
+        // `writer.value` would write the tag again.
         if field.pointee.form == .message {
             try value.encode(to: ProtobufEncoder(writer: writer, field: field))
         } else {

@@ -10,11 +10,11 @@ final class ProtobufKeys: Sendable {
         let fieldIndices: UnsafeMutablePointer<Int16>
     }
 
-    /// The address of the `Table`, or 0 until it is built. Only one key type gets a table, which is never freed.
+    /// The address of the `Table` for the first suitable key type that was used, or 0 before that. It is never freed.
     private let table = Atomic<UInt>(0)
 
-    /// A `CodingKey` enum case usually takes one byte in memory. Returns a table that maps this byte to an index in
-    /// `fields`. Returns nil if `Key` has no table. The caller must then look up fields by name.
+    /// Returns a table that maps the one-byte value of a `Key` to an index in `fields`. Returns nil if `Key` is not a
+    /// one-byte enum, or the table was built for another key type. The caller must then look up fields by name.
     func fieldIndices<Key: CodingKey>(
         of type: Key.Type, _ fields: UnsafeBufferPointer<ProtobufField>
     ) -> UnsafeMutablePointer<Int16>? {

@@ -56,8 +56,9 @@ struct ProtobufField {
     let schema: TypeSchema
     /// The layout of a nested message, or of a map's entries.
     let message: ProtobufShape.Pointer?
-    /// The layout of a list's elements, with a tag (`element`) and without one (`packed`).
+    /// How to encode a list's elements as separate fields, each with its own tag.
     let element: Pointer?
+    // How to encode a list's elements packed into one field, without tags.
     let packed: Pointer?
 
     var wire: UInt8 { Self.wire(of: form) }

@@ -20,8 +20,8 @@ package struct MultipartParser {
     private let maxParts: Int
     private var state: State = .preamble
     private var parts: Int = 0
-    /// Two bytes of padding, followed by the unparsed input. `delimiter` begins with a CRLF, but the body's first
-    /// boundary may have none before it. So the padding starts out as a CRLF. It is never returned as content.
+    /// The unparsed input, preceded by two bytes that are never returned as content. Initially these are a CRLF, so
+    /// that a boundary at the very start of the body also matches `delimiter`, which begins with a CRLF.
     private var buffer: ByteBuffer = ByteBuffer(string: "\r\n")
     /// The number of leading bytes in `buffer` that have been searched without a match.
     private var searched: Int = 0

@@ -11,7 +11,7 @@ struct SchemaFingerprint: Equatable, Sendable {
         let output: ObjectIdentifier
     }
 
-    /// The one hash that all protoc-generated messages share, since `.proto` field numbers stay stable across versions.
+    /// The fixed hash of all protoc-generated messages. Their field numbers are stable, so they never count as changed.
     static let generated: UInt64 = 0
     private static let known: Locked<[Types: SchemaFingerprint]> = Locked([:])
 

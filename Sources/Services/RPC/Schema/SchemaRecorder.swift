@@ -34,7 +34,8 @@ final class SchemaRecorder {
         return schema != nil && !met.withLock { $0 }
     }
 
-    /// Returns the schema, and a placeholder value that lets the enclosing type continue decoding.
+    /// Finds a type's schema by running its `init(from:)` on a fake decoder that records the requested fields. Also
+    /// returns the resulting dummy value, which the `init(from:)` of an enclosing type needs in order to continue.
     private static func learn(
         _ type: any Decodable.Type, within around: [ObjectIdentifier], needsValue: Bool = true
     ) throws(TypeSchema.Unknown) -> (TypeSchema, (any Decodable)?) {
@@ -50,8 +51,7 @@ final class SchemaRecorder {
         } catch let error as TypeSchema.Unknown {
             throw TypeSchema.Unknown(place: "\(recorder.name).\(error.place)", reason: error.reason)
         } catch {
-            // `hasOnlyValues` must return false if any field is a class. Decoding failed before it had visited all
-            // fields, so assume that one of the remaining fields is a class.
+            // Decoding stopped before it had seen all fields. To be safe, assume that an unseen field is a class.
             Self.hasMetClass?.withLock { $0 = true }
             let example = (type as? any SchemaExample.Type)?.schemaExample
             guard example != nil || recorder.schema == .array(.json) && !needsValue else {

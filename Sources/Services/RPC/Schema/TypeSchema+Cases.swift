@@ -12,7 +12,7 @@ extension TypeSchema {
             var outer: [String: TypeSchema] = [:]
             var schema: TypeSchema? = TypeSchema.withAllCases(Value.self)
             for key in field.split(whereSeparator: { ".[]".contains($0) }) {
-                // If `Value` itself is the enum, `field` is only a label such as "params[0]", with no path to follow.
+                // An enum has no members, so ignore any rest of the path.
                 if case .enumeration? = schema { break }
                 if case .reference(let name)? = schema { schema = outer[name] }
                 if case .structure(let structure)? = schema { outer[structure.name] = schema }

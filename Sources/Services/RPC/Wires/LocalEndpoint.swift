@@ -4,7 +4,7 @@ import ApusPlacement
 import ApusPrimitives
 import NIOCore
 
-/// Exposes a host's services to clients in the same process, so that an `RPCWire.frames` call is a function call.
+/// Lets clients in the same process call a host's services directly, without a network connection.
 package final class LocalEndpoint: Sendable {
     /// The key of the endpoint's `token` in an instance's metadata.
     package static let metadataKey = "rpc.local"
@@ -80,9 +80,8 @@ package final class LocalEndpoint: Sendable {
 }
 
 private final class LocalMethods: Sendable {
-    /// A method whose input and output contain no class references, so both can safely be passed without encoding.
-    /// `body` stores the output in the payload that it receives, and the caller reads the output from there. The
-    /// `ByteBuffer` that `body` returns is empty and ignored.
+    /// A method that can be called without encoding: its input and output are pure value types, which are safe to
+    /// share. The payload passed to `body` carries the input in and the output back, so the returned buffer is unused.
     private struct Direct {
         let input: ObjectIdentifier
         let output: ObjectIdentifier

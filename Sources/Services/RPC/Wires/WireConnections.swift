@@ -11,7 +11,7 @@ protocol WireConnection: Sendable {
     /// - Throws: the instance's `Problem`; `WireFailure` if there is no response; `CancellationError`.
     func call<Input, Output>(_ method: RPCMethod<Input, Output>, _ input: Input, encoded: ByteBuffer) async throws
         -> any RPCPayload
-    /// - Throws: `WireFailure` only before `sending` and `receiving` have begun.
+    /// Makes a streaming call. If the stream cannot be opened, throws `WireFailure` without calling either closure.
     func stream<Input, Output, Result: Sendable>(
         _ method: RPCStreamingMethod<Input, Output>,
         _ sending: @escaping @Sendable (RPCSender<Input>) async throws -> Void,
@@ -20,7 +20,7 @@ protocol WireConnection: Sendable {
     func close() async
 }
 
-/// A client's gRPC, net/rpc and frames connections: one for each instance and protocol.
+/// A client's connections for all RPC protocols other than plain HTTP: one for each instance and protocol.
 final class WireConnections: Sendable {
     static let maxConnections = 1_024
     /// A connection that has been idle for this long is closed when the client next opens a connection.

@@ -9,7 +9,7 @@ enum LinkMessage {
     }
 
     static let service = "apus.link"
-    /// Takes the name and input of the method to call. Returns its output or its `Problem`, encoded by `response(_:)`.
+    /// The RPC method that wraps every other call. Its request holds the name and input of the wrapped method.
     static let call = RPCMethod<[UInt8], [UInt8]>("apus.link.Call")
 
     static func response(_ output: [UInt8]) -> [UInt8] { [0] + output }

@@ -50,7 +50,7 @@ struct MirroredApplication: Sendable {
         }
     }
 
-    /// Reloads the settings and their records from the store. Returns whether anything has changed.
+    /// Reloads the settings' values and version records from the store. Returns whether anything has changed.
     mutating func refresh(from store: any CoordinationStore) async throws -> Bool {
         let hasNewValues = try await values.refresh(from: store)
         if hasNewValues {
@@ -63,13 +63,12 @@ struct MirroredApplication: Sendable {
         return true
     }
 
-    /// Returns the next transaction to run, or nil if there is nothing to do. Settings that were changed at this site
-    /// come first, and each gets a new version. If there are none, the transaction stores the newer settings from
-    /// `others`, which holds the other sites' latest versions.
+    /// Returns the next transaction to run, or nil if there is nothing to do. Local changes are given versions first.
+    /// Once there are none left, newer settings from other sites are stored.
     ///
-    /// - Parameter wasWatched: whether the store was monitored without interruption. It matters for a local change with
-    ///   no recorded write time. If true, the change is timestamped `now`. If false, the change may come from a backup,
-    ///   so it is timestamped just after its previous version and loses to newer edits.
+    /// - Parameters:
+    ///   - others: the other sites' latest settings, by full key.
+    ///   - wasWatched: whether the store has been watched without interruption since the last merge.
     func next(
         site: String, others: [Bytes: SharedSetting], at now: SharedClock.Reading, wasWatched: Bool
     ) throws -> TxnRequest? {
@@ -90,9 +89,10 @@ struct MirroredApplication: Sendable {
 
     /// Returns the timestamp for a change made at this site. Between sites, the change with the later timestamp wins.
     ///
-    /// Normally this is the time of the write. If that was not recorded, `wasWatched` decides. If it is true, the store
-    /// was last read moments ago, so the change is recent and gets `now`. If it is false, the change may come from an
-    /// old backup. It then gets the previous version's timestamp plus one, so that it loses to newer changes.
+    /// Most writers record the time of their write, and that time is used. Otherwise it has to be guessed:
+    /// - If the store was watched without interruption, the change has only just happened, and gets `now`.
+    /// - If not, the store may have been restored from a backup in the meantime. The change then gets the lowest
+    ///   possible timestamp, so that an old value cannot overwrite newer ones.
     private func stamp(ofChangeTo entry: Bytes, at now: SharedClock.Reading, wasWatched: Bool) -> Int64 {
         let own = release(values.entries[entry]?.value, at: entry).map { $0.serial &* 1000 } ?? written[entry.text] ?? 0
         let time =
@@ -132,17 +132,17 @@ struct MirroredApplication: Sendable {
             request.success.append(stored.write(step.entry, step.record.encoded))
         }
         if written != self.written {
-            // Put the write times first. A watcher sees a transaction's writes in order, and needs to know a setting's
-            // write time when it sees the new value.
+            // Update the table of write times first, so that a watcher never sees a new value with an old write time.
             request.success.insert(values.write(Self.stamps, try ConfigLayout.encode(written)), at: 0)
         }
         return request
     }
 
-    /// Returns the value to store for a setting from another site. Only config files are modified.
+    /// Returns the value to store locally for a setting from another site. Values other than config files are
+    /// unchanged.
     ///
-    /// Services cache each config file, and revert a stored file that looks older than their copy. So the incoming file
-    /// gets a higher `serial` (a timestamp) and `version` than the `old` one that it replaces.
+    /// A config file gets a higher `serial` and `version` than the local file that it replaces. Otherwise the services
+    /// here would conclude that the store had lost data, and would write their cached copy back.
     private func localized(_ setting: SharedSetting, at entry: Bytes, _ now: SharedClock.Reading) throws -> Bytes? {
         guard var incoming = release(setting.value, at: entry) else { return setting.value }
         let old = release(values.entries[entry]?.value, at: entry)

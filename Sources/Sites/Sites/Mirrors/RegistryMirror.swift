@@ -15,8 +15,7 @@ struct RegistryMirror: Sendable {
         exchange = FeedExchange(EndpointMethods.registry, network: network)
     }
 
-    /// The progress of copying the other sites' service instances. It lists no keys to recover after a site fails,
-    /// because that site's instances are gone with it.
+    /// The progress of copying the other sites' service instances to this site.
     var progress: ReplicationProgress { ReplicationProgress(store: "registry", peers: exchange.peers) }
 
     func run() async {

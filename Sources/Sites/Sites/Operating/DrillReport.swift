@@ -17,8 +17,8 @@ public struct DrillReport: Sendable, Codable {
     public var previousDrillMilliseconds: Int64?
     /// The time until all other responding sites saw the site's new `SiteCondition`; nil on timeout.
     public var agreedMilliseconds: Int64?
-    /// The time until replication had caught up; nil on timeout, and for a `.fail` drill. A draining site must have
-    /// sent all its changes. A site that returns to service must also have received those of the other sites.
+    /// The time until replication had caught up; nil on timeout, and for a `.fail` drill. For a drain, this means that
+    /// the site has sent all its changes. For a return to service, it has also received those of the other sites.
     public var copiedMilliseconds: Int64?
     /// The keys that the site had not yet replicated to another site when the drill command took effect.
     public var delayed: [Keys] = []

@@ -46,9 +46,9 @@ extension DrillReport {
     /// Updates the report from `survey`. `sinceOrder` is the time from the drill command to the start of that survey.
     fileprivate mutating func take(_ survey: SiteSurvey, sinceOrder: Duration, elapsed: Duration) {
         guard let status = survey[site]?.status else {
-            // The site is unreachable, so its unreplicated keys count as lost. Other sites cache its last health
-            // report. Use that report only if it is newer than the drill command, because an older one can be very
-            // stale. Otherwise use `uncopied`, which holds the keys from the site's last response to us.
+            // The site is unreachable, so its unreplicated keys count as lost. Take them from the last report that
+            // another site received from it, if that report was made after the drill began. Otherwise keep the keys
+            // that the previous survey found.
             let kept = survey[site]?.lastReport.flatMap { $0.ageMilliseconds < sinceOrder.milliseconds ? $0 : nil }
             lost = kept?.report.uncopied ?? uncopied
             return waitingFor = ["\(site) no longer responds"]
@@ -64,12 +64,12 @@ extension DrillReport {
             if !status.report.isReady {
                 copying.append("\(site) is not ready, so its report may omit unreplicated keys")
             }
-            // The `disagreeing` sites do not yet see this site as draining, so they may still send it writes. An empty
-            // `copying` list is then not final. Return early, so that `copiedMilliseconds` is not set yet.
+            // The site has replicated everything so far. But some sites have not noticed the drain yet and may still
+            // send it writes, so it is too early to record replication as finished.
             if copying.isEmpty, !disagreeing.isEmpty { return waitingFor = disagreeing }
         case nil:
-            // The drill has ended, and `site` must catch up with the other sites. If none of them is alive, there is no
-            // catch-up to time, so return without setting `copiedMilliseconds`.
+            // `site` is returning to service, and must fetch the changes that it missed. If no other site is alive,
+            // there is nothing to fetch and no duration to record.
             guard survey.alive.contains(where: { $0.name != site }) else { return waitingFor = disagreeing + copying }
             copying = survey.lagging(around: site, by: sinceOrder)
         }

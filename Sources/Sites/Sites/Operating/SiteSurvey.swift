@@ -5,8 +5,8 @@ public import ApusSiteHealth
 public struct SiteSurvey: Sendable, Codable {
     public struct Entry: Sendable, Codable {
         public var name: String
-        /// The site's condition, as reported by another site. Only sites that can reach a majority of all sites count.
-        /// If none of them knows the condition, the site's own report is used.
+        /// The site's condition, as seen by another site that can reach a majority of the sites. If there is no such
+        /// observer, this is the site's own view.
         public var condition: SiteCondition
         /// The status of the site's first responding endpoint, if any.
         public var status: DoorStatus?

@@ -15,8 +15,8 @@ public final class SiteActivity: Sendable {
         fileprivate let activity: SiteActivity
         fileprivate let lastStart: Locked<MonotonicTime> = Locked(MonotonicTime(nanoseconds: .min))
 
-        /// Waits while the sites are idle, then runs `work`. An error counts as activity, so a prompt retry of this
-        /// call does not wait.
+        /// Waits until data has changed at some site, as `SiteActivity.wait` does, and then runs `work`. If `work`
+        /// throws, an immediate retry does not wait.
         ///
         /// - Throws: the error of `work`, or `CancellationError`.
         public func run(_ work: () async throws -> Void) async throws {
@@ -58,7 +58,7 @@ public final class SiteActivity: Sendable {
         state = Locked(State(recorded: now, relayed: now, woken: now))
     }
 
-    /// Reports a change in this process, which wakes the loops of all sites.
+    /// Reports that this process has changed replicated data, which resumes paused replication at all sites.
     public func record() {
         state.withLock { $0.recorded = time.now() }
         wake()
@@ -67,8 +67,8 @@ public final class SiteActivity: Sendable {
     /// Returns a gate that suspends a background loop while the sites are idle. Each loop needs its own gate.
     public func makeGate() -> Gate { Gate(activity: self) }
 
-    /// Pauses a background loop until data changes at any site, for at most `resyncInterval`. Returns immediately if
-    /// the sites were still active at `start` or have been active since. A change keeps them active for a short time.
+    /// Pauses a background loop until data changes at any site, or until `resyncInterval` has passed. Returns
+    /// immediately if data has changed since `start`, or shortly before it.
     ///
     /// - Parameter start: when the loop's last iteration began, on `TimeSource.continuous`.
     /// - Throws: `CancellationError`.
@@ -94,10 +94,10 @@ public final class SiteActivity: Sendable {
         }
     }
 
-    /// Whether this process has changed data recently, which its outgoing probes then report.
+    /// Whether this process has changed data recently. It announces this in the health probes that it sends.
     var hasOwnChange: Bool { state.withLock { time.now() - $0.recorded < linger } }
 
-    /// Whether this or another process has changed data recently, which the responses to probes then report.
+    /// Whether any process has changed data recently. An endpoint announces this in its replies to health probes.
     var hasKnownChange: Bool { state.withLock { time.now() - max($0.recorded, $0.relayed) < linger } }
 
     func relay() {
@@ -105,7 +105,8 @@ public final class SiteActivity: Sendable {
         wake()
     }
 
-    /// Wakes this process's loops only. If a wake-up were passed on, the sites would keep waking each other forever.
+    /// Resumes the paused background loops of this process. Other sites are not notified, because the sites would then
+    /// keep waking each other forever.
     func wake() {
         let wakeUp: Signal<Void>? = state.withLock { state in
             let now: MonotonicTime = time.now()

@@ -88,12 +88,11 @@ public final class SiteReplica: Service {
         }
     }
 
-    /// Returns a service that replicates the `CRDTStore`, but pauses while all sites are idle. Run this service instead
-    /// of running the store itself.
+    /// Returns a service that replicates the `CRDTStore`, and pauses while no site changes any data. Run this service
+    /// instead of running the store itself.
     ///
-    /// An update in this process wakes all sites. An update in a process that does not run this service goes unnoticed.
-    /// If you have such a process, include `State.progress` in the site's `SiteReport`. The sites then wake when that
-    /// report shows unreplicated keys.
+    /// An update in this process resumes replication immediately. If other processes update the store too, add this
+    /// replica's `State.progress` to the site's health report (`SiteReport`), which resumes it for their updates.
     public func replication() -> any Service {
         sleepsWhenIdle.withLock { $0 = true }
         return ClosureService(replicate)
@@ -125,10 +124,10 @@ public final class SiteReplica: Service {
         return peers.isSuperset(of: site.reachable) || TimeSource.continuous.now() - created > Self.startupTimeout
     }
 
-    /// Fetches the changes of all reachable sites, within `timeout`, and ignores errors.
+    /// Fetches the changes of all reachable sites, within `timeout`.
     ///
-    /// Local services call this method by RPC, through a circuit breaker. If it failed whenever another site failed,
-    /// the breaker could open and block their calls to this healthy instance.
+    /// Errors are ignored on purpose. Local services call this by RPC, and another site's outage must not open their
+    /// circuit breakers for this healthy instance.
     public func catchUp() async {
         let reachable = site.reachable
         await withDiscardingTaskGroup { group in
@@ -151,10 +150,10 @@ public final class SiteReplica: Service {
         }
     }
 
-    /// Waits until the instance may serve a read for which outdated data is better than an error.
+    /// Waits until this replica is ready, but gives up early and returns, so that the caller can serve stale data.
     ///
-    /// A replica that is partitioned from the other sites may never become ready. So this method waits only until a
-    /// partition would have been detected: `SiteTiming.silence` (4 s by default) after the replica was created.
+    /// A replica that is partitioned from the other sites may never become ready. So the wait ends at the latest
+    /// `SiteTiming.silence` (4 s by default) after the replica was created.
     ///
     /// - Throws: `Problem` 503 during a failure drill.
     public func admitStaleRead() async throws {

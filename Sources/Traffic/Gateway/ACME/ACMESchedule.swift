@@ -20,8 +20,8 @@ struct ACMESchedule: Codable, Sendable {
     /// The earliest time for the next renewal. If the local clock is ahead, every new certificate looks due for
     /// renewal, and without this delay the gateway would exhaust the authority's rate limits.
     private var renewAfter: Int64 = 0
-    /// The earliest time to replace a certificate whose file is missing. The first replacement is normally immediate.
-    /// If that file is lost too, the next one waits for the renewal delay, to stay within the authority's rate limits.
+    /// The earliest time to order a certificate because the stored one is missing. This keeps a gateway that loses its
+    /// certificate repeatedly within the authority's rate limits.
     private var replaceAfter: Int64 = 0
 
     /// Whether the certificate is missing, is in the last third of its lifetime, or becomes valid in more than a day.
@@ -32,8 +32,7 @@ struct ACMESchedule: Codable, Sendable {
     }
 
     func isDue(at now: Int64) -> Bool {
-        // A genuine wait lasts at most `seconds`. If `end` is further away, the clock was wrong when `end` was stored.
-        // Ignore such a wait, or it would block orders for too long.
+        // Ignore a wait that ends further in the future than any real wait can: it was stored under a wrong clock.
         func waits(until end: Int64, atMost seconds: Int64) -> Bool { now < end && end <= now + seconds }
         return needsCertificate(at: now) && !waits(until: notBefore, atMost: Self.maxRetryAfter.components.seconds)
             && !waits(until: validity == nil ? replaceAfter : renewAfter, atMost: Self.day)

@@ -76,9 +76,7 @@ struct AccessFilter: RequestFilter, Sendable {
 }
 
 extension Request {
-    /// Returns a header's values as the client sent them. Access checks must use this instead of `head`.
-    ///
-    /// When a filter edits a request, the gateway also removes untrusted `X-Forwarded-*` headers from `head`. A client
-    /// could provoke such an edit, and so hide those headers from a check that reads `head`.
+    /// Returns a header's values as the client sent them. Access checks must use this instead of `head`, because
+    /// editing a request removes untrusted `X-Forwarded-*` headers from `head`, and a deny rule may match on those.
     func receivedHeaders(_ name: String) -> [String] { (received ?? head).values(of: name) }
 }

@@ -38,8 +38,7 @@ struct ProxyTrust {
         guard request.peer.role == nil else { return }
         let own = access?.addresses.trustedProxies ?? []
         let peer = IPAddress(request.peer.address)
-        // The route may list its `own` trusted proxies. They may report the client's address even if the gateway's
-        // `trustForwarded` setting is off. `isFromTrustedProxy` does not cover that case, so check `own` too.
+        // Trust the peer if either the gateway's settings or this route's list of proxies trust it.
         guard request.isFromTrustedProxy || peer.map({ peer in own.contains { $0.contains(peer) } }) == true else {
             return request.forwarded = nil
         }

@@ -3,10 +3,11 @@ import ApusHTTP
 import ApusPatterns
 import ApusTraffic
 
-/// Builds the header that tells a service which paths the gateway hides or protects, for one routing rule's requests.
+/// Builds the header that passes the gateway's path restrictions on to a service. There is one for each routing rule.
 ///
-/// The gateway's access rules name REST paths. But a client can call the same method without its REST path, for example
-/// over gRPC. Only the service knows each method's REST path, so the service must check such calls against this header.
+/// The gateway's access rules name REST paths. But a service's RPC methods can also be called without their REST path,
+/// for example over gRPC. Only the service knows which path belongs to which method, so it must check such calls
+/// itself.
 final class RouteExposure {
     private struct Entry {
         let rule: GatewayRulesHeader.Rule
@@ -40,8 +41,7 @@ final class RouteExposure {
         let target = traffic.pathAtService(rule.match.path)
         own = table.guards[rule.route]
         isCatchAll = target?.isSpecific != true
-        /// Returns a rule that matches `path`, for the `GatewayRulesHeader` that is sent to the service.
-        /// If this route rewrites `path` before forwarding, also returns a rule that matches the rewritten path.
+        /// Returns the header entries for `path`: as the client sends it, and as rewritten by this route, if it is.
         func spellings(_ path: TextMatch) -> [GatewayRulesHeader.Rule] {
             var spellings = [GatewayRulesHeader.Rule(path)]
             if traffic.pathRewrite != nil, let target, path.bytes.count > rule.match.path.bytes.count,
@@ -59,9 +59,8 @@ final class RouteExposure {
             let (route, isOpen) = (policy.routes[other.route].traffic, own.covers(table.guards[other.route]))
             let path = route.pathAtService(other.match.path) ?? other.match.path
             let isRewritten = route.pathRewrite != nil
-            // A path that is rewritten for another service normally says nothing about this service, so leave it out
-            // of the header. But keep a specific path that has extra access checks. This service may serve that path
-            // too, and a client could otherwise reach it here without those checks.
+            // A route that rewrites paths for a different service is normally irrelevant here. To be safe, keep it if
+            // it protects a specific path, because this service might serve the same path.
             if isRewritten, isOpen || !path.isSpecific, !route.clusters.contains(where: traffic.clusters.contains) {
                 continue
             }
@@ -90,11 +89,10 @@ final class RouteExposure {
         }
     }
 
-    /// Returns the header that tells the upstream service which paths are allowed or denied for this client. The
-    /// service needs it because an RPC call can reach the same method under a URL that the gateway does not protect.
+    /// Returns the header that lists the paths which this client may and may not use, for the service to enforce.
     ///
-    /// Returns nil unless `request` is a POST (possibly an RPC call) or matched a catch-all rule (possibly a call to
-    /// one of the service's built-in endpoints).
+    /// Returns nil if the gateway's own checks suffice: the request is not a POST, so it cannot be an RPC call, and it
+    /// matched a route for a specific path.
     func header(for request: Request) -> String? {
         guard isCatchAll || request.head.method == .post else { return nil }
         return fixed
@@ -141,8 +139,8 @@ extension RequestMatch {
 }
 
 extension TrafficRoute {
-    /// Applies this route's path rewrite to the pattern `path`, which gives the paths that the service receives.
-    /// Returns nil if they are unknown: the rewrite uses a regex, or the route's destinations have their own rewrites.
+    /// Translates a pattern of client paths into the pattern of the paths that the service receives after this route's
+    /// rewrite. Returns nil if that is unknown: the rewrite uses a regex, or differs between destinations.
     func pathAtService(_ path: TextMatch) -> TextMatch? {
         switch (pathRewrite, path.kind) {
         case (nil, _): pathRewrites.isEmpty ? path : nil

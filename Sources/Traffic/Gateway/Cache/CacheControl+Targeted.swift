@@ -27,8 +27,8 @@ extension CacheControl {
             guard name.first?.isLetter == true, name.utf8.allSatisfy(ASCII.isToken),
                 isString || !argument.contains(" "), !member.hasSuffix("=")
             else { return nil }
-            // Structured Fields write false as `?0`, so drop a directive with that argument. Do not strip quotes from
-            // an argument: `max-age="60"` is a string and not a valid number, so it must later count as 0.
+            // `?0` means false, so drop that directive. Quotes are kept, so that `max-age="60"` is not read as a
+            // number.
             control.directives[String(name)] = argument == "?0" ? nil : String(argument)
         }
         return control.directives.isEmpty ? nil : control

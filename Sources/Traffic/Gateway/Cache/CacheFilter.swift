@@ -63,9 +63,8 @@ struct CacheFilter: RequestFilter {
         guard request.head.method == .get, left > .zero, waits < Self.maxWaits, !control.has("no-cache"),
             control.seconds("max-age") != 0
         else { return forward(request, lookup) }
-        // One request fetches the response while the others wait for it to be cached. A conditional request must not do
-        // the fetching, because it could get a 304 with no body to cache. It may fetch if a stale copy has revalidation
-        // headers (`stored.conditions`). Those replace the client's headers, so a 304 refreshes the stale copy.
+        // One request fetches the response while the others wait for it to be cached. A conditional request could get a
+        // 304 with no body to cache. So it may fetch only if the cache has a stale copy that it can revalidate instead.
         let mayFetch =
             lookup.stored?.conditions.isEmpty == false || Self.conditions.allSatisfy { request.header($0) == nil }
         let key = lookup.key

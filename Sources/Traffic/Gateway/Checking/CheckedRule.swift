@@ -8,8 +8,7 @@ struct CheckedRule {
     private let start: [UInt8]
     /// The methods that match; nil for all.
     private(set) var methods: Set<String>?
-    /// The rule's conditions, except those that `init` evaluates (such as on the scheme) and those that require one
-    /// specific HTTP method (stored in `methods`).
+    /// The rule's remaining conditions. Those on the scheme and on an exact method are handled separately.
     private var conditions: [RequestCondition] = []
     /// The reason why no request can match the rule; nil if the rule can match.
     private(set) var obstacle: String?
@@ -54,8 +53,8 @@ struct CheckedRule {
             && path.includes(other.path, start: "/")
     }
 
-    /// Returns whether this rule captures requests meant for `other`, as the prefix `/api` does for `/api/admin`.
-    /// The reverse does not count: a rule for `/api/admin` is presumably a deliberate exception to one for `/api`.
+    /// Returns whether this rule, if it comes first, takes requests that are meant for `other`. For example, a rule for
+    /// the prefix `/api` intrudes on one for `/api/admin`, but not the other way round.
     func intrudes(on other: CheckedRule) -> Bool {
         if let methods, let others = other.methods, methods.isDisjoint(with: others) { return false }
         guard !conditions.contains(where: { other.conditions.contains(where: $0.contradicts) }) else { return false }

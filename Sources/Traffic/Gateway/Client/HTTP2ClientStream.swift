@@ -12,7 +12,7 @@ final class HTTP2ClientStream: Downstream {
     private var pending: ByteBuffer?
     /// The deadline for the client to read the rest of a complete response.
     private var restDue = NIODeadline.distantFuture
-    /// The request's `stallTimeout`, saved when the request ends with part of its response still queued.
+    /// How long the client may pause reading the rest of a complete response. It is copied from the finished request.
     private var restTimeout: TimeAmount?
     /// The time at which to check again whether a slow client is still reading the response.
     private var nextCheck: NIODeadline = .distantPast
@@ -75,8 +75,8 @@ final class HTTP2ClientStream: Downstream {
     private func outputMoves(at now: NIODeadline) -> Bool {
         guard request == nil || !isWritable else { return false }
         let limit = request?.stallTimeout ?? restTimeout ?? connection.worker.timeouts.stall
-        // If this stream's flow-control window is used up, watch its own queue. Otherwise the stream is only waiting
-        // behind other streams, so watch the bytes that the whole connection has sent.
+        // Check whether any output was sent recently. Look at this stream alone if its flow-control window is used up.
+        // Otherwise it is only queued behind other streams, so progress anywhere on the connection counts.
         let position = connection.http2.bytesAwaitingWindow(of: id) ?? connection.http2.dequeuedBytes
         return unsentWatch.hasMoved(to: position, at: now, within: limit)
     }

@@ -46,8 +46,8 @@ extension Request {
         }
     }
 
-    /// Whether the `X-Forwarded-*` headers in `head` can be trusted and forwarded. They can if a trusted proxy sent
-    /// them. They also can after any `edit` (`received` is then set), because an edit removes the untrusted ones.
+    /// Whether the `X-Forwarded-*` headers in `head` can be trusted: either a trusted proxy sent them, or the request
+    /// has been edited, which removes the untrusted ones.
     var trustsForwarded: Bool { received != nil || isFromTrustedProxy }
 
     private func rewritten(by edits: HeadEdits) -> ByteBuffer {

@@ -73,9 +73,9 @@ final class CanaryStorage: Sendable {
                 if own.supersedes(stored) { try await write(JSONCoding.encode(own)) }
             } catch {
                 failure = "\(canary.id): \(error)"
-                // A canary gets no traffic until its stored state has been read, because that state may say that it was
-                // stopped. So record a failed read in `isRead`. "Permission denied" is an exception: a gateway without
-                // access to the store cannot have saved any state there.
+                // The unread state may say that the canary was stopped, so clear `isRead`, which keeps traffic away
+                // from the canary. If permission was denied, carry on: this gateway can never have stored any state
+                // there.
                 if !hasRead, (error as? CoordinationError)?.code.rawValue != "permission denied" { isRead = false }
             }
         }

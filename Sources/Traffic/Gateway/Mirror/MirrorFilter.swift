@@ -47,8 +47,8 @@ final class MirrorFilter: RequestFilter {
 private final class MirroredExchange: ExchangeObserver {
     private let filter: MirrorFilter
     private let request: Request
-    /// The request's head, saved when this filter runs. Later filters may add credentials for the real destination, and
-    /// the mirror must not see those. `received` is the head before any filter edited it, or nil if none did.
+    /// Copies of the request's current and original heads, taken when this filter runs. Later filters may add
+    /// credentials for the real destination, which the mirror must not see.
     private let heads: (current: RequestHead, received: RequestHead?)
     private let title: String
     private var body: ByteBuffer? = ByteBuffer()

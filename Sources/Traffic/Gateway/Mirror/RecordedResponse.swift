@@ -16,7 +16,7 @@ struct RecordedResponse {
     var isBroken = false
     /// Whether the client disconnected before the response ended.
     var isAbandoned = false
-    /// Whether the mirror declined to carry out a copied write, for example because it shares data with production.
+    /// Whether the mirror refused the copied request, as a service does if a write would change production data.
     var isRejectedCopy = false
 
     var sample: ResponseSample {

@@ -19,13 +19,12 @@ final class Request {
     var isFromTrustedProxy = true
     /// The original client, as reported by a trusted proxy; nil if the peer itself is the client.
     var forwarded: ForwardedClient?
-    /// The request ID. It is generated when a configured header value first refers to it.
+    /// The request ID; nil until a header template that contains the ID is first expanded.
     var id: String?
-    /// The access filters of other routes, which run before this route's own filters. The gateway and the service may
-    /// read an ambiguous path differently. So the request must pass the checks of the other routes that it could match.
+    /// The access checks of other routes that this request must also pass, because a service might interpret its path
+    /// as one of theirs. They run before this route's own filters.
     var otherGuards: [any RequestFilter] = []
-    /// Builds a header that is forwarded with the request and lists the REST paths that this client may not use. The
-    /// service then rejects gRPC calls to the same operations. Nil in a sidecar.
+    /// Builds the header that passes the gateway's path restrictions on to the service; nil in a sidecar.
     var exposure: RouteExposure?
     /// The OAuth scopes of the token or API key with which the request was authenticated.
     var scopes: [String] = []
@@ -34,7 +33,7 @@ final class Request {
     /// Whether an external authorization service was asked about the request, whatever its response.
     var isAuthorizedExternally: Bool = false
     var routingKey: Bytes?
-    /// Extra time for filters beyond `worker.timeouts.stall`, such as for an injected delay or external authorization.
+    /// The time by which this request's stall timeout is extended, because a filter is deliberately delaying it.
     var injectedDelay = TimeAmount.zero
     private(set) var cors: CORSPolicy?
     private(set) var forwarding: Forwarding?
@@ -45,10 +44,8 @@ final class Request {
     var downstream: (any Downstream)?
     var exchange: Exchange?
     var observers: [any ExchangeObserver] = []
-    /// The number of `observers`, counted from the end, that no longer see the response.
-    ///
-    /// A response passes through `observers` from last to first. When one replaces the response, the replacement goes
-    /// only to the observers that are still to come. In a tunnel, no observer sees the data.
+    /// The number of entries at the end of `observers` to skip. Observers see a response from last to first, so when
+    /// one replaces the response, it and all later entries are skipped. A tunnel skips them all.
     var passedObservers = 0
     var replacement: LocalReply?
     /// The status of the response; 0 until the response has begun.
@@ -140,8 +137,8 @@ final class Request {
         if let editFault { return reject(editFault) }
         switch verdict {
         case .reply(let response):
-            // If `nextFilter` is 0, the reply came from `otherGuards`: the access checks of other routes that an
-            // ambiguous path could match. Turn their 401 into a 403, because logging in to this route would not help.
+            // Before this route's first filter has run, a 401 can only come from another route's check (`otherGuards`).
+            // Send a 403 instead, so that the client is not asked to log in for a route that it did not request.
             respond(response.status == 401 && nextFilter == 0 ? .forbiddenReading : response)
         case .later: downstream.dueChanged(due)
         case .pass:

@@ -20,9 +20,8 @@ extension Request {
             guard peer.listener == GatewayPolicy.adminListener else { return nil }
             checksHost = true
         case nil:
-            // Gateway routes are normally public, so other sites may call them. But a private gateway might listen
-            // only on localhost. A malicious page can still reach it through a browser on this machine. So check the
-            // writes and upgrades that come directly from such a browser.
+            // Public routes may be called from any website. But a gateway on localhost is private, and a malicious page
+            // could reach it through the user's browser. So check local browser requests that can change something.
             let changes = head.wantsUpgrade || !isRead && head.method != .options
             guard changes, head.withValue(of: "origin", { $0 != nil }), isDirect else { return nil }
             checksHost = worker.router?.namesHost(of: self) != true

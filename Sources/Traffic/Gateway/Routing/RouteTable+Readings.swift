@@ -4,10 +4,10 @@ import ApusTraffic
 import NIOCore
 
 extension RouteTable {
-    /// Checks the other ways ("readings") in which a service may interpret a request's path and method. No reading may
-    /// reach a hidden path or bypass a route's access rules.
+    /// Applies access rules to the other ways in which a service might interpret the request. For example, a service
+    /// may treat `/a//b` as `/a/b`, or honor `X-HTTP-Method-Override`. Each such "reading" must be allowed too.
     ///
-    /// - Parameter further: more readings of the path, which must pass the access rules but need not match a route.
+    /// - Parameter further: additional readings of the path. Unlike the others, they are allowed if no route matches.
     func checked(
         _ resolution: Resolution, _ head: RequestHead, _ view: RequestView, _ readings: PathReadings?,
         routed: RoutingPath? = nil, further: [[UInt8]] = []
@@ -29,9 +29,8 @@ extension RouteTable {
         func strictly(_ view: RequestView, needsRoute: Bool = true) {
             if case .rule(let other) = rules.match(view) { note(other) } else if needsRoute { isUnrouted = true }
         }
-        // If another spelling of the path (say, `/docs` for `/docs/`) matches a protected route, the request must pass
-        // that route's access rules too. Routes of lower priority than the matched one are ignored, so that a protected
-        // catch-all route does not block a public `/docs/`.
+        // Adds the access checks of a protected route that matches this path, as it is or in lower case. Only routes
+        // that rank above the matched route count, so that a protected catch-all does not block public routes.
         func leniently(_ view: RequestView) {
             if case .rule(let other)? = guardedRules?.match(view), other < index { note(other) }
             guard guardedRules != nil, view.path.contains(where: { ASCII.lowercase($0) != $0 }) else { return }
@@ -63,9 +62,8 @@ extension RouteTable {
                 paths($0)
             }
         }
-        // Some servers strip parameters from a path, turning `/a;v=1` into `/a`. A request is normally rejected if that
-        // form has no route (`isUnrouted`). Allow it if its rule explicitly contains a `;`. But do not allow it if a
-        // header overrides its method, because that method may be the reason why there is no route.
+        // Some servers read `/a;v=1` as `/a`. Normally that shorter path must have a route too. Waive this if the
+        // matched rule itself contains a `;`, unless the request also overrides its HTTP method.
         if isUnrouted, own.match.path.bytes.contains(UInt8(ascii: ";")), overrides.isEmpty { isUnrouted = false }
         guard !isUnrouted, !others.contains(where: { guards[$0].rejectsAll }) else {
             return .reply(.forbiddenReading, route: own.route)
@@ -90,9 +88,8 @@ extension RouteTable {
         return paths.compactMap { path in
             guard case .rule(let index) = view.withPath(path, guardedRules.match) else { return nil }
             let (other, route) = (rules.rules[index].match.path, traffic[rules.rules[index].route])
-            // Suppose the request's route rewrites `/public/*` to `/api/*`. A client could use it to evade the access
-            // checks of a rule for `/api/admin`. Ignore general rules such as `/api/*` or `/*`, though. They match
-            // every rewritten request, so applying them would restrict the whole `/public/*` route.
+            // Skip a rule that covers the rewrite's whole target. If `/public/*` is rewritten to `/api/*`, a rule for
+            // `/api/admin` must still apply, but a rule for `/api/*` would lock the entire public route.
             let isGeneral = named.withUnsafeBytes(other.matches) || Array("/".utf8).withUnsafeBytes(other.matches)
             let isSameService = route.clusters.contains(where: traffic[own.route].clusters.contains)
             // This rule protects the same resource only if it forwards to the same service, and has no rewrite itself.

@@ -12,9 +12,8 @@ struct RoutingPath {
 
     /// The path as nginx matches it: decoded, with slashes merged and dot segments resolved.
     let bytes: [UInt8]
-    /// Two decoded copies of the path, both with repeated slashes kept; empty if the path has a `.` or `..` segment.
-    /// In the first, `%2F` is decoded to `/` like any other escape.
-    /// The second turns `%2F` into the marker byte `escapedSlash`, so that a regex like `[^/]+` matches `a%2Fb`.
+    /// Two decoded forms of the path that keep repeated slashes. The first decodes `%2F` to `/`. The second keeps it
+    /// distinct, as `escapedSlash`. The array is empty if the path has a `.` or `..` segment.
     let literal: [[UInt8]]
     /// Whether servers may split the path differently, because it has `%2F`, `//`, `..`, a backslash or the like.
     let isIrregular: Bool
@@ -51,8 +50,8 @@ struct RoutingPath {
         Self.merged(Self.matchable(reading)) == Self.merged(Self.withSlashes(bytes))
     }
 
-    /// Returns the form of `path` that a rewrite or redirect should start from. This is normally `path` itself. But a
-    /// route may match only after normalization, as `/a/b` does for `/a//b`. Then the normalized path is returned.
+    /// Returns the form of `path` that a rewrite or redirect should start from. This is `path` itself, unless it
+    /// matches the route only when normalized. For example, the route `/a/b` gets `/a/b` for the request `/a//b`.
     static func source(forRewriting path: String, matchedBy match: TextMatch) -> String {
         guard let routed = Array(path.utf8).withUnsafeBytes({ try? RoutingPath($0) }),
             !routed.literal.contains(where: { $0.withUnsafeBytes(match.matches) })

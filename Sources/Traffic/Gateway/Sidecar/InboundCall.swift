@@ -41,8 +41,8 @@ package enum InboundVerdict: Sendable {
 
 final class InboundFilter: RequestFilter {
     private let admit: @Sendable (InboundCall) -> InboundVerdict
-    /// The empty storage that each call gets as its `InboundCall.verdict`. Only an asynchronous (`.later`) check writes
-    /// to it. To save an allocation, calls share it until such a check takes it. It is then replaced.
+    /// A box for the result of an asynchronous check. Most checks are synchronous and leave it empty, so it is reused
+    /// from call to call, and replaced only when an asynchronous check keeps it.
     private var spare: Locked<MeshVerdict?> = Locked(nil)
 
     init(admit: @escaping @Sendable (InboundCall) -> InboundVerdict) { self.admit = admit }

@@ -43,8 +43,8 @@ package enum SidecarRole: Hashable, Sendable {
     case proxy
     /// Forwards all connections to the named service.
     case upstream(String)
-    /// Accepts outgoing connections that the kernel has redirected to the sidecar. For a destination outside the mesh,
-    /// the ports in `httpPorts` are treated as HTTP, and all others as raw TCP.
+    /// Accepts outgoing connections that the kernel has redirected to the sidecar. `httpPorts` lists the ports on which
+    /// destinations outside the mesh speak HTTP. Connections to their other ports are forwarded as raw TCP.
     case redirected(httpPorts: Set<Int>)
 
     /// A placeholder address for raw TCP connections, which have no HTTP request to route by. The gateway makes up a

@@ -11,7 +11,8 @@ final class Endpoint {
     let address: SocketAddress?
     /// The instance's registered SPIFFE ID, which it must prove on every mutual TLS connection; nil outside the mesh.
     let identity: String?
-    /// Whether the instance is a sidecar that accepts all requests from other sidecars on shared HTTP/2 connections.
+    /// Whether the instance is a sidecar that lets other sidecars multiplex any request over a shared HTTP/2
+    /// connection.
     private(set) var isMultiplexed: Bool
     /// Whether the instance is no longer registered. Its connections are then closed after use instead of pooled.
     private(set) var isRemoved = false

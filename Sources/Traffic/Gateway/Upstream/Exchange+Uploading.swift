@@ -25,10 +25,10 @@ extension Exchange {
         restartInstanceTimeouts(at: now)
     }
 
-    /// Keeps one side of an upload from timing out while it waits for the other. If the instance is not reading
-    /// (`holdsRequest`), the client has to wait, so its timeout restarts. Otherwise the instance's timeouts restart.
+    /// Restarts the timeout of whichever side of an upload is waiting for the other: the client's if the instance is
+    /// not reading, and otherwise the instance's.
     ///
-    /// - Returns: true if an upload is in progress and no deadline is overdue any more.
+    /// - Returns: true if an upload is in progress and has not timed out.
     func excusesWaitingSide(at now: NIODeadline) -> Bool {
         guard isUploading else { return false }
         if holdsRequest { bodyDue = now + forwarding.limits.body } else { restartInstanceTimeouts(at: now) }

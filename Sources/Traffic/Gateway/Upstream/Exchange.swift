@@ -11,8 +11,7 @@ final class Exchange {
     let forwarding: Forwarding
     let pool: UpstreamPool
     private(set) var usesHTTP2: Bool
-    /// The gateway's trace span, shared by all attempts. It is nil only if the client sent a `traceparent` header and
-    /// telemetry is off. A request without that header always starts a new trace, even with telemetry off.
+    /// The trace span that the gateway creates for all attempts; nil if it only passes the client's trace on.
     let newTrace: NewTrace?
     /// Whether the route's timeout applies. If false, the client asked for a shorter timeout, whose expiry does not
     /// count as a failure of the instance.
@@ -78,8 +77,8 @@ final class Exchange {
 
     // MARK: The request
 
-    /// Whether to stop reading the request body from the client. With a connection, that depends on whether the
-    /// instance keeps up. While connecting, the body is buffered in `replay`, so reading stops when that is full.
+    /// Whether to stop reading the request body from the client, because the instance is not keeping up. Until the
+    /// instance is connected, the body is buffered, and reading stops when that buffer is full.
     var holdsRequest: Bool {
         if let upstream { return !upstream.isWritable }
         return state.phase == .connecting && replay?.readableBytes ?? 0 >= worker.settings.maxReplayBytes
@@ -171,8 +170,7 @@ final class Exchange {
         replay = nil
         (bodyDue, attemptDue) = (.distantFuture, .distantFuture)
         let isStream = head.status == 101 || request.isStream
-        // So far, `timeout` has limited the wait for the response head. From now on it limits each pause in the body.
-        // A TCP route has no real head, and keeps the idle timeout that it started with.
+        // The response has begun, so from now on the timeout limits each pause in it. Raw TCP keeps its idle timeout.
         let limit = request.peer.isTCP ? timeout : isStream ? forwarding.limits.streamIdle : forwarding.limits.stall
         expectProgress(within: limit, at: now)
         if !request.responseBegan(head, isOwn: false), head.body != .none { responseEnded(nil, keep: nil) }

@@ -125,8 +125,8 @@ struct ExchangeState: Hashable {
             phase = .finished
             return .truncate
         case (.connecting, _):
-            // If the instance closed a connection and reconnecting has now failed too, count both as one attempt.
-            // Skip this if `resendsForFree` is set, because `resend()` has then already decremented `attempts`.
+            // If this was a failed attempt to replace a closed connection, do not count it against `maxAttempts`. With
+            // `resendsForFree`, it was never counted in the first place.
             if isReconnecting, !resendsForFree, attempts > 1 { attempts -= 1 }
             isReconnecting = false
             guard attempts < maxAttempts, retriesConnects else { return noInstanceAvailable() }

@@ -14,7 +14,8 @@ import NIOPosix
 #endif
 
 extension UpstreamCluster {
-    /// Returns the cluster with the gateway's defaults filled in. Clusters that are then equal share a pool.
+    /// Returns the cluster in a canonical form, with the gateway's defaults filled in. Clusters with the same canonical
+    /// form share a connection pool.
     func withDefaults(of settings: GatewaySettings) -> Self {
         var cluster = self
         cluster.balancing = balancing ?? settings.balancing

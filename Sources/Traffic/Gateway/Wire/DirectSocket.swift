@@ -109,9 +109,8 @@ final class DirectSocket: ChannelOutboundHandler, BatchWriter {
     ///
     /// - Returns: whether there is something to `deliver`.
     func receive() -> Bool {
-        // One epoll call can report this descriptor twice before `deliver` runs. `awaitsDelivery` keeps the second read
-        // from overwriting `input`. The extra report is for an old socket that had the same descriptor number: epoll
-        // keeps watching a closed descriptor while any duplicate of it is open.
+        // Do not overwrite input that has not been delivered yet. One epoll call can report a descriptor number twice,
+        // if it still watches a closed socket that had the same number.
         guard !awaitsDelivery, channel.isActive, reader?.takesInput == true else { return false }
         let size = mayHaveMoreInput ? min(2 * input.capacity, Self.inputBytes.upperBound) : input.capacity
         input.moveWriterIndex(to: 0)

@@ -1,10 +1,10 @@
 import ApusObservability
 import ApusPrimitives
 
-/// The IDs of the span that the gateway creates for a request.
+/// The IDs of the span that the gateway creates for a request, which it sends to the service in `traceparent`.
 ///
-/// With telemetry on, the gateway sends these IDs to the service in `traceparent`. With telemetry off, it creates them
-/// only for requests that have no trace yet, so that an error response and its log line can share a trace ID.
+/// Even with telemetry off, a request without a trace gets these IDs, so that an error response can be matched to its
+/// log line.
 struct NewTrace {
     private let high, low, span: UInt64
     /// The parent span's ID; 0 for none.

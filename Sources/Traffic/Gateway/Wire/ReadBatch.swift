@@ -12,8 +12,8 @@
     /// Reading through NIO costs about as much as all of the gateway's other work on a request. This class avoids that
     /// cost. It also reads all sockets before it handles any input, which keeps the handlers' code in the CPU's caches.
     ///
-    /// The sockets stay registered with NIO's selector. It still handles the end of a stream, the rest of a long
-    /// message, and input that a handler does not accept yet.
+    /// The sockets also stay registered with NIO's selector, which handles the uncommon cases: the end of a stream, the
+    /// rest of a long message, and input for a handler that has paused reading.
     final class ReadBatch {
         static let maxSockets: Int = 64
 
@@ -54,8 +54,8 @@
 
         /// Reads the sockets that have new input, without waiting, and passes that input to their pipelines.
         ///
-        /// - Returns: the number of sockets that had input. A socket that filled its buffer may have more input, so
-        ///   then the result is 0 instead. On 0, the caller stops calling `read`, and NIO's selector reads the rest.
+        /// - Returns: the number of sockets that had input, or 0 if the caller should stop and leave the reading to
+        ///   NIO. That happens when there is no input, and also when a socket had more than its buffer could hold.
         func read() -> Int {
             for index in 0..<max(0, Int(epoll_wait(epoll, events, CInt(Self.maxSockets), 0))) {
                 let descriptor = Int(apus_epoll_socket(events + index))

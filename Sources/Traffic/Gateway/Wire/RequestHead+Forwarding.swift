@@ -20,8 +20,7 @@ struct ForwardedFacts {
     var identity: String?
     /// Whether the gateway is a sidecar and the client is its local service. If so, no `X-Forwarded-*` header is added.
     var isLocal = false
-    /// The value of the `apus-gateway-rules` header, which says which paths this client may not use. The service
-    /// rejects a call if the called operation's REST path or gRPC path is forbidden.
+    /// The value of the `apus-gateway-rules` header, which lists the gateway's path restrictions for this client.
     var rules: String?
     /// The complete value of `X-Forwarded-For`. If nil, `clientAddress` is appended to a trusted proxy's values.
     var forwardedFor: String?

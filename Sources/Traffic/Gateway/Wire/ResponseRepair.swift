@@ -12,8 +12,7 @@ struct ResponseRepair {
     /// The number of bytes that `headLength` has already searched for the blank line that ends the current head.
     private var scanned: Int = 0
 
-    /// Whether the current head has a line that ends with LF instead of CR LF. The proxy uses its strict scanner until
-    /// it meets such a line, and then switches to `headLength`. So a nonzero `scanned` shows that it has met one.
+    /// Whether the current head has a line that ends with a bare LF. `headLength` scans only such heads.
     var hasBareLineFeed: Bool { scanned > 0 }
 
     /// Returns the length of the head in `input`, whose lines may end with LF or CR LF; nil if it is incomplete.

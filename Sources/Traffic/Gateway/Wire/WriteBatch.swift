@@ -10,8 +10,8 @@ final class WriteBatch {
     /// The buffer's size, shared by all `DirectSocket`s. Bytes that do not fit are written through NIO's channels.
     static let capacity: Int = 256 << 10
 
-    /// The event loop counts as busy if at least this many writers are waiting. The batch then alternates between
-    /// writing and reading the sockets itself, which is cheaper than reading through NIO.
+    /// The number of sockets with pending output from which the event loop counts as busy. After writing, a busy loop
+    /// reads new input through `ReadBatch` right away, which is cheaper than returning to NIO for it.
     static let busyWriters: Int = 4
     /// The number of reads after which a busy batch stops, so that the event loop can serve timers and other sockets.
     static let maxReads: Int = 256
@@ -32,8 +32,8 @@ final class WriteBatch {
 
     /// Appends `bytes` to a writer's pending output, which is the range `earlier` in the shared storage.
     ///
-    /// A writer's output must be contiguous. If another writer has stored bytes behind `earlier`, the output is first
-    /// copied to the free space at the end. Stored bytes stay valid until all writers have run.
+    /// A writer's output must be contiguous. So if another writer has appended bytes in the meantime, `earlier` is
+    /// first copied to the end of the storage. Stored bytes stay valid until the batch has been written.
     ///
     /// - Returns: the range in the storage of the earlier and the new bytes together; nil if there is no room.
     func store(_ bytes: UnsafeRawBufferPointer, after earlier: Range<Int>) -> Range<Int>? {
@@ -64,8 +64,7 @@ final class WriteBatch {
         write()
         var total = 0
         while isBusy, total < Self.maxReads, let count = reads?.read() {
-            // `read` returns 0 when NIO should take over the reading. It may still have delivered input, which can
-            // produce output. So write first, and only then leave the loop.
+            // Write before checking `count`: even a read that returns 0 may have produced output.
             write()
             guard count > 0 else { break }
             total += count

@@ -14,18 +14,17 @@ public enum BarrierOutcome: Hashable, Sendable {
 }
 
 extension SQLConnection {
-    /// Applies `barrier(_:)` to a batch of calls, in order, with one read and at most two writes.
+    /// Filters duplicate and out-of-order calls from a batch, with one read and at most two writes.
     ///
     /// ```swift
     /// let outcomes = try connection.barrier(each: debits.map(\.call)) { index in balances.take(debits[index]) }
     /// ```
     ///
-    /// The result is the same as if each call ran `barrier(_:)` in its own transaction. Several calls may belong to the
-    /// same branch. The database needs `Barrier.migrations`.
+    /// The result is the same as if each call ran `barrier(_:)` in its own transaction, in order. Several calls may
+    /// belong to the same saga step or TCC branch. The database needs `Barrier.migrations`.
     ///
-    /// - Parameter accept: performs the business operation of the call at the given index. Skipped and rejected calls
-    ///   never reach it. Return false to decline the call, which is then not recorded. Decline only a saga action or
-    ///   the try phase of a try-confirm-cancel transaction.
+    /// - Parameter accept: does the work of the call at the given index, for each call that passes the filter. Return
+    ///   false to decline a saga action or a TCC try. Do not decline other calls, because they must succeed.
     /// - Returns: one outcome for each call.
     /// - Throws: `SQLError`, and what `accept` throws.
     public func barrier(
@@ -34,9 +33,8 @@ extension SQLConnection {
         try barrier(each: calls, prepare: { _ in }, accept: accept)
     }
 
-    /// - Parameter prepare: runs first. It gets the indices of the calls expected to reach `accept`:
-    ///   those that are valid, and neither duplicates nor out of order. The list is based only on the stored rows, so
-    ///   it may be wrong if two of `calls` belong to the same branch.
+    /// - Parameter prepare: runs first, for example to load data in bulk. It gets the indices of the calls whose work
+    ///   is expected to run. That is only a prediction, because an earlier call in the batch can affect a later one.
     package func barrier(
         each calls: [BranchCall], prepare: ([Int]) throws -> Void, accept: (Int) throws -> Bool
     ) throws -> [BarrierOutcome] {

@@ -38,15 +38,15 @@ public enum Barrier {
 }
 
 extension SQLConnection {
-    /// Returns whether this transaction must do the work of `call`. The call is recorded when the transaction commits.
+    /// Records `call`, and returns whether this transaction must do its work. This makes a saga step or a
+    /// try-confirm-cancel (TCC) handler safe against duplicate and out-of-order calls.
     ///
     /// ```swift
     /// guard try connection.barrier(call) else { return }
     /// ```
     ///
-    /// Concurrent calls for one branch are serialized. A commit records the work as done. To reject a saga action or
-    /// the first phase of a try-confirm-cancel, throw an error, which rolls back the transaction and that record.
-    /// The database needs `Barrier.migrations`.
+    /// Concurrent calls for the same step are serialized. To reject a saga action or a TCC try, throw an error: that
+    /// rolls back the transaction, including the record of the call. The database needs `Barrier.migrations`.
     ///
     /// - Returns: false for a call that was carried out before, and for a compensation or cancel with nothing to undo.
     ///   Respond to both with success.

@@ -8,7 +8,8 @@ public struct BarrierError: Error, Hashable, Sendable, CustomStringConvertible {
             self.rawValue = rawValue
         }
 
-        /// A saga action arrived after its compensation, or a TCC try after its cancel. Nobody awaits the result.
+        /// The call arrived after it had already been undone: a saga action after its compensation, or the first phase
+        /// of a try-confirm-cancel after its cancel. It must not run.
         public static let late = Code(rawValue: "late")
         /// The calls of a branch form a sequence that no coordinator sends: a confirm without a try, both a confirm and
         /// a cancel, or a mix of saga and TCC operations. The cause is either that two transactions share an ID, or

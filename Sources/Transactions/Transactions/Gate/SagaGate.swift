@@ -16,7 +16,7 @@ package protocol SagaGate: Sendable {
     func watch(for coordinator: SagaCoordinator) async
 }
 
-/// A hold that keeps a resharding from moving a saga while it is claimed and executed. Deallocation also ends the hold.
+/// A permit to execute a saga. The saga is not moved to another database until the permit is ended or deallocated.
 package protocol SagaPass: Sendable {
     func end()
 }

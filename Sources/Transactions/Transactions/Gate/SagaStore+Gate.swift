@@ -8,8 +8,8 @@ extension SagaStore {
         var skipped: [String: String?] = [:]
     }
 
-    /// The minimum wait between searches for due sagas during a resharding. A resharding leaves copies of other
-    /// partitions' sagas in this database. Without a minimum, the coordinator would wake up for copies it must not run.
+    /// The minimum wait between searches for due sagas during a resharding. The database then holds copies of other
+    /// partitions' sagas, which look due but must not run here. Without a minimum, they could cause a busy loop.
     static let movingIntervalMilliseconds: Int64 = 50
 
     var gate: (any SagaGate)? { gating.withLock { $0.gate } }

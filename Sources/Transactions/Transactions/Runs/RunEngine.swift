@@ -27,7 +27,7 @@ package enum RunAPI {
     package static let actionPath: String = "/internal/apus/runs/action"
     /// The header for the operator's token. It is not `Authorization`, because the host expects a user's token there.
     package static let tokenHeader: String = "apus-operator-token"
-    /// The control-plane key of a component's operator token is this prefix followed by the component's name.
+    /// The prefix of the control-plane keys under which operator tokens are stored. The component's name follows it.
     package static let componentPrefix: String = "apus/runs/components/"
 }
 

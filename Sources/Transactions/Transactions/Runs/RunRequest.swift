@@ -71,9 +71,8 @@ package struct RunRequest: Sendable, Codable {
 
 /// The record of an operator's action on a run.
 ///
-/// The database already has a table for the signals that are sent to runs. The record is stored there, which avoids a
-/// schema migration. Its name begins with `keyPrefix`, so no step mistakes it for a signal. Like a signal, it is purged
-/// or moved to another partition with its run, and the instance that executes the run never overwrites it.
+/// The record is stored as a row of the run's signal table, under a name that begins with `keyPrefix` and so matches no
+/// real signal. It is therefore purged or moved together with its run, and saving the run never overwrites it.
 package struct RunIntervention: Hashable, Sendable, Codable {
     static let keyPrefix: String = "apus.intervention/"
     /// The maximum number of records for each run. Beyond it, the oldest is deleted.

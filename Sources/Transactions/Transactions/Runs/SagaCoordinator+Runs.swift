@@ -139,8 +139,7 @@ extension SagaCoordinator: RunEngine {
         return all.sorted { $0.record.at < $1.record.at }
     }
 
-    /// Returns whether `row` is a copy made by resharding, which moves sagas between databases. `gate` checks
-    /// ownership: `enter` returns nil if the saga belongs to another database or is being moved to one.
+    /// Returns whether `row` is only a copy: a resharding is in progress, and this database may not run the saga.
     private func isCopy(_ row: SQLRow) throws -> Bool {
         guard let gate = store.gate, gate.isMoving else { return false }
         let pass: (any SagaPass)? = gate.enter(try gate.key(of: row))

@@ -14,8 +14,8 @@ extension SagaRecord {
         case .retry where phase == .stuck:
             try requireResumption()
         case .retry where isSkipped:
-            // A process could not run this saga and marked it as skipped. The caller clears the mark when it saves the
-            // record. `retryWaitingSteps` throws if no step is waiting; ignore that error, so that the save happens.
+            // A process has skipped this saga because it could not run it. Merely saving the record makes the saga
+            // eligible again, so it is not an error if no step is waiting for a retry.
             try? retryWaitingSteps(.init(kind: .retried, by: request.by, reason: request.reason, at: request.at))
         case .retry:
             try retryWaitingSteps(.init(kind: .retried, by: request.by, reason: request.reason, at: request.at))
@@ -75,12 +75,12 @@ extension SagaRecord {
             }
         }
         for index in open where steps[index].phase == .running || steps[index].hasCompensation {
-            // An uncertain step gets compensated, which is safe even if the step never ran. Skip that for a pending
-            // step that this program version has no code for, because the missing code would make the cancel fail.
+            // Assume that the step may have run, so that it gets compensated. The exception is a step that has not
+            // begun and that this program version does not define, since it has no code to compensate it.
             steps[index].isUncertain = steps[index].phase != .pending || plans[steps[index].name] != nil
             steps[index].end(.failed, at: now)
-            // A saga that was stuck (`mayBeInFlight` is false) keeps its step's error. If repeated crashes made it
-            // stuck, that error is the coordinator's cue to reset the crash count, so that the compensation can run.
+            // Keep the error of a stuck saga's step. If that error reports repeated crashes, the coordinator reads it
+            // later to learn that it must reset the saga's crash count.
             if mayBeInFlight || steps[index].error == nil { steps[index].error = Self.cancellation }
         }
         phase = .compensating

@@ -6,7 +6,7 @@ import Logging
 import Metrics
 
 extension TwoPhaseCoordinator {
-    /// The interval between attempts to write a decision whose response was lost.
+    /// The interval between attempts to write a commit decision, while it is unknown whether the write succeeded.
     private static let decisionRetryInterval = Duration.milliseconds(100)
 
     /// Errors after which `SQLDatabase` has certainly committed nothing.
@@ -15,10 +15,10 @@ extension TwoPhaseCoordinator {
         .invalidStatement,
     ]
 
-    /// Runs `body`, and commits either all the branches that it has prepared, or none of them.
+    /// Runs `body`, and then commits its work in either all of the databases or none of them.
     ///
-    /// It returns when the decision is on disk and each database has committed. If a database does not respond within
-    /// `callTimeout`, recovery commits its branch later. Cancellation interrupts neither the commits nor a rollback.
+    /// The call returns once the commit decision is on disk and each database has committed. If a database does not
+    /// respond within `callTimeout`, recovery commits there later. Cancellation interrupts neither commit nor rollback.
     ///
     /// - Parameter body: runs again after a rollback, as `Settings.retry` says, so it must have no other effects.
     /// - Throws: the error of `body`, `CancellationError`, or `SQLError`, such as `cannotPrepare`, or `interrupted`
@@ -122,9 +122,9 @@ extension TwoPhaseCoordinator {
                 if let isLive = try? await self.log.commit(decisions, in: run) {
                     if isLive { return true }
                     self.giveUp(run)
-                    // This coordinator was evicted, so the log rejects its writes. An earlier attempt may have stored
-                    // the decision before that, so look it up. A missing decision does not prove a failure, because
-                    // recovery deletes a decision once its branches have committed.
+                    // The log no longer accepts this coordinator's writes. Check whether an earlier attempt stored the
+                    // decision. If none is found, the outcome is unknown: recovery may already have carried it out and
+                    // deleted it.
                     return try await !self.log.view(of: decisions.map(\.branch)).decided.isEmpty
                 }
                 try await self.time.sleep(for: Self.decisionRetryInterval)
@@ -169,8 +169,8 @@ extension TwoPhaseCoordinator {
         }
     }
 
-    /// Reports a branch that was no longer prepared when this coordinator tried to commit or roll it back. That is
-    /// harmless if another coordinator's recovery ended it. If it was ended by hand or lost, this is the only evidence.
+    /// Warns that a branch was no longer prepared when this coordinator tried to commit or roll it back. Usually
+    /// another coordinator's recovery has ended it. But it may also have been lost, which nothing else would report.
     private func reportVanished(_ branch: TwoPhaseTransaction.Branch, _ fate: TwoPhaseStatus.Fate) {
         let database = branch.participant.name
         Counter(

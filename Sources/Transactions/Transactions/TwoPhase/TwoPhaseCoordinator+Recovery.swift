@@ -80,9 +80,9 @@ extension TwoPhaseCoordinator {
 
     private func settle(_ participant: TwoPhaseParticipant) async throws {
         let run = try await currentRun()
-        // `forget` below assumes that a branch has committed if it has a commit decision but is no longer prepared.
-        // That is only safe if the decisions are read first. Otherwise a branch could be prepared and decided between
-        // the two reads, and its decision would be deleted before it has committed.
+        // Read the commit decisions before the prepared branches. A decision is later deleted if its branch is not in
+        // the prepared list. In the opposite order, a branch that is prepared and decided in between would be missing
+        // from that list, and would lose its decision before it has committed.
         var decided: Result<[TwoPhaseLog.Decision], any Error>
         do {
             let identity = participant.lastIdentity
@@ -107,8 +107,8 @@ extension TwoPhaseCoordinator {
         let (own, active) = state.withLock { ($0.run, $0.active) }
         let now = time.now()
         var doubtful: [(name: String, run: TwoPhaseRun)] = []
-        // `watched` lists branches that recovery reports but does not end. Start with the decided branches that were
-        // prepared in a different database than this participant now uses. They cannot be reached from here.
+        // `watched` lists the branches to report without ending them. It begins with those that are out of reach,
+        // because the participant's name now refers to a different database than the one that prepared them.
         var watched = ((try? decided.get()) ?? []).filter { $0.identity != found.identity }.map(\.branch)
         for name in found.branches {
             guard let id = TwoPhaseID(branch: name, besides: run) else { continue }

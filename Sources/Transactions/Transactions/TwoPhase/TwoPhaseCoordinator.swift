@@ -28,7 +28,7 @@ public final class TwoPhaseCoordinator: Service {
         /// commit (see `takeOverAfter`).
         public var retry = RetryPolicy(
             maxAttempts: 5, baseDelay: .milliseconds(100), maxDelay: .seconds(2), jitter: .full)
-        /// How often each database is searched for branches in doubt.
+        /// How often each database is searched for prepared transactions that nobody has committed or rolled back.
         public var recoveryInterval: Duration = .seconds(1)
         /// How long recovery waits before it rolls back another coordinator's prepared branch that has no decision. It
         /// should exceed `timeout`, or transactions that are merely slow will have to run again.
@@ -65,11 +65,12 @@ public final class TwoPhaseCoordinator: Service {
     /// Creates a coordinator. It calls no database, so the databases need not be available yet.
     ///
     /// - Parameters:
-    ///   - databases: keyed by names, which must mean the same after a restart and to all coordinators of the log.
-    ///   - log: SQLite or PostgreSQL, with `migrations` applied. It may be on the server of one of `databases`, but
-    ///     needs a connection pool of its own.
-    ///   - owner: the name of this instance. Keep it across restarts, so that recovery immediately ends the branches
-    ///     left from before. Two processes with the same name corrupt nothing, but make each other's transactions fail.
+    ///   - databases: keyed by name. Every coordinator that shares `log` must always use the same name for a database.
+    ///   - log: stores the commit decisions. It is SQLite or PostgreSQL, with `migrations` applied. It may be on the
+    ///     server of one of `databases`, but needs a connection pool of its own.
+    ///   - owner: the name of this instance. Keep it across restarts, so that recovery immediately ends the
+    ///     transactions that a crash left prepared. Two processes with the same name corrupt nothing, but make each
+    ///     other's transactions fail.
     /// - Throws: `SQLError`: `cannotPrepare` if a database cannot prepare transactions; `misuse` for invalid arguments.
     public init(
         databases: [String: any SQLDatabase], log: any SQLDatabase, owner: String, settings: Settings = Settings(),

@@ -39,12 +39,11 @@ struct TwoPhaseDoubts {
 
     mutating func ended(_ branch: String) { doubts[branch] = nil }
 
-    /// Returns what recovery must do next with an in-doubt branch.
+    /// Returns what recovery must do next with a prepared branch that has not been committed or rolled back.
     ///
     /// - Parameters:
-    ///   - run: the registration of the coordinator that created the branch.
-    ///   - isOwn: whether the local coordinator created the branch, and had stopped working on it before `view` was
-    ///     read. The second condition keeps recovery from rolling back a transaction that is still running.
+    ///   - run: the number under which the branch's coordinator is registered in the log.
+    ///   - isOwn: whether this coordinator created the branch and had given it up before `view` was read from the log.
     mutating func step(
         for branch: String, of run: Int64, isOwn: Bool, view: TwoPhaseLog.View, takeOverAfter: Duration,
         at now: MonotonicTime

@@ -1,4 +1,5 @@
-/// A coordinator's registration in a decision log. The coordinator may write decisions until it is evicted.
+/// A coordinator's registration in the decision log. It entitles the coordinator to write commit decisions, until
+/// another coordinator presumes it dead and revokes it.
 struct TwoPhaseRun: Hashable, Sendable {
     /// A random ID that is created with the log's tables.
     let logID: String

@@ -23,10 +23,9 @@ struct TwoPhaseLog: Sendable {
     /// The maximum number of rows that are read, and of branches that are recovered, in one pass.
     static let batch = 1_000
 
-    // Recovery revokes a coordinator's right to commit by clearing its `run` column. A commit decision that is being
-    // inserted at that moment must finish first, or recovery would miss it. On PostgreSQL, two constraints ensure this:
-    // - The foreign key makes the insert lock the coordinator's row FOR KEY SHARE.
-    // - UNIQUE makes clearing `run` count as a key update, and a key update waits for that lock.
+    // The foreign key and the UNIQUE constraint are needed for locking. Recovery revokes a coordinator's right to
+    // commit by clearing `apus_two_phase_runs.run`. On PostgreSQL, the two constraints make that update wait for any
+    // decision that the coordinator is still inserting, so that recovery cannot miss the decision.
     static let migrations = [
         SQLMigration("1 log", group: "apus.two-phase") { connection in
             let statements: [SQLQuery] = [
@@ -45,7 +44,8 @@ struct TwoPhaseLog: Sendable {
 
     let database: any SQLDatabase
 
-    /// Registers the coordinator named `owner` under a new number. Its earlier numbers can no longer store decisions.
+    /// Registers the coordinator `owner`. This revokes its earlier registration, so an old process can no longer
+    /// commit.
     func beginRun(of owner: String) async throws -> TwoPhaseRun {
         try await database.transaction { connection in
             let row = try connection.queryOne(
@@ -93,16 +93,14 @@ struct TwoPhaseLog: Sendable {
         }
     }
 
-    /// Returns one batch of decisions for the database `name` with this `identity`, and one batch with other
-    /// identities. The latter were made when `name` referred to a different database. Recovery cannot finish their
-    /// branches, so it only reports them, and never deletes them.
+    /// Returns a batch of the commit decisions for the database called `name`, whose unique ID is `identity`. Also
+    /// returns a batch of those made while `name` referred to a different database, which recovery can only report.
     func decisions(in name: String, identity: String?) async throws -> [Decision] {
         try await database.read { connection in
             let (named, identity): (SQLQuery, String) = (
                 "database_name = \(name) AND database_identity", identity ?? ""
             )
-            // Each query has a row limit. Recovery never deletes the `others` rows, so sort them to make every pass
-            // report the same subset.
+            // Decisions for a different database are never deleted. Sort them, so that each pass reports the same ones.
             let others = try Self.decisions(where: "\(named) <> \(identity) ORDER BY branch", in: connection)
             return try Self.decisions(where: "\(named) = \(identity)", in: connection) + others
         }

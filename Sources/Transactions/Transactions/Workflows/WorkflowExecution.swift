@@ -140,9 +140,8 @@ struct WorkflowExecution: Sendable {
         case .stuck(let reason):
             try await markStuck(pass, reason, until: retry)
         case .runaway:
-            // To suspend a run, a call such as a sleep releases this worker's claim, then throws to stop the workflow's
-            // code. Here the code keeps catching such errors in an endless loop, so the claim may already be released.
-            // `write` would then fail, so use `store.markStuck`, which also accepts a released claim.
+            // The workflow's code keeps catching the error that is meant to suspend it. The suspension may already have
+            // released this worker's claim, so mark the run through the store, which does not require a claim.
             logger.error("the workflow is stuck", metadata: ["error": "\(Self.runaway)"])
             try await worker.store.markStuck(claim, because: Self.runaway)
         case .abandoned(let error):

@@ -2,7 +2,7 @@ package import ApusSQL
 
 /// Decides which workflow runs a worker may execute, given that a resharding can move runs to another database.
 package protocol WorkflowGate: Sendable {
-    /// Keeps the run in this database until the returned pass ends. Returns nil if the run is elsewhere or is moving.
+    /// Returns a permit that keeps the run in this database until it is ended; nil if the run is elsewhere or moving.
     func enter(_ id: String) -> (any SagaPass)?
     /// Calls `body`, which executes the run `id`. The gate can wrap the call, for example to set task-local values.
     func execute(_ id: String, _ body: () async -> Void) async
@@ -30,7 +30,7 @@ struct WorkflowAdmission: Sendable {
     /// The maximum number of concurrent runs of each workflow, across all workers of the database.
     var limits: [String: Int] = [:]
 
-    /// Selects up to `limit` due runs of the workflows `names`, and takes a pass from `gate` for each.
+    /// Selects up to `limit` runs that are due, and gets the gate's permission to execute each of them.
     /// - Parameters:
     ///   - isRunning: the SQL condition for the runs that count toward `limits`.
     ///   - due: gets workflow names and a maximum count, and returns the query for the IDs of their due runs.

@@ -114,8 +114,8 @@ struct WorkflowRow {
 
     /// Consumes the oldest signal called `name`. Signals sent after the deadline `until` are left for a later wait.
     ///
-    /// If there is no signal, the run is suspended. Once the deadline has passed, the result is instead an event
-    /// without a value, which means that the wait timed out.
+    /// If there is no such signal, the run is suspended until the deadline. If there is none and the deadline has
+    /// passed, the result is an event without a value, which means that the wait timed out.
     func takeSignal(_ name: String, until: Int64) throws -> Transition {
         let oldest = try connection.queryOne(
             """

@@ -7,9 +7,9 @@ public struct WorkflowStatus: Hashable, Sendable, Codable {
         case running
         /// The run waits for a timer, a signal, a child or the next attempt of a step, and occupies no worker.
         case waiting
-        /// The run cannot continue. Most stuck runs are retried periodically, for example if the deployed code no
-        /// longer matches the run's history, or if the history is too large. A run that keeps crashing its process, or
-        /// a job with no attempts left, waits for an operator instead.
+        /// The run cannot continue, for example because the deployed code no longer matches its history, or because the
+        /// history is too large. It is retried periodically. It waits for an operator instead if it keeps crashing its
+        /// process, or if it is a background job with no attempts left.
         case stuck
         case completed
         /// The workflow's body threw an error.

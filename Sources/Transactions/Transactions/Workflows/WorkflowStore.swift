@@ -101,7 +101,7 @@ struct WorkflowStore: Sendable {
     ///
     /// - Parameters:
     ///   - active: runs that this worker is still executing. They are not claimed, even if a clock jump made them due.
-    ///   - skippedBefore: the cutoff for retrying skipped runs. A run is retried if it was requeued by this time.
+    ///   - skippedBefore: runs that this worker skipped at or before this time are tried again.
     /// - Returns: the claims, and when the next run is due.
     func claim(
         _ names: [String], except active: Set<String>, limit: Int, at now: Int64, until expiry: Int64,

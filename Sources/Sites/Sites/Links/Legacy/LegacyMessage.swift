@@ -7,8 +7,8 @@ enum LegacyMessage {
     struct Identity: Codable {
         var site: String
         var index: Int
-        /// Whether the endpoint supports TLS; nil in older releases. Callers try TLS before the legacy protocol. So if
-        /// `speaksTLS` is true, an attacker may have blocked that attempt, and the caller rejects the connection.
+        /// Whether the endpoint supports TLS; nil in older releases. Callers use this legacy protocol only after TLS
+        /// has failed. So a true value suggests a downgrade attack, and the caller rejects the connection.
         var speaksTLS: Bool?
     }
 

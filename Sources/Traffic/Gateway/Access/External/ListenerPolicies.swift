@@ -23,8 +23,7 @@ package struct ListenerPolicies: Sendable {
     /// Returns the names of the policies that apply to a listener, as `apus gateway explain` prints them.
     func summary(of listener: String) -> String? {
         guard let authorizer = authorizers[listener] else { return nil }
-        // Gateway policies are stored under Istio's root namespace, so a name reads `root/namespace/name` here. Remove
-        // the first part, so that the policy is shown as the user wrote it.
+        // Policy titles include Istio's root namespace, which the gateway adds internally. Remove it for display.
         return Set(authorizer.rules.map(\.policy) + authorizer.allowPolicies).sorted().joined(separator: ", ")
             .replacing(" \(MeshWorkload.rootNamespace)/", with: " ")
     }

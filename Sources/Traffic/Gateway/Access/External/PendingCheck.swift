@@ -92,8 +92,8 @@ final class PendingCheck: ExchangeObserver {
             "status": "\(sent.status)", "route": "\(request.forwarding?.label ?? "none")",
             "upstream": "\(sent.forwarding?.peer ?? "none")",
         ])
-        // `failsOpen` lets requests pass while the authorization service is failing. A 4xx from the gateway itself
-        // (`isOwn`) is the client's fault, not the service's. Letting it pass would let a client bypass authorization.
+        // Fail open only if the authorization service is at fault. If the gateway itself rejected the check with a 4xx,
+        // the client's request caused that, and any client could use it to bypass authorization.
         let isRejected = response.map { $0.isOwn && (400..<500).contains($0.status) } == true
         return check.failsOpen && !isRejected ? .pass : .reply(reply)
     }

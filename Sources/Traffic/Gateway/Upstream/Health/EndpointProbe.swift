@@ -55,7 +55,7 @@ final class EndpointProbe: AlarmTarget {
     func cancel() {
         done = nil
         alarm.cancel()
-        // A channel handler may call `finish`, and so this method, during a read. Close later to avoid re-entering it.
+        // Close on the next tick of the event loop, because the channel's own read handler may be our caller.
         if let channel = channel.take() { channel.eventLoop.execute { channel.closeWithoutWaiting() } }
     }
 

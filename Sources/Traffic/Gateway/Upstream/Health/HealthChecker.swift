@@ -33,8 +33,7 @@ final class HealthChecker: AlarmTarget {
         // Start monitors for new endpoints, but do not stop those of removed endpoints yet. Other event loops may still
         // be using the old pools, which need those monitors. The next periodic `sync` stops them.
         _ = startMonitors()
-        // A changed health check gets a new monitor, which starts with the endpoint's result from the old check. Reload
-        // the pools' endpoints, so that they see that result immediately.
+        // The pools cache their endpoints' health. Refresh it now, so that it comes from the new monitors.
         for set in pools.flatMap(\.allSets) { set.reload(at: .now()) }
         schedule()
     }
