@@ -132,17 +132,16 @@ extension ServiceHost {
         recorder.begin(PolicyMetrics(policy.name, logger: logger, factory: metrics))
         let responder = ServiceResponder(self, metrics: requestMetrics)
         let tls = try tlsFront(logger: logger)
-        // `DirectBodies` lets requests bypass Hummingbird's request loop. If it cannot be created, for example because
-        // no file descriptors are left, all requests go through that loop.
-        let directBodies =
-            settings.requestsOnEventLoop || directRoutes != nil ? await DirectBodies(logger: logger) : nil
+        // If the factory cannot be created, for lack of file descriptors, all requests use Hummingbird's request loop.
+        let requestFactory =
+            settings.requestsOnEventLoop || directRoutes != nil ? await DirectRequestFactory(logger: logger) : nil
         let channel = ServiceChannel(
-            responder: responder, tls: tls, directBodies: directBodies, directRoutes: directRoutes,
+            responder: responder, tls: tls, requestFactory: requestFactory, directRoutes: directRoutes,
             connections: connections, logger: logger)
         // A gateway in this process can connect in memory instead of through a socket. Such a connection has no TLS and
         // never uses Hummingbird's request loop. So offer it only if the host needs neither.
         let inProcess =
-            directBodies != nil && directRoutes == nil && tls == nil && settings.mesh == nil
+            requestFactory != nil && directRoutes == nil && tls == nil && settings.mesh == nil
             ? InProcessListener(channel, all: connections, logger: logger) : nil
         // A batch of accepts can overshoot `maxConnections`, which is checked only afterwards. So keep batches small.
         let accepts: Int = min(max(settings.maxConnections / 64, 4), Self.maxAcceptsPerTick)

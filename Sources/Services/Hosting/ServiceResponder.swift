@@ -109,7 +109,7 @@ final class ServiceResponder: Sendable {
         let (maxBodyBytes, timeout): (Int?, Duration?) = port.routeLimits[route] ?? (nil, nil)
         if let timeout { arrival = .init(request.headers, at: arrival.start, timeout: timeout, isDirect: false) }
         arrival.trace = trace
-        control.waitsForBody = timeout != nil
+        control.skipsReadTimeout = timeout != nil
         return maxBodyBytes ?? port.maxBodyBytes
     }
 

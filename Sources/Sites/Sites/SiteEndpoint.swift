@@ -25,7 +25,7 @@ public final class SiteEndpoint: Service {
         var drill: StoredDrill?
         /// How often an operator has started or ended a failover drill through this endpoint. A read of the stored
         /// drill is discarded as outdated if this count changed during the read.
-        var orders = 0
+        var drillChanges = 0
         var knowsDrill = false
         var lastReady: MonotonicTime?
     }
@@ -134,7 +134,7 @@ public final class SiteEndpoint: Service {
         } else {
             try await store.delete(drillKey)
         }
-        state.withLock { ($0.drill, $0.orders) = (stored, $0.orders + 1) }
+        state.withLock { ($0.drill, $0.drillChanges) = (stored, $0.drillChanges + 1) }
         announce()
         logger.notice(drill.map { "started the drill '\($0.rawValue)'" } ?? "ended the drill")
     }
@@ -160,10 +160,10 @@ public final class SiteEndpoint: Service {
     }
 
     private func readDrill() async throws {
-        let orders = state.withLock { $0.orders }
+        let drillChanges = state.withLock { $0.drillChanges }
         let found = try await Deadline.within(StorePrefixCache.timeout) { try await store.get(drillKey) }
         let drill: StoredDrill? = found.flatMap { ConfigLayout.decode($0.value) }
-        state.withLock { if $0.orders == orders { ($0.drill, $0.knowsDrill) = (drill, true) } }
+        state.withLock { if $0.drillChanges == drillChanges { ($0.drill, $0.knowsDrill) = (drill, true) } }
     }
 
     private func refreshReport() async throws {

@@ -239,7 +239,8 @@ struct SagaMachine: Sendable {
         case .aborted(let reason, let isFinal):
             // If a delayed duplicate of the rejected call could still succeed, this step must be compensated too. By
             // default, that is assumed only for the first phase of a try-confirm-cancel.
-            if !(isFinal ?? (record.steps[index].role != .try)) { record.steps[index].isUncertain = true }
+            let isCertain: Bool = isFinal ?? (record.steps[index].role != .try)
+            if !isCertain { record.steps[index].isUncertain = true }
             fail(index, because: reason, at: now)
         case .failed(let message, let decision):
             record.steps[index].isUncertain = true

@@ -65,7 +65,7 @@ public struct QuotaShares: Sendable {
     /// The share that this instance may use until `expires`. It never exceeds the share recorded in the store.
     private var granted = 0
     /// Set while a write that timed out may still take effect: the share's revision before that write.
-    private var unknown: Int64?
+    private var revisionInDoubt: Int64?
     /// The store's revision of this instance's share at the last read.
     private var revision: Int64 = 0
     private var expires: MonotonicTime?
@@ -97,7 +97,7 @@ public struct QuotaShares: Sendable {
     /// Gives up the share, which other instances may then take.
     public mutating func stop(at now: MonotonicTime) {
         isRunning = false
-        (granted, unknown, expires) = (0, nil, nil)
+        (granted, revisionInDoubt, expires) = (0, nil, nil)
         apply(at: now)
     }
 
@@ -121,8 +121,8 @@ public struct QuotaShares: Sendable {
         guard let own = members.firstIndex(where: { $0.id == id }) else { return nil }
         let stored = members[own].share
         revision = members[own].revision
-        if unknown != revision { unknown = nil }
-        granted = unknown == nil ? stored : min(granted, stored)
+        if revisionInDoubt != revision { revisionInDoubt = nil }
+        granted = revisionInDoubt == nil ? stored : min(granted, stored)
 
         let taken = members.reduce(0) { $0 + $1.share }
         let target = share(of: own, among: members)
@@ -137,12 +137,12 @@ public struct QuotaShares: Sendable {
         if raised > stored, !isClose || stored == 0 { return .raise(to: raised) }
         // An earlier write timed out, and could still arrive and change the share. Writes are compare-and-swap on the
         // share's revision. So write the current share again: that raises the revision, and makes the late write fail.
-        return unknown == nil ? nil : .raise(to: stored)
+        return revisionInDoubt == nil ? nil : .raise(to: stored)
     }
 
     /// Records that the store has confirmed a write.
     public mutating func wrote(_ write: Write, at now: MonotonicTime) {
-        unknown = nil
+        revisionInDoubt = nil
         granted = write.share
         apply(at: now)
     }
@@ -150,14 +150,14 @@ public struct QuotaShares: Sendable {
     /// Records that the outcome of a write is unknown. It may still be applied later.
     public mutating func lost(_ write: Write, at now: MonotonicTime) {
         granted = min(granted, write.share)
-        unknown = revision
+        revisionInDoubt = revision
         apply(at: now)
     }
 
     /// Records that the store has dropped this instance, whose share may have been reassigned.
     public mutating func forgotten(at now: MonotonicTime) {
         granted = 0
-        unknown = nil
+        revisionInDoubt = nil
         revision = 0
         if let expires { self.expires = min(expires, now) }
         apply(at: now)

@@ -7,7 +7,7 @@ struct PolicyCall: Sendable {
     /// The earlier of the caller's deadline and the policy's.
     private var expires: MonotonicTime?
     /// Whether `expires` comes from the caller's `Deadline.current`, and not from the policy's own time limit.
-    private var isCallers = false
+    private var isCallersDeadline = false
     /// Whether the caller's deadline will cancel this task at `expires`, so that the policy needs no timer for it.
     private(set) var isEnforced = false
     /// The policy's settings; nil before the call arrives and after it ends.
@@ -48,7 +48,7 @@ struct PolicyCall: Sendable {
         let own = time.map { started + $0 }
         if let outer, own.map({ outer.expires <= $0 }) ?? true {
             expires = outer.expires
-            isCallers = true
+            isCallersDeadline = true
             isEnforced = outer.isEnforcedHere
         } else {
             expires = own
@@ -126,7 +126,7 @@ struct PolicyCall: Sendable {
     /// Returns whether an attempt missed the caller's deadline only because that deadline left it very little time.
     /// Such a timeout is not the callee's fault, so it does not count as a failure in the breakers.
     func isHurried(_ lateness: Lateness, since start: MonotonicTime) -> Bool {
-        guard lateness == .callTooLate, isCallers, let expires else { return false }
+        guard lateness == .callTooLate, isCallersDeadline, let expires else { return false }
         return expires - start < min(attemptTimeout ?? Self.fairTime, Self.fairTime)
     }
 

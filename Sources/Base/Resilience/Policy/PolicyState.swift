@@ -72,19 +72,17 @@ struct PolicyState: Sendable {
         return beginAttempt(&call, at: now)
     }
 
-    /// Releases the permits of a call that was cancelled while waiting. Returns the concurrency limit if it changed.
-    mutating func abandon(_ call: PolicyCall, at now: MonotonicTime) -> Int? {
+    /// Releases the permits of a call that was cancelled while waiting.
+    mutating func abandon(_ call: PolicyCall, at now: MonotonicTime) {
         counts.abandoned += 1
         if let held = call.reservation, rateLimit.issued(held) { rateLimit.part?.giveBack(due: held.permit, at: now) }
-        return releaseLimitPermit(call.limitPermit, .ignored, at: now)
+        _ = releaseLimitPermit(call.limitPermit, .ignored, at: now)
     }
 
     /// Counts a rejection by `part`, and releases the call's load-shedding permit.
-    mutating func recordRejection(
-        _ call: PolicyCall, by part: ResiliencePolicy.Part, _ error: ResilienceError, at now: MonotonicTime
-    ) -> Int? {
+    mutating func recordRejection(_ call: PolicyCall, by part: ResiliencePolicy.Part, at now: MonotonicTime) {
         counts.reject(part)
-        return releaseLimitPermit(call.limitPermit, .ignored, at: now)
+        _ = releaseLimitPermit(call.limitPermit, .ignored, at: now)
     }
 
     mutating func beginAttempt(_ call: inout PolicyCall, at now: MonotonicTime) -> PolicyRejection? {

@@ -41,12 +41,12 @@ extension ResiliencePolicy {
             throw rejection.error
         } catch let error as ResilienceError {
             let now = time.now()
-            limited(state.withLock { $0.recordRejection(call, by: .bulkhead, error, at: now) })
+            state.withLock { $0.recordRejection(call, by: .bulkhead, at: now) }
             report(.rejected(by: .bulkhead, error))
             throw error
         } catch {
             let now = time.now()
-            limited(state.withLock { $0.abandon(call, at: now) })
+            state.withLock { $0.abandon(call, at: now) }
             report(.abandoned)
             throw error
         }

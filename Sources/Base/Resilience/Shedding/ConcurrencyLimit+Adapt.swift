@@ -2,7 +2,7 @@ import ApusPrimitives
 
 extension ConcurrencyLimit {
     /// The smallest factor by which one adjustment can multiply the limit.
-    private static let steepest = 0.5
+    private static let minGradient = 0.5
     /// The minimum time between periodic probes, as a multiple of `baseline` (the latency without queueing). A probe
     /// briefly halves the limit to measure `baseline`.
     private static let latenciesBetweenProbes = 100.0
@@ -43,7 +43,7 @@ extension ConcurrencyLimit {
         var gradient = 1.0
         if let median, let baseline {
             let ratio = maxLatency(over: baseline) / max(median.seconds, 1e-9)
-            gradient = min(max(ratio, Self.steepest), 1)
+            gradient = min(max(ratio, Self.minGradient), 1)
         }
         if gradient < 1 || drops > 0 { isRising = false }
         guard !isRising else { return set(estimate * 2) }

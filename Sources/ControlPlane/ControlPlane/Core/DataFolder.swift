@@ -53,7 +53,7 @@ package struct DataFolder {
 
     /// Creates the log directory, with a guard file that makes etcd fail if it is started on this data directory by
     /// mistake. Call it before `MemberFile.write`, so that a member's directory is never without the guard.
-    func found() throws {
+    func prepareLogDirectory() throws {
         do {
             try FileManager.default.createDirectory(
                 atPath: logPath, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
@@ -74,7 +74,7 @@ package struct DataFolder {
     func checkIsWhole() throws(ControlPlaneError) {
         guard try (Self.names(in: logPath) ?? []).isEmpty else {
             // The log is present. Also restore the guard file that keeps etcd out of this directory, if it is missing.
-            try? found()
+            try? prepareLogDirectory()
             return
         }
         throw ControlPlaneError(

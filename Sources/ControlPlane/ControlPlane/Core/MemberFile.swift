@@ -34,7 +34,7 @@ enum MemberFile {
         writer.write(CRC32C.checksum(content))
         writer.write(raw: content)
         do {
-            try DataFolder(path: folder).found()
+            try DataFolder(path: folder).prepareLogDirectory()
             try DiskFolder(path: folder).replace(name, with: writer.bytes)
         } catch {
             // Point the user to `--data-dir`. Usually its parent directory belongs to another user.

@@ -19,7 +19,7 @@ struct Compactor: Sendable {
             let store = (try? machine.get())?.store
             let next = store?.compactionStep(towards: revision, changes: Self.step) ?? revision
             member.propose(.kv(.compact(next), caller)) { result in
-                guard next < revision, result.isStep else { return then(result) }
+                guard next < revision, result.isStepComplete else { return then(result) }
                 compact(at: revision, caller, then: then)
             }
         }
@@ -28,7 +28,7 @@ struct Compactor: Sendable {
 
 extension Result<ControlOutcome, EtcdError> {
     /// Whether a step of a compaction reached its goal: it succeeded, or that history was already compacted.
-    fileprivate var isStep: Bool {
+    fileprivate var isStepComplete: Bool {
         guard case .success(let outcome) = self else { return false }
         if case .failure(let error) = outcome.result { return error == .compacted }
         return true

@@ -80,7 +80,7 @@ public enum SnapshotArchive {
             throw SnapshotError("cannot bump the revision by \(bump): the range is 0 to \(maxBump)")
         }
         if bump > 0 { try machine.store.compact(advancingTo: Revision(machine.store.revision.rawValue + bump)) }
-        try DataFolder(path: folder).found()
+        try DataFolder(path: folder).prepareLogDirectory()
         let storage = try DiskStorage.open(folder: "\(folder)/member")
         do {
             try storage.found(machine, members: members)

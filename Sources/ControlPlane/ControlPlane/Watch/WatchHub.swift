@@ -264,7 +264,7 @@ final class WatchHub: @unchecked Sendable {
                 responseBytes.hold(bytes, for: stream)
                 // Normally the response's bytes are released when the client has read enough of the stream's buffer.
                 // That event never comes if the buffer did not fill up, so in that case release them now.
-                if stream.hasNewRoom(shareBytes) { responseBytes.release(stream) }
+                if stream.recheckRoom(shareBytes) { responseBytes.release(stream) }
             }
         }
     }
@@ -288,7 +288,7 @@ final class WatchHub: @unchecked Sendable {
     func hasRoom(_ stream: WatchStream) {
         guard stream.isOpen else { return }
         if stream.heldBytes > 0 {
-            guard stream.hasNewRoom(shareBytes) else { return }
+            guard stream.recheckRoom(shareBytes) else { return }
             responseBytes.release(stream)
         }
         defer { deliver() }

@@ -91,7 +91,7 @@ final class WatchStream: @unchecked Sendable {
     }
 
     /// Like `hasRoom`, but ignores the cached `knownRoom` and checks the stream's buffer again.
-    func hasNewRoom(_ share: Int) -> Bool {
+    func recheckRoom(_ share: Int) -> Bool {
         knownRoom = 0
         return hasRoom(share)
     }

@@ -29,7 +29,7 @@ extension ServiceResponder {
         if let length, length > 0 {
             // Read a small body before queuing, so that a slow sender does not hold a concurrency permit. A body that
             // is large or has no read timeout may take long to arrive, so it is queued unread, as an upload.
-            isUpload = length > min(Self.maxSmallBodyBytes, context.maxUploadSize) || control.waitsForBody
+            isUpload = length > min(Self.maxSmallBodyBytes, context.maxUploadSize) || control.skipsReadTimeout
             if !isUpload { _ = try await request.collectBody(upTo: length) }
         } else if length == nil {
             let fields: HTTPFields = request.headers

@@ -14,7 +14,7 @@ final class ConnectionControl: Sendable {
         var deadline = MonotonicTime.distantFuture
         var directTask: Task<Void, Never>?
         var response: Response?
-        var waitsForBody: Bool = false
+        var skipsReadTimeout: Bool = false
         var hasInputEnded: Bool = false
         var retry: (client: Int, time: MonotonicTime)?
     }
@@ -40,9 +40,9 @@ final class ConnectionControl: Sendable {
     }
 
     /// Whether the current request's body is exempt from the read timeout. The exemption ends with the handler.
-    var waitsForBody: Bool {
-        get { state.withLock { $0.waitsForBody && $0.task != nil } }
-        set { state.withLock { $0.waitsForBody = newValue } }
+    var skipsReadTimeout: Bool {
+        get { state.withLock { $0.skipsReadTimeout && $0.task != nil } }
+        set { state.withLock { $0.skipsReadTimeout = newValue } }
     }
 
     /// The task that runs the handlers of requests on the fast path, which bypasses the Hummingbird framework's request

@@ -20,7 +20,7 @@ extension RequestGate {
     func isDirect(
         _ head: RequestHead, _ request: HTTPRequest, bufferedBytes: Int, _ context: ChannelHandlerContext
     ) -> Bool {
-        guard service.directBodies != nil, !head.expectsContinue, context.channel.isWritable,
+        guard service.requestFactory != nil, !head.expectsContinue, context.channel.isWritable,
             service.directRoutes.map({ $0.contains(request) && !service.responder.policyLimitsRequests }) != false,
             !request.headerFields.contains(where: { $0.name == .accept && $0.value.hasPrefix("text/event-stream") })
         else { return false }
@@ -35,7 +35,7 @@ extension RequestGate {
     /// Once a handler on this connection has suspended (`hasWaited`), all later ones run on the pool too.
     func serve(_ head: HTTPRequest, body: ByteBuffer, _ context: ChannelHandlerContext) {
         let request = DirectRequest(head, body: body, arrival: service.responder.arrival(of: head, isDirect: true))
-        guard service.directRoutes == nil else { return startOnPool(request, context) }
+        guard service.startsOnEventLoop else { return startOnPool(request, context) }
         guard hasWaited else {
             direct = .starting
             // Queue the handler instead of calling it now. A busy event loop then reads from all its sockets first, and

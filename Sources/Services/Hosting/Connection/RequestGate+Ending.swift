@@ -82,9 +82,8 @@ extension RequestGate {
         expires = nil
         switch reading {
         case .head: fail(.headTimeout, context)
-        case .body where !isReadWanted || control.waitsForBody:
-            // Keep waiting. `!isReadWanted` means that the delay is ours: the handler has not asked for more data.
-            // `waitsForBody` means that the route has its own timeout, which replaces the read timeout.
+        case .body where !isReadWanted || control.skipsReadTimeout:
+            // Keep waiting: the handler has not asked for more data, or the route has a timeout of its own.
             expire(in: limits.readTimeout, context)
         case .body: fail(.bodyTimeout, context)
         case .idle, .paused, .discarding: abort(context)

@@ -46,19 +46,22 @@ final class ServiceChannel: ServerChildChannel {
     let responder: ServiceResponder
     let tls: TLSFront?
     /// Creates the requests that bypass Hummingbird's request loop. If this is nil, all requests go through that loop.
-    let directBodies: DirectBodies?
-    /// Restricts the bypass to certain routes. If nil, `directBodies` alone decides whether the bypass is available.
+    let requestFactory: DirectRequestFactory?
+    /// The routes whose requests may bypass Hummingbird's request loop; nil if that is not restricted by route.
     let directRoutes: DirectRoutes?
     private let connections: OpenConnections
     private let logger: Logger
 
+    /// Whether handlers may start on the event loop. If the bypass is restricted by route, they run on the global pool.
+    var startsOnEventLoop: Bool { directRoutes == nil }
+
     init(
-        responder: ServiceResponder, tls: TLSFront?, directBodies: DirectBodies?, directRoutes: DirectRoutes?,
+        responder: ServiceResponder, tls: TLSFront?, requestFactory: DirectRequestFactory?, directRoutes: DirectRoutes?,
         connections: OpenConnections, logger: Logger
     ) {
         self.responder = responder
         self.tls = tls
-        self.directBodies = directBodies
+        self.requestFactory = requestFactory
         self.directRoutes = directRoutes
         self.connections = connections
         self.logger = logger
@@ -132,7 +135,7 @@ final class ServiceChannel: ServerChildChannel {
         to direct: DirectRequest, _ admissionError: (any Error)?, _ channel: any Channel, _ control: ConnectionControl,
         _ peer: MutualPeer?
     ) async -> DirectReply {
-        guard let request = directBodies?.request(direct.head, body: direct.body) else {
+        guard let request = requestFactory?.request(direct.head, body: direct.body) else {
             preconditionFailure("`RequestGate.isDirect` has checked it")
         }
         var arrival: RequestArrival = direct.arrival

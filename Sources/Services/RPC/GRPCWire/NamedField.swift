@@ -20,7 +20,7 @@ enum NamedField: UInt32 {
     /// - Parameter protobuf: the ordinary protobuf encoding of `value`, which is appended for peers that ignore the
     ///   JSON field. Omit it if the peer is known to read the JSON.
     /// - Throws: `EncodingError`; `Problem` 413 if the JSON is too long for the length prefix.
-    func encode(_ value: some Encodable, before positions: ByteBuffer = ByteBuffer()) throws -> ByteBuffer {
+    func encode(_ value: some Encodable, before protobuf: ByteBuffer = ByteBuffer()) throws -> ByteBuffer {
         let json: Data = try ExactJSON.encode(value)
         let limit: Int = 1 << (7 * Self.lengthBytes) - 1
         guard json.count <= limit else { throw Problem.payloadTooLarge(limit: limit) }
@@ -30,7 +30,7 @@ enum NamedField: UInt32 {
             bytes.writeInteger(UInt8(json.count >> (7 * index) & 0x7F) | (index < Self.lengthBytes - 1 ? 0x80 : 0))
         }
         bytes.writeBytes(json)
-        bytes.writeImmutableBuffer(positions)
+        bytes.writeImmutableBuffer(protobuf)
         return bytes
     }
 

@@ -59,11 +59,11 @@ final class RouteExposure {
             let (route, isOpen) = (policy.routes[other.route].traffic, own.covers(table.guards[other.route]))
             let path = route.pathAtService(other.match.path) ?? other.match.path
             let isRewritten = route.pathRewrite != nil
+            let isSameService: Bool = route.clusters.contains(where: traffic.clusters.contains)
+            let protectsSpecificPath: Bool = !isOpen && path.isSpecific
             // A route that rewrites paths for a different service is normally irrelevant here. To be safe, keep it if
             // it protects a specific path, because this service might serve the same path.
-            if isRewritten, isOpen || !path.isSpecific, !route.clusters.contains(where: traffic.clusters.contains) {
-                continue
-            }
+            if isRewritten, !isSameService, !protectsSpecificPath { continue }
             var conditions = RequestMatch(path: .any)
             conditions.conditions = other.match.conditions.filter { $0.subject != .method && $0.subject != .path }
             let methods = other.match.possibleMethods

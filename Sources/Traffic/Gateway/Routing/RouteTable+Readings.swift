@@ -20,45 +20,45 @@ extension RouteTable {
         }
         let own = rules.rules[index]
         var (others, isUnrouted) = ([Int](), false)
-        func note(_ other: Int) {
+        func addChecks(_ other: Int) {
             let route = rules.rules[other].route
             if route != own.route, !others.contains(route), !guards[own.route].covers(guards[route]) {
                 others.append(route)
             }
         }
-        func strictly(_ view: RequestView, needsRoute: Bool = true) {
-            if case .rule(let other) = rules.match(view) { note(other) } else if needsRoute { isUnrouted = true }
+        func checkStrictly(_ view: RequestView, needsRoute: Bool = true) {
+            if case .rule(let other) = rules.match(view) { addChecks(other) } else if needsRoute { isUnrouted = true }
         }
         // Adds the access checks of a protected route that matches this path, as it is or in lower case. Only routes
         // that rank above the matched route count, so that a protected catch-all does not block public routes.
-        func leniently(_ view: RequestView) {
-            if case .rule(let other)? = guardedRules?.match(view), other < index { note(other) }
+        func checkLeniently(_ view: RequestView) {
+            if case .rule(let other)? = guardedRules?.match(view), other < index { addChecks(other) }
             guard guardedRules != nil, view.path.contains(where: { ASCII.lowercase($0) != $0 }) else { return }
             let folded = view.withPath(view.path.map(ASCII.lowercase), rules.match)
-            if case .rule(let other) = folded, other < index { note(other) }
+            if case .rule(let other) = folded, other < index { addChecks(other) }
         }
         func paths(_ view: RequestView) {
-            leniently(view)
+            checkLeniently(view)
             guard let readings else { return }
             for path in readings.strict {
-                view.withPath(path) { strictly($0, needsRoute: routed?.isEquivalent(to: path) != true) }
+                view.withPath(path) { checkStrictly($0, needsRoute: routed?.isEquivalent(to: path) != true) }
             }
-            for path in further { view.withPath(path) { strictly($0, needsRoute: false) } }
-            for path in readings.strict + readings.lenient + further { view.withPath(path, leniently) }
+            for path in further { view.withPath(path) { checkStrictly($0, needsRoute: false) } }
+            for path in readings.strict + readings.lenient + further { view.withPath(path, checkLeniently) }
         }
         paths(view)
-        for other in rulesReached(byRewriting: head, view, of: own) { note(other) }
+        for other in rulesReached(byRewriting: head, view, of: own) { addChecks(other) }
         if head.method == .head || head.method == .other {
             let method = head.method == .head ? "GET" : head.text(head.methodSpan).uppercased()
             view.withMethod(method) { other in
-                leniently(other)
-                for path in readings.map({ $0.strict + $0.lenient }) ?? [] { other.withPath(path, leniently) }
-                for path in further { other.withPath(path, leniently) }
+                checkLeniently(other)
+                for path in readings.map({ $0.strict + $0.lenient }) ?? [] { other.withPath(path, checkLeniently) }
+                for path in further { other.withPath(path, checkLeniently) }
             }
         }
         for method in overrides {
             view.withMethod(method) {
-                strictly($0)
+                checkStrictly($0)
                 paths($0)
             }
         }
@@ -84,13 +84,13 @@ extension RouteTable {
             let further: [[UInt8]]? = raw.withUnsafeBytes { try? RoutingPath.allReadings(of: $0) }
             return readings.strict + readings.lenient + (further ?? [])
         }
-        let named = traffic[own.route].pathAtService(own.match.path)?.bytes ?? []
+        let rewriteTarget = traffic[own.route].pathAtService(own.match.path)?.bytes ?? []
         return paths.compactMap { path in
             guard case .rule(let index) = view.withPath(path, guardedRules.match) else { return nil }
             let (other, route) = (rules.rules[index].match.path, traffic[rules.rules[index].route])
             // Skip a rule that covers the rewrite's whole target. If `/public/*` is rewritten to `/api/*`, a rule for
             // `/api/admin` must still apply, but a rule for `/api/*` would lock the entire public route.
-            let isGeneral = named.withUnsafeBytes(other.matches) || Array("/".utf8).withUnsafeBytes(other.matches)
+            let isGeneral = rewriteTarget.withUnsafeBytes(other.matches) || Array("/".utf8).withUnsafeBytes(other.matches)
             let isSameService = route.clusters.contains(where: traffic[own.route].clusters.contains)
             // This rule protects the same resource only if it forwards to the same service, and has no rewrite itself.
             return !isGeneral && route.pathRewrite == nil && isSameService ? index : nil

@@ -55,7 +55,7 @@ extension SagaRecord {
 
     /// Starts the compensation. The current steps fail with an unknown outcome, as if their attempts had timed out.
     private mutating func cancel(plans: [String: SagaMachine.Plan], at now: Int64) throws(SagaError) {
-        let mayBeInFlight: Bool = phase != .stuck && !isSkipped
+        let wasStuck: Bool = phase == .stuck || isSkipped
         try requireResumption()
         guard phase == .running else {
             throw SagaError(.wrongPhase, "the saga \(id) cannot be cancelled: it is \(phase.rawValue)")
@@ -69,7 +69,7 @@ extension SagaRecord {
             guard step.role != .confirm, plans[step.name]?.isPointOfNoReturn != true else {
                 throw SagaError(.wrongPhase, "the saga \(id) cannot be cancelled: the step \(step.name) must complete")
             }
-            let isInFlight: Bool = mayBeInFlight && step.phase == .running && step.retryAt == nil
+            let isInFlight: Bool = !wasStuck && step.phase == .running && step.retryAt == nil
             guard step.hasCompensation || step.role != nil || !isInFlight else {
                 throw SagaError(.wrongPhase, "the step \(step.name) is running and cannot be undone; try again")
             }
@@ -81,7 +81,7 @@ extension SagaRecord {
             steps[index].end(.failed, at: now)
             // Keep the error of a stuck saga's step. If that error reports repeated crashes, the coordinator reads it
             // later to learn that it must reset the saga's crash count.
-            if mayBeInFlight || steps[index].error == nil { steps[index].error = Self.cancellation }
+            if !wasStuck || steps[index].error == nil { steps[index].error = Self.cancellation }
         }
         phase = .compensating
         error = "\(open.first.map { steps[$0].name } ?? name): \(Self.cancellation)"

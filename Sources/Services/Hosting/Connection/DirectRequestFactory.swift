@@ -13,8 +13,8 @@ import NIOPosix
 /// This works around a trap: `consumeWithInboundCloseHandler` requires that the request was initialized with a body
 /// made by that loop. So `init` runs the loop once on a dummy channel, and keeps the body as `template`. Each request
 /// is initialized with `template`, which satisfies the check, and then gets its real body.
-struct DirectBodies: Sendable {
-    private let ancestor: RequestBody
+struct DirectRequestFactory: Sendable {
+    private let template: RequestBody
 
     /// Returns nil if no channel can be opened.
     init?(logger: Logger) async {
@@ -37,12 +37,12 @@ struct DirectBodies: Sendable {
         }
         await loop.handle(value: parts, logger: logger)
         try? await parts.channel.closeFuture.get()
-        guard let ancestor = body.withLock({ $0 }) else { return nil }
-        self.ancestor = ancestor
+        guard let template = body.withLock({ $0 }) else { return nil }
+        self.template = template
     }
 
     func request(_ head: HTTPRequest, body: ByteBuffer) -> Request {
-        var request = Request(head: head, body: ancestor)
+        var request = Request(head: head, body: template)
         request.body = RequestBody(buffer: body)
         return request
     }
