@@ -94,13 +94,8 @@ public final class ReplicatedNode<Machine: StateMachine>: Service {
     /// Transfers leadership before a shutdown, so that clients do not have to wait for an election.
     private func handOver() async {
         guard case .every(let tick) = settings.ticks, !Task.isCancelled, standing.role == .leader else { return }
-        guard let raft: Status = try? await status.raft else { return }
-        let voters: [Status.Peer] = raft.peers.filter {
-            $0.id != id && $0.isRecentlyActive && raft.configuration.voters.contains($0.id)
-        }
-        guard let target = voters.max(by: { $0.matchIndex < $1.matchIndex }) else { return }
-        try? await transferLeadership(
-            to: target.id, forwarding: false, ticks: settings.raft.electionTicks, tick: tick)
+        guard let successor: NodeID = try? await status.raft.successor else { return }
+        try? await transferLeadership(to: successor, forwarding: false, ticks: settings.raft.electionTicks, tick: tick)
     }
 
     private func stop(_ driver: NIOLoopBound<Driver>) async {

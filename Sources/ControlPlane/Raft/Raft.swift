@@ -138,7 +138,7 @@ extension Raft {
             firstIndex: firstIndex, lastIndex: lastIndex, durableIndex: durableIndex, configuration: configuration,
             configurationIndex: log.configurationIndex, snapshot: snapshot, logBytes: log.bytes,
             uncommittedBytes: uncommittedBytes, pendingReads: reads.count, transferTarget: transferTarget,
-            isDiskStalled: isDiskStalled, peers: peers.map(\.status))
+            successor: successor, isDiskStalled: isDiskStalled, peers: peers.map(\.status))
     }
 }
 

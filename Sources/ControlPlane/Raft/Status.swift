@@ -17,6 +17,8 @@ public struct Status: Hashable, Sendable {
     public let uncommittedBytes: Int
     public let pendingReads: Int
     public let transferTarget: NodeID?
+    /// The voter to which this leader should hand over when it stops; nil if there is no suitable one.
+    public let successor: NodeID?
     /// Whether a disk write has been in progress for at least `RaftOptions.stalledDiskTicks` ticks.
     public let isDiskStalled: Bool
     /// On a leader, the replication progress of all members, including itself, ordered by ID. Empty on other nodes.
