@@ -12,9 +12,11 @@ struct AgreementSearchTests {
         }
     }
 
-    @Test func `waiting for a node that never restarts does not violate liveness`() {
-        let isWaiting = Experiment.threePhase.run(seed: 13_074).nodes.contains { $0.isWaiting }
-        #expect(isWaiting && Experiment.threePhase.flaw(seed: 13_074) == nil)
+    @Test(arguments: [13_074, 18_142, 27_424, 224_401_644] as [UInt64])
+    func `three-phase commit ends after a crash that follows the calm point`(seed: UInt64) {
+        let afterCalm = Experiment.threePhase.run(seed: seed).trace.drop { $0.event != .calm }
+        #expect(afterCalm.contains { if case .incident(.crash) = $0.event { true } else { false } })
+        #expect(Experiment.threePhase.flaw(seed: seed) == nil)
     }
 
     @Test(arguments: Experiment.allCases) func `a seed always gives the same run`(experiment: Experiment) {

@@ -29,7 +29,17 @@ enum Experiment: String, CaseIterable {
         }
         // A slow phase 2 keeps ballots overlapping.
         if self == .paxos, seed % 5 < 2 { faults.extraDelays = ["accept": 5, "accepted": 25] }
-        return cluster.run(faults, seed: seed)
+        // A scripted crash can come after the last restart. Others may rightly wait for its node, so restart that too.
+        var lastRestart = faults.calmTick ?? .max
+        while true {
+            let run = cluster.run(faults, seed: seed)
+            let late = run.trace.first { entry in
+                entry.tick >= lastRestart && cluster.peers.contains { entry.event == .incident(.crash($0)) }
+            }
+            guard let late else { return run }
+            lastRestart = late.tick + 50
+            faults.script += cluster.peers.map { (.restart($0), .tick(lastRestart)) }
+        }
     }
 
     /// Random crashes end most transactions during the vote. These crashes come later, and also hit the successors.
@@ -50,10 +60,6 @@ enum Experiment: String, CaseIterable {
     func flaw(seed: UInt64) -> String? {
         let run = run(seed: seed)
         if let violation = run.violation { return "safety: \(violation)" }
-        // A scripted crash can be triggered after the last restart. Its node stays down, and others may wait for it.
-        for entry in run.trace.drop(while: { $0.event != .calm }) {
-            if case .incident(.crash) = entry.event { return nil }
-        }
         return run.nodes.first(where: \.isWaiting).map { "liveness: \($0.peer) \($0.situation ?? "")" }
     }
 }
