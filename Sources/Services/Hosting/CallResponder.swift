@@ -88,7 +88,7 @@ final class CallResponder: MethodMiddleware {
     @inline(never)
     private func ended(in span: TraceContext, status: Int, _ detail: String?, since start: MonotonicTime) {
         let took = TimeSource.continuous.now() - start
-        // `span.end` also records a span just for being slow. Avoid that for streams, which are long by nature.
+        // Slow calls are normally recorded even if they were not sampled. Exempt streams, which are long by nature.
         let isKept =
             (method.streaming == .none || span.isSampled || status >= 500)
             && span.end(after: took, hasFailed: status >= 500) {

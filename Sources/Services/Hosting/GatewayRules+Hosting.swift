@@ -5,8 +5,8 @@ import HTTPTypes
 import Hummingbird
 
 extension GatewayRules {
-    /// Keeps a gateway from exposing gRPC reflection by accident. A catch-all route can forward any path, so reflection
-    /// calls that came through one are rejected. To expose reflection, give the gateway a route that names it.
+    /// Rejects gRPC reflection calls that came through a gateway's catch-all route, so that reflection is not exposed
+    /// by accident. To expose it, give the gateway an explicit route for the reflection service.
     struct ReflectionGuard: GRPCServerMiddleware {
         func began(_ head: inout GRPCRequestHead) throws {
             guard head.path.utf8.starts(with: "grpc.reflection.".utf8), GatewayRules(head)?.isCatchAll == true else {

@@ -19,9 +19,8 @@ struct HostRegistration: Service {
     func run() async throws {
         let partition: PartitionAnnouncement? = host.settings.partition
         defer { partition?.set(.stopped, of: host.name) }
-        // A host's registry entry normally expires after the host stops. A `sharedRegistry` outlives the host, though,
-        // and keeps the entry alive. Clients would then go on calling this host for the `partition` (shard) that it
-        // served. So remove the entry on exit, even if this task is cancelled.
+        // A shared registry outlives this host, and would keep renewing the host's entry. For a partition, clients
+        // would then keep calling a host that is gone. So remove the entry on exit, even if this task is cancelled.
         let entry = ServiceInstance(service: host.name, id: host.id, host: "", port: 0)
         defer {
             if partition != nil, host.settings.sharedRegistry != nil { Task { try? await registry.deregister(entry) } }
@@ -46,9 +45,8 @@ struct HostRegistration: Service {
         if partition == nil {
             try await registry.deregister(instance)
         } else {
-            // Another host will take over this host's partition, so clients must stop calling this one. Deleting the
-            // entry does not ensure that: when many entries vanish together, clients assume an outage and keep using
-            // them (see `SelfPreservation`). So mark the entry as draining, and let it expire with its lease.
+            // Mark the registry entry as draining instead of deleting it. If many entries vanish together, clients
+            // assume a registry outage and keep calling those hosts. But another host is about to own this partition.
             var draining: ServiceInstance = labelled(instance)
             draining.isDraining = true
             try await registry.register(draining)

@@ -31,7 +31,7 @@ public struct HostSettings: Sendable {
     /// - The task-local values of `ServiceHost.run` are not inherited.
     /// - A response body with a known length of at most 64 KiB is collected before it is sent.
     /// - Hummingbird's `consumeWithInboundCloseHandler` and `consumeWithCancellationOnInboundClose` falsely report a
-    ///   disconnect. So requests that accept `text/event-stream` always start on the global thread pool.
+    ///   disconnect. Server-sent events rely on them, so requests that accept `text/event-stream` never start this way.
     public var requestsOnEventLoop = false
     /// The host name or address that is registered for callers to connect to; nil to use `host`.
     public var advertisedHost: String?
@@ -93,8 +93,8 @@ public struct HostSettings: Sendable {
     public var leaseTTLSeconds: Int64 = 10
     /// The log level that `ServiceHost.runService` sets for the process.
     public var logLevel = Logger.Level.info
-    /// Whether the service's requests are long polls, which are slow by design. Normally a slow request has its trace
-    /// span recorded. If this is set, only sampled or failed requests do.
+    /// Whether the service's requests are long polls, which are slow by design. If so, being slow is not enough for a
+    /// request's trace span to be recorded.
     public var hasLongPolls = false
 
     /// The namespace of the service's settings in the config center.

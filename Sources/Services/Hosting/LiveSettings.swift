@@ -6,7 +6,7 @@ import Logging
 
 /// The current settings of a host. Requests read them without a lock.
 final class LiveSettings: Sendable {
-    /// How long a host waits for the config center before it registers with its current settings.
+    /// How long a starting host waits for the config center. After that, it goes ahead with the settings that it has.
     private static let fetchTimeout = Duration.seconds(1)
 
     /// The metadata key from which Hummingbird reads `RequestContext.id`.

@@ -2,9 +2,8 @@ package import Hummingbird
 
 /// The first middleware of every router.
 ///
-/// The host turns every error into a `Problem` response, but Hummingbird's router would respond to some error types
-/// first. So this middleware wraps each error in a `Thrown`, which the router lets through. It also percent-decodes
-/// path parameters, which saves the cost of a second middleware.
+/// It wraps each error in a `Thrown`, so that Hummingbird's router does not send its own error response, and the host
+/// can send a `Problem` instead. It also percent-decodes path parameters, which saves a second middleware.
 package struct ProblemMiddleware: RouterMiddleware {
     package typealias Context = ServiceContext
 

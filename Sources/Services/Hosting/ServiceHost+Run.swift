@@ -19,8 +19,8 @@ public import ServiceLifecycle
 public import UnixSignals
 
 extension ServiceHost {
-    /// The maximum number of connections waiting to be accepted. It is high because the kernel drops excess ones, and
-    /// TCP retries only after a second. By then a gateway has timed out and regards the instance as down.
+    /// The maximum number of connections waiting to be accepted. It is high because a dropped connection attempt is
+    /// only retried after a second, which is long enough for a gateway to regard the instance as down.
     private static let listenBacklog = 4_096
     /// The maximum number of connections accepted in one event loop iteration. With NIO's default of 4, a burst of new
     /// connections is accepted so slowly that health checks have to wait behind it.
@@ -143,7 +143,7 @@ extension ServiceHost {
         let inProcess =
             requestFactory != nil && directRoutes == nil && tls == nil && settings.mesh == nil
             ? InProcessListener(channel, all: connections, logger: logger) : nil
-        // A batch of accepts can overshoot `maxConnections`, which is checked only afterwards. So keep batches small.
+        // Accept only a few connections at a time, because `maxConnections` is checked only between batches.
         let accepts: Int = min(max(settings.maxConnections / 64, 4), Self.maxAcceptsPerTick)
         let server = Server(
             childChannelSetup: channel,
@@ -206,8 +206,8 @@ private struct OwnedService: Service, CustomStringConvertible {
 }
 
 extension HealthReport {
-    /// Returns the report as a response. A gateway route that matches every path can expose this endpoint by accident.
-    /// Requests through such a route get only the overall status, because the checks can name internal addresses.
+    /// Returns the report as a response. A request that came through a gateway's catch-all route may be from the
+    /// public, so it gets only the overall status. The individual health checks can reveal internal addresses.
     fileprivate func response(to request: Request) -> Response {
         let json =
             GatewayRules(request)?.isCatchAll == true ? #"{"status":"\#(isUp ? "up" : "down")","checks":[]}"# : json

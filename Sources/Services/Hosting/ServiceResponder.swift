@@ -188,8 +188,8 @@ final class ServiceResponder: Sendable {
         }
     }
 
-    /// Runs the handler, and cancels it at the deadline or on a disconnect. The connection's task must survive to write
-    /// the response, so `deadline.run` normally starts a separate task for the handler.
+    /// Runs the handler, and cancels it at the deadline or on a disconnect. The handler normally gets its own task, so
+    /// that the cancellation does not hit the connection's task, which must still write the response.
     private func handled(_ request: Request, _ context: ServiceContext, _ terms: Terms) async throws -> Response {
         let (control, deadline) = (terms.control, terms.deadline)
         if terms.isDirect {
@@ -267,8 +267,7 @@ final class ServiceResponder: Sendable {
     private func response(_ problem: Problem, to request: Request, context: ServiceContext) -> Response {
         var problem = problem
         if problem.instance == nil { problem.instance = "urn:trace:\(context.trace.traceID)" }
-        // Someone who finds a 5xx in a recorded trace needs `problem.detail`, which the trace does not contain.
-        // So log such a request at notice level, which is visible by default.
+        // Log a traced 5xx at notice level, which is visible by default, because the trace lacks the error's detail.
         context.logger.log(
             level: problem.status >= 500 && context.trace.isSampled && TelemetryRecorder.isOn ? .notice : .debug,
             "rejected",

@@ -71,9 +71,8 @@ extension ServiceClient {
         let isFault = response.status >= 500 && !passesOn && !response.isInconclusive
         finish(
             lease, isHurried ? .ignored : !isFault ? .success : response.isUnprocessed ? .refused : .failure)
-        // Retry only a 503 of the service itself. A 502, a 504 or a failure that names another service (`passesOn`)
-        // means that a dependency failed. Every instance shares that dependency, so a retry would not help, and retries
-        // at every level would multiply the load.
+        // Retry only a 503 that comes from the service itself. A 502, a 504 or an error that names another service
+        // means that a dependency failed. All instances share that dependency, so a retry would only add load.
         let mayRetry = response.status == 503 && !passesOn
         guard mayRetry || isFault && !isHurried, let problem = response.problem else { return .reply(reply) }
         return .failure(
@@ -205,9 +204,8 @@ extension ServiceClient {
 
 extension ServiceResponse {
     fileprivate init(_ problem: Problem, from instance: String, by wire: RPCWire) {
-        // A 5xx status normally counts as a failure of the instance. `isInconclusive` prevents that in two cases:
-        // - Errors in net/rpc have no status. This client assigns 500 to most of them, even if the caller is at fault.
-        // - A 501 only means that an older server lacks the method.
+        // Two kinds of 5xx must not count against the instance's health: a 501, which only means that it lacks the
+        // method, and any net/rpc error, whose status is just this client's guess.
         self.init(
             status: problem.status,
             headers: [("content-type", Problem.contentType)] + problem.headers.map { ($0.key, $0.value) },

@@ -46,7 +46,7 @@ extension ServiceClient {
         do {
             try await wait(for: call, timeout: nil) { try hasOwner(call) }
         } catch is Problem {
-            // Ignore the failed wait. The retry then finds no instance and throws the previous attempt's error.
+            // Carry on without an instance. The caller's retry then fails with the error of the previous attempt.
         }
     }
 

@@ -38,8 +38,8 @@ public struct ServiceClientSettings: Sendable {
     /// A call to a partitioned service goes to the partition that `PartitionRoute.current` selects. If no route is set,
     /// the call goes to the client's own partition, or to partition 1 if the client has none.
     ///
-    /// Calls to the client's own partition never follow a change of owner. If another process takes the partition over,
-    /// they still go to this process's services, and fail with a 503 once those services have stopped.
+    /// Calls to the client's own partition always stay in this process, even if another process takes that partition
+    /// over. They fail with a 503 once the local services have stopped.
     public var partition: PartitionAnnouncement?
     /// The mutual TLS settings for calls to instances in the mesh.
     package var mutualTLS: MutualTLS?

@@ -13,8 +13,7 @@ public struct ServiceResponse: Sendable {
 
     /// The header that marks a 503 as safe to retry, because the instance has not started the request.
     ///
-    /// If A calls B and B calls C, B may pass C's error body on to A. B did start its request, so A must not see C's
-    /// mark. That is why the mark is a header, and not part of the body.
+    /// It is a header because services pass error bodies on to their own callers, for whom the mark would be false.
     public static let unprocessedHeader = Problem.unprocessedHeader
 
     /// The header that names the downstream service that caused a 5xx. If A calls B, and B fails because C did, B's

@@ -46,9 +46,9 @@ public final class SiteEndpoint: Service {
     private let report: @Sendable () async -> SiteReport
 
     /// - Parameters:
-    ///   - index: The position in the local site's `Site.links` of the address to listen on, from 0.
+    ///   - index: Which of the local site's `Site.links` addresses to listen on, counted from 0.
     ///   - store: The site's own store. The endpoint writes the mirrored settings, and keys under `apus/sites/`.
-    ///   - report: The site's health check. It is called about twice a second, independently of probes.
+    ///   - report: The site's health check. It is called about twice a second.
     public init(
         _ network: SiteNetwork, index: Int = 0, store: any CoordinationStore, exposing: [SiteMethod],
         mirroring: SiteMirror = SiteMirror(), logger: Logger, report: @escaping @Sendable () async -> SiteReport
@@ -84,7 +84,7 @@ public final class SiteEndpoint: Service {
         }
         defer { network.announce(nil, drill: state.withLock { $0.drill?.drill }, of: endpoint) }
         try await runUntilShutdown { [self] in
-            // Load the drill first, so that a restart during a simulated outage does not announce the site as up.
+            // Load any running failover drill first, so that a restart during a simulated outage does not end it early.
             try? await readDrill()
             announce()
             try await withThrowingDiscardingTaskGroup { group in
@@ -149,8 +149,7 @@ public final class SiteEndpoint: Service {
         return prefixes + (settings?.prefixes ?? [])
     }
 
-    /// Watches the keys under `prefix`. Background work such as replication pauses while all sites are idle. So a
-    /// change or a broken watch is recorded as activity, which resumes that work at every site.
+    /// Watches the keys under `prefix`, and resumes paused replication at all sites if one changes or the watch breaks.
     private func watch(_ prefix: Bytes) async {
         try? await PrefixFollower(store: store, prefix: prefix, time: network.time).run { [self] update in
             if case .changed(let events, _) = update, events.isEmpty { return }

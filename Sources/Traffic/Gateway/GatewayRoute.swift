@@ -74,7 +74,8 @@ public struct GatewayRoute: Sendable, Hashable {
         self.maxAttempts = max(1, maxAttempts)
     }
 
-    /// - Parameter honoursIdempotencyKey: true only if the service responds to a repeated key with its first response.
+    /// - Parameter honoursIdempotencyKey: allows retrying requests that have an `Idempotency-Key` header. Set it only
+    ///   if the service recognizes a repeated key and does not carry out the request again.
     public init(
         _ match: Match, to service: String, methods: [String]? = nil, timeout: Duration = .seconds(10),
         maxAttempts: Int = 3, honoursIdempotencyKey: Bool

@@ -123,7 +123,7 @@ public struct GatewaySettings: Sendable {
     public var allowedOrigins: [String] = []
     /// The access policy for routes that have none of their own. With nil, those routes allow every request.
     public var access: AccessPolicy?
-    /// The store through which several gateways share rate limits and canary state. The gateway does not run the store.
+    /// The store through which several gateways share rate limits and canary state. You must run the store yourself.
     public var quotaStore: (any CoordinationStore)?
     /// Where the state of canaries is kept across restarts.
     package var stateDirectory: String?

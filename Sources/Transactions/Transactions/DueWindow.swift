@@ -3,8 +3,8 @@
 /// Each saga that ends leaves a dead entry in the index of due times. PostgreSQL cannot remove these entries while
 /// another session holds a snapshot. A search of all times has to scan them, which is slow.
 ///
-/// So most searches start shortly before the oldest due time that the previous search found. But a saga may be
-/// committed later with an even older due time. To find such sagas, one search per second still covers all times.
+/// So most searches skip the due times that lie well before the oldest one found by the previous search. A saga with
+/// such an old due time can still be committed late, so one search per second covers all times.
 struct DueWindow: Sendable {
     static let all: ClosedRange<Int64> = Int64.min...(SagaStore.never - 1)
     /// The interval between searches of all due times, and also the margin added to each end of a narrowed range.

@@ -26,7 +26,7 @@ extension SagaStep {
     ///   - endRetry: the backoff of the confirm and the cancel, which are retried forever; `maxAttempts` is ignored.
     ///   - classify: decides whether the try is retried after an error.
     ///   - confirmStep: the confirm's name in the status; by default `<name>/confirm`. It is stored with each saga.
-    ///   - reserve: reserves everything that the confirm will need, or throws `SagaAbort`.
+    ///   - reserve: the try phase. It reserves everything that the confirm will need, or throws `SagaAbort`.
     ///   - confirm: completes what `reserve` has reserved. It cannot fail the transaction: every error is retried.
     ///   - cancel: runs for each branch whose try has begun, even if the try was rejected or never arrived. It does not
     ///     wait for the compensations of other steps.

@@ -24,7 +24,7 @@ public struct SagaContext: Sendable, Hashable {
     public static let fencingTokenHeader = "apus-fencing-token"
 
     public let sagaID: String
-    /// The name of the step or TCC branch. It is the same for the action, compensation, try, confirm and cancel.
+    /// The name of the step. All operations of a step, such as its action and its compensation, get the same name.
     public let step: String
     public let operation: SagaOperation
     /// The key that identifies this call in all its attempts. It is `<sagaID>/<step>` for an action or a try; the other

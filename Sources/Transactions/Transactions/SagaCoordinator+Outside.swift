@@ -7,10 +7,10 @@ extension SagaCoordinator {
     /// The largest payload of a signal, in bytes of JSON.
     public static let maxSignalBytes = 64 * 1024
 
-    /// Sends a signal to a saga. It is on disk when this returns, and is kept until the saga gets to its step.
+    /// Sends a signal to a saga. The signal is on disk when this returns, and is kept until a step consumes it.
     ///
-    /// - Returns: false if the saga has already received this signal. The earlier payload is then kept. The exception
-    ///   is a payload that made the saga stuck because it could not be decoded: the new payload replaces it.
+    /// - Returns: false if the saga has already received this signal. The earlier payload is then kept, unless the saga
+    ///   is stuck because it cannot decode that payload.
     /// - Throws: `SagaError`: `notFound`; `wrongPhase` if the saga no longer waits for the signal; `invalidArgument`
     ///   for a payload above `maxSignalBytes`. Or `SQLError`.
     @discardableResult

@@ -75,8 +75,7 @@ extension SagaCoordinator {
             }
             var nextPoll = time.now()
             var nextSave = nextPoll + settings.pollInterval
-            // If the child task `renewClaims` cannot renew the claims in time, it sets `hasExpired` and throws. That
-            // cancels only the other child tasks, so this loop must check the flag itself.
+            // A child task's error does not cancel this loop, so check `hasExpired` to learn that the claims were lost.
             while !mustLeave, !Task.isCancelled, !hasExpired.withLock({ $0 }) {
                 execute(active.withLock { $0.takeReady() }, in: &group)
                 if active.withLock({ exchange(&$0.needsPoll, with: false) }) || time.now() >= nextPoll {
@@ -120,7 +119,7 @@ extension SagaCoordinator {
                 return active.room > 0
             }
             execute(found.sagas, in: &group)
-            // With a backlog, query again now if a slot is free. If none is, freeing a slot triggers the next query.
+            // With a backlog, query again now if a slot is free. Otherwise the next saga to finish triggers the query.
             if hasBacklog { return hasRoom ? time.now() : later }
             return min(later, nextDue ?? later)
         } catch {
@@ -194,8 +193,8 @@ extension SagaCoordinator {
                     if store.database.sharedPoll == nil {
                         try await store.renew(ids, until: expiry)
                     } else if !ids.isEmpty {
-                        // Other components share this connection pool and can exhaust it. Wait only until `valid`, when
-                        // the claims expire. A longer wait would keep the check below from noticing the expiry.
+                        // Getting a connection from a shared pool can take arbitrarily long. Give up when the claims
+                        // expire (`valid`), so that the check below can notice the expiry.
                         try await Deadline.within(valid - start, on: time) { try await store.renew(ids, until: expiry) }
                     }
                     valid = start + settings.claimTTL

@@ -63,8 +63,8 @@ extension SagaCoordinator {
 
     /// Creates a saga, but lets the caller write it to the database.
     ///
-    /// - Parameter commit: calls `insertion` to get the INSERT statement, commits that statement, and returns nil.
-    ///   It may instead return a reason for not creating the saga.
+    /// - Parameter commit: must commit the statement that `insertion` returns, and then return nil. To leave the saga
+    ///   uncreated, it returns a reason instead.
     package func start<State, Reason>(
         _ saga: Saga<State>, id: String, state: State,
         committing commit: (_ insertion: @escaping @Sendable () -> SQLQuery) async throws -> Reason?
@@ -131,7 +131,7 @@ extension SagaCoordinator {
     }
 
     /// Prepares a new saga in memory, so that this coordinator can run it immediately. Returns nil if the saga must be
-    /// queued instead, for example because a resharding is moving its partition key to another partition.
+    /// queued instead, for example during a resharding.
     private func begin(_ record: SagaRecord, fixedState: (any Sendable)?, trace: TraceContext?) -> ClaimedSaga? {
         guard let definition = definitions.withLock({ $0[record.name] }) else { return nil }
         var machine = machine(for: record, of: definition)

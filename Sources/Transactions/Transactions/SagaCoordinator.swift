@@ -123,8 +123,8 @@ public final class SagaCoordinator: Service {
 
     /// Registers `saga`. Call it before `run`, on every coordinator of the database.
     ///
-    /// A coordinator skips a stored saga if it lacks the saga's definition or one of the steps, or cannot decode the
-    /// state. If no other coordinator has claimed the saga after 30 s, it is shown as `stuck` until one does.
+    /// A stored saga is skipped by any coordinator that lacks its definition or one of its steps, or cannot decode its
+    /// state. After 30 s without a coordinator that can run it, the saga is shown as `stuck`.
     public func register<State>(_ saga: Saga<State>) {
         monitor.requireRun()
         let definition = SagaDefinition(saga)

@@ -9,7 +9,8 @@ final class SagaDefinition: Sendable {
     typealias Body = @Sendable (SagaAttempt) async throws -> [UInt8]
 
     final class Operation: Sendable {
-        /// The name passed as `SagaContext.step`: the step's own name or, for a TCC confirm, the name of its try step.
+        /// The step name that the code sees. The confirm step of a try-confirm-cancel shares the name of its first
+        /// phase.
         let branch: String
         let timeout: Duration
         let classify: @Sendable (any Error) -> RetryDecision
@@ -120,9 +121,9 @@ final class SagaDefinition: Sendable {
     {
         { attempt in
             var state: State = try attempt.state()
-            // Saving the whole state could erase data written by a parallel step or another program version. If that
-            // risk exists, take a snapshot before the step runs, and save only the differences. Do not use the stored
-            // JSON as the snapshot: it may list a `Set` in another order, which would look like a change by the step.
+            // A parallel step or another program version may also write to the state. In that case, take a snapshot
+            // now, and later save only this step's changes. Encode the snapshot afresh, because the stored JSON may
+            // list a `Set` in another order, which would look like a change.
             let before = merges || !attempt.hasOwnState ? try SagaState.encode(state) : nil
             try await body(&state, attempt.context)
             let changed = try SagaState.encode(state)

@@ -14,16 +14,15 @@ extension SagaExecution {
     func readCrashes() async -> CrashLog.History {
         let (log, steps): (CrashLog, [SagaStepRecord]) = (coordinator.store.crashes, saga.record.steps)
         if steps.contains(where: \.isUnderWay) { return await log.history(of: saga.crashName) }
-        // A saga that keeps crashing the process is stopped (parked), with the reason in its step's error. This saga is
-        // running again despite such an error, so an operator has resumed it. Reset its crash count.
+        // If a step's error says that the saga was stopped for repeated crashes, an operator must have resumed it
+        // since. Give it a fresh start.
         if steps.contains(where: { $0.error.map(CrashLog.isParkingReason) == true }) {
             await log.forget(saga.crashName)
         }
         return CrashLog.History()
     }
 
-    /// Returns the `CrashScope` that attributes a process crash to this step. The scope covers the step's attempts and
-    /// its `atCommit` writes.
+    /// Returns a scope in which a crash of the process is blamed on this step, including on its `atCommit` writes.
     func crashScope(step: String, isCompensation: Bool) -> CrashScope? {
         coordinator.store.crashes.recorder { [saga] in
             (saga.crashName, "the \(isCompensation ? "compensation of" : "step") \(step)")

@@ -6,8 +6,8 @@ import Logging
 
 /// Runs one claimed saga: performs the actions of its state machine, and feeds the results back to it.
 ///
-/// Only one task uses it at a time. Most of the logic is in synchronous `@inline(never)` functions, which keeps the
-/// async stack frames small. Above a kilobyte of such frames, Swift would allocate extra memory for the task.
+/// Only one task uses an execution at a time. Most of the logic is in synchronous `@inline(never)` functions, which
+/// keeps the async stack frames small. Above a kilobyte of such frames, Swift would allocate extra memory for the task.
 final class SagaExecution {
     /// The result of a child task: an attempt has finished, or the timer for a parallel step's retry has fired.
     private enum Report: Sendable {
@@ -68,7 +68,7 @@ final class SagaExecution {
 
     private var logger: Logger { coordinator.logger(for: saga) }
 
-    /// Runs the saga until it ends, waits or loses its claim. Cancelling the task stops it as a crash would.
+    /// Runs the saga until it ends, waits or loses its claim. On cancellation, it stops without saving.
     ///
     /// - Returns: whether the saga ended.
     func run() async -> Bool {
@@ -178,8 +178,8 @@ final class SagaExecution {
         let now = checkTime()
         switch report {
         case .finished(let attempt, let outcome):
-            // The called service may report that this call has crashed it repeatedly. Do not retry such a call.
-            // Park the saga instead, which marks it as stuck until an operator resumes it.
+            // A restarted service can report that this call has crashed it repeatedly. Do not retry such a call. Mark
+            // the saga as stuck instead, until an operator resumes it.
             if case .failed(let reason, _) = outcome, CrashLog.isParkingReason(reason) {
                 return try step(.parked(reason: reason), at: now, in: &group)
             }
@@ -309,8 +309,8 @@ final class SagaExecution {
             coordinator.metrics.ended(record)
             let status = SagaStatus(record, fencingToken: saga.fencingToken)
             for observer in coordinator.observers.withLock({ $0 }) { observer.ended?(status) }
-            // If a step aborts the saga, this is the only log line about it. So a failed saga is logged at `notice`,
-            // because lower levels may be hidden.
+            // Log a failed saga at `notice`, which is visible by default. This may be the only log line about the
+            // failure.
             let level: Logger.Level = record.phase == .succeeded ? .debug : .notice
             guard coordinator.logger.logLevel <= level else { return }
             logger.log(

@@ -47,8 +47,7 @@ extension SagaMachine {
         /// The coordinator has claimed the saga. `postponed` gives the extra wait, by step index, of each step whose
         /// retry is due but rate-limited.
         case claimed(postponed: [Int: Duration] = [:])
-        /// Marks the saga as stuck because it keeps crashing a process. That is either the coordinator's own process,
-        /// or a service that a step calls. Such a service reports the crashes in its error response.
+        /// The saga keeps crashing this process or a service that it calls, and must be marked as stuck.
         case parked(reason: String)
         /// The time that an `Action.wake` asked for has come.
         case woke(postponed: [Int: Duration] = [:])
@@ -91,8 +90,7 @@ extension SagaMachine {
     /// Determines which saves can be skipped after a successful step. Only a saga whose state never changes skips any.
     enum Skipping: Sendable {
         case nothing
-        /// Skips the save when a step succeeds while the steps in parallel with it are still running. A save is needed
-        /// before a new step begins, but none begins until those steps have finished too.
+        /// Skips the save after a step while its parallel steps are still running. The last of them to finish saves.
         case branches
         /// Like `branches`, and also skips the saves between consecutive steps that can all be compensated.
         case steps

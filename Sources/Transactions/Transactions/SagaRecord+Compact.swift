@@ -48,7 +48,8 @@ private enum CompactSteps {
     static let usualStepBytes = 32
     static let malformed = SQLError(.typeMismatch, "the steps of a saga are in no known format")
 
-    // The stored flags are the index in `phases`, plus 8 times the index in `roles`, plus the three bits below.
+    // A step's flags are stored as one number: its index in `phases`, plus 8 times its index in `roles`, plus a bit
+    // each for `hasCompensation`, `isUncertain` and `isParallel`.
     private static let phases: [SagaStepPhase] = [
         .pending, .running, .succeeded, .failed, .compensating, .compensated, .skipped,
     ]

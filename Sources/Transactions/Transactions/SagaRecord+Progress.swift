@@ -34,7 +34,7 @@ extension SagaRecord {
         return record
     }
 
-    /// The earliest time at which a still unfinished compensation, cancel or confirm became overdue; nil if none has.
+    /// The earliest time at which any step that is still being undone or confirmed became overdue; nil if none has.
     var overdueAt: Int64? { steps.lazy.filter(\.mustEnd).compactMap(\.overdueAt).min() }
 
     /// Retries or resolves the step `name` for an operator. Throws `notFound` or `wrongPhase` if that is impossible.
@@ -94,14 +94,13 @@ extension SagaStepRecord {
     /// Whether the step is being compensated, cancelled or confirmed, and so is retried until it succeeds.
     var mustEnd: Bool { phase == .compensating || phase == .running && role == .confirm }
 
-    /// Whether the step is marked as "may have run". After a crash, recovery must know which steps may have begun. To
-    /// avoid a save before each step, a saga can store this mark on several steps in advance.
+    /// Whether the step was saved in advance as "may have run", so that it could begin without a save of its own.
     ///
-    /// A marked step is stored as `.failed`, with `isUncertain` set and no attempts. Older releases do not know the
-    /// mark, but still handle such a step correctly: they run it in order, and compensate it if the saga fails.
+    /// The mark is stored as a failure without any attempts. Older releases do not know the mark, but still handle such
+    /// a step correctly: they run it in order, and compensate it if the saga fails.
     var isMarked: Bool { phase == .failed && attempts == 0 && startedAt == nil }
 
-    /// Whether the step has checked for its signal and found none.
+    /// Whether this step waits for an external signal that has not arrived yet.
     var awaitsSignal: Bool { role == .signal && phase == .running && retryAt != nil && attempts == 0 }
 
     /// Whether the next attempt is charged to the retry budget. A first attempt is free, and so is a retry that an

@@ -44,7 +44,7 @@ public enum SagaStepRole: String, Hashable, Sendable, Codable {
     case timer
 }
 
-/// Records that an operator retried or resolved a step's compensation, or its cancel or confirm operation.
+/// Records that an operator has retried a step that kept failing, or has marked it as done (resolved).
 public struct SagaIntervention: Hashable, Sendable, Codable {
     public enum Kind: String, Hashable, Sendable, Codable {
         case retried
@@ -89,8 +89,8 @@ public struct SagaStepStatus: Hashable, Sendable, Codable {
     /// The time of the next attempt, while the step is waiting for one.
     public let retryAt: Date?
     public let role: SagaStepRole?
-    /// The time at which the compensation, cancel or confirm became overdue (`SagaCoordinator.Settings.overdueAfter`).
-    /// It is nil before that, and again once the operation has ended.
+    /// When undoing or confirming this step became overdue (see `SagaCoordinator.Settings.overdueAfter`). It is nil
+    /// before that, and again once the operation has ended.
     public let overdueSince: Date?
     /// The latest intervention of an operator.
     public let intervention: SagaIntervention?

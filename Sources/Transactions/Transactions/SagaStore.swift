@@ -23,7 +23,7 @@ final class ClaimedSaga: Sendable {
     let fencingToken: Int64
     let begun: Begun?
     let progress: SagaProgress
-    /// Keeps a resharding from moving the saga to another database while it runs. Nil if there is no `SagaGate`.
+    /// The permit that keeps a running saga from being moved to another database; nil if sagas are not partitioned.
     let pass: (any SagaPass)?
 
     init(record: SagaRecord, fencingToken: Int64, begun: Begun? = nil, pass: (any SagaPass)? = nil) {
@@ -229,8 +229,8 @@ final class SagaStore: Sendable {
 
     /// Extends the claims on `ids`, the sagas that are executing.
     ///
-    /// If the database's response to a claim is lost, this coordinator holds a saga that it never starts. Renewing only
-    /// `ids` lets such a claim expire, so that the saga can be claimed again.
+    /// Renewing all of this coordinator's claims would be wrong. It may hold one without knowing, if the database's
+    /// response was lost. Such a claim must expire, so that the saga can be claimed again.
     func renew(_ ids: [String], until expiry: Int64) async throws {
         try await database.transaction { [self] connection in
             try connection.execute(each: ids) {

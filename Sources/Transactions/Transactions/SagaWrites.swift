@@ -28,7 +28,7 @@ public struct SagaWrites<Input: Sendable>: Sendable {
 }
 
 extension SagaContext {
-    /// Runs `body` on the coordinator's database, in the commit that stores the success of this attempt.
+    /// Runs `body` on the coordinator's database, in the same transaction that records this attempt's success.
     ///
     /// Either the writes and the success are both stored, or neither is. Nothing is written if the attempt throws or
     /// times out, or if the coordinator has lost its claim. If `body` throws, the attempt fails with that error. The
@@ -37,8 +37,8 @@ extension SagaContext {
     ///
     /// Call it before the step returns, and only on a context that a coordinator has passed to a step.
     ///
-    /// - Parameter body: may run again like the body of any transaction, and sees no task-local values. Several bodies
-    ///   of one attempt run in the order of the calls.
+    /// - Parameter body: runs again if the transaction is retried. It sees no task-local values. Several bodies of one
+    ///   attempt run in the order of the calls.
     public func atCommit(_ body: @escaping @Sendable (any SQLConnection) throws -> Void) {
         atCommit(SagaWrite.single, SagaWrite.Single(run: body))
     }

@@ -34,7 +34,8 @@ extension CircuitBreaker {
     /// The settings of a breaker. The initializer clamps a value that is out of range, and decoding rejects it.
     public struct Configuration: Hashable, Sendable {
         public let window: Window
-        /// The breaker does not open before this many calls: 1 to 65,536, and at most the size of a `.calls` window.
+        /// The number of calls that the window must hold before the breaker can open: 1 to 65,536, and at most the size
+        /// of a `.calls` window.
         public let minimumCalls: Int
         /// The failure rate at which the breaker opens: 0.001 to 1.
         public let failureRateThreshold: Double
@@ -73,8 +74,8 @@ extension CircuitBreaker.Configuration: Codable {
         case slowCallRateThreshold, openMilliseconds, halfOpenProbes
     }
 
-    /// Decodes the settings, with defaults for missing members. The window is `windowCalls`, or `windowMilliseconds`
-    /// and `windowBuckets`. The other durations are `slowCallMilliseconds` and `openMilliseconds`.
+    /// Decodes the settings, with defaults for missing keys. Durations are in milliseconds, as in `openMilliseconds`.
+    /// For the window, give either `windowCalls`, or `windowMilliseconds` with `windowBuckets`.
     ///
     /// - Throws: a `DecodingError` that names the field, its value and the range.
     public init(from decoder: any Decoder) throws {

@@ -2,9 +2,9 @@ public import ApusPrimitives
 
 /// Stops calling a callee that fails or is slow, and probes it to detect its recovery.
 ///
-/// This is M. Nygard's pattern ("Release It!", 2007) with the windows and slow calls of resilience4j, as a pure value
-/// whose owner passes in the time. Call `acquire` before a call and `record` after it, or use
-/// `Locked<CircuitBreaker>.run`. Outcomes that arrive after a state change, or twice for a probe, are ignored.
+/// Call `acquire` before a call and `record` after it, or use `Locked<CircuitBreaker>.run`. The breaker ignores the
+/// outcome of a call that began before its last change of state, and a second outcome for the same probe. It is a pure
+/// value, whose owner passes in the time. The design follows M. Nygard ("Release It!", 2007) and resilience4j.
 public struct CircuitBreaker: Sendable {
     /// The state of a breaker.
     public enum State: Hashable, Sendable {

@@ -71,8 +71,8 @@ extension Deadline {
         return value
     }
 
-    /// Returns the earlier of this deadline and the enclosing one, `Deadline.current`. If the enclosing one wins, it
-    /// may already be set up to cancel this task. Then `isEnforced` is true, and the caller needs no timer of its own.
+    /// Returns the earlier of this deadline and `Deadline.current`. `isEnforced` is true if an existing timer will
+    /// already cancel this task at that time, so that the caller needs no timer of its own.
     ///
     /// - Throws: the deadline's error if it has passed.
     @usableFromInline

@@ -12,8 +12,8 @@ package final class DeadlineTask: Sendable {
         /// The task that runs the closures. It is still nil when the first closure begins, because the task starts
         /// running before `Task.startImmediately` returns it.
         var task: Task<Void, any Error>?
-        /// The number of closures that have ended. A closure's deadline alarm can fire just after the closure ends.
-        /// The alarm then sees that this number has changed, and does nothing. Otherwise it would cancel the next one.
+        /// The number of closures that have ended. A deadline alarm that fires late checks this count, so that it does
+        /// not cancel the next closure by mistake.
         var endedBodies = 0
         var hasExpired = false
         var isCallerCancelled = Task.isCancelled

@@ -41,7 +41,7 @@ public struct Hedge: Sendable {
         }
     }
 
-    /// Counts a new original call, and adds `configuration.budget` (a fraction of one extra call) to the budget.
+    /// Counts a new original call. Each one earns a fraction of an extra call for the hedging budget.
     ///
     /// - Returns: the delay after which to call `startExtraCall`; nil if the call is not to be hedged.
     public mutating func begin() -> Duration? {

@@ -45,8 +45,8 @@ struct BulkheadState<Waiter: Sendable>: Sendable {
         waiters[number] = nil
     }
 
-    /// Hands over all free permits and returns their number, or 0 if a call is waiting. The caller must put them in the
-    /// `PermitPool`, where calls can take them without a lock. From then on, `running` counts them as taken.
+    /// Takes all free permits so that the caller can put them in the lock-free `PermitPool`, and returns their number.
+    /// Takes none if a call is waiting. Permits in that pool are included in `running`.
     mutating func lend() -> Int {
         guard waiters.isEmpty, running < configuration.maxConcurrent else { return 0 }
         defer { running = configuration.maxConcurrent }

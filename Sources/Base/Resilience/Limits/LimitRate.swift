@@ -2,8 +2,8 @@ import ApusPrimitives
 
 /// A rate limit of `permits` permits per `period` nanoseconds.
 ///
-/// A nanosecond usually earns only a fraction of a permit. To avoid rounding errors, amounts are counted in smaller
-/// *units*: one permit is `period` units. A nanosecond then earns exactly `permits` units, up to `capacity`.
+/// To avoid rounding errors, amounts are fixed-point numbers, called units: a number of permits multiplied by `period`.
+/// In these units, every nanosecond earns a whole number, namely `permits`.
 struct LimitRate: Sendable {
     let permits: Int
     let burst: Int
@@ -11,8 +11,7 @@ struct LimitRate: Sendable {
     let period: Int64
     let maxWait: Int64
     let capacity: Int128
-    /// The most permits that waiting calls can reserve in advance, which is the number earned in `maxWait`. The value
-    /// is stored multiplied by `period`, so that fractions of a permit are exact.
+    /// How far waiting calls can overdraw the limit: the amount that is earned in `maxWait`, in units.
     private let longestDebt: Int128
 
     init(_ configuration: RateLimiter.Configuration) {

@@ -76,7 +76,7 @@ struct LimiterTable: Sendable {
         return slots.count - 1
     }
 
-    /// Resets a slot whose permits are all available, and returns its index for a new key; nil if none is found.
+    /// Finds the slot of an idle key, resets it for a new key, and returns its index; nil if none is found.
     @usableFromInline
     mutating func reuse(at now: MonotonicTime) -> Int? {
         var slot = oldest

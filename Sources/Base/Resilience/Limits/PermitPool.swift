@@ -2,8 +2,8 @@ import Synchronization
 
 /// A lock-free pool of a bulkhead's free permits.
 ///
-/// While the pool is empty, calls may be waiting for a permit in the bulkhead's queue. A permit that went into the pool
-/// would not wake them. So `giveBack` fails on an empty pool, and the bulkhead hands the permit over under its lock.
+/// The pool cannot wake waiting calls. So while it is empty, and calls may be waiting, a permit must be returned
+/// through the bulkhead's lock instead.
 struct PermitPool: ~Copyable, Sendable {
     private let free: Atomic<Int>
     /// The total number of permits, free or taken.
@@ -40,8 +40,8 @@ struct PermitPool: ~Copyable, Sendable {
         return false
     }
 
-    /// Returns whether there was a lull, a time with spare permits, since the last call. The bulkhead measures how
-    /// often permits are released under full load, so it discards a measurement that includes a lull.
+    /// Returns whether there have been spare permits since the last call, and resets that flag. The bulkhead uses this
+    /// to discard measurements that were not taken under full load.
     func takeLull() -> Bool {
         hadLull.load(ordering: .relaxed) && hadLull.exchange(false, ordering: .relaxed)
     }

@@ -56,9 +56,8 @@ extension QuotaShares {
     private func limit(share: Int) -> RateLimiter.Configuration? {
         guard share > 0 else { return nil }
         let burst = Int128(configuration.burst ?? configuration.permits) * Int128(share) / Int128(total)
-        // `share` counts thousandths of a permit (`unit` is 1,000), but a limiter needs whole permits. So stretch the
-        // period: 0.5 permits per second becomes 500 permits per 1,000 seconds. For a large share, that could exceed
-        // the limiter's maximum `permits`. In that case, keep the period and round down to whole permits.
+        // `share` is in thousandths of a permit, but a limiter needs whole permits. For a small share, stretch the
+        // period: 0.5 permits per second becomes 500 per 1,000 seconds. A large share is simply rounded down.
         let isLarge = share >= Self.unit * Self.unit
         return RateLimiter.Configuration(
             permits: isLarge ? share / Self.unit : share,

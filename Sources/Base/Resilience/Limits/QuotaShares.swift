@@ -74,7 +74,7 @@ public struct QuotaShares: Sendable {
     var demand: QuotaDemand
     /// The local rate limiter that enforces this instance's share; nil while the share is zero.
     var limiter: RateLimiter?
-    /// When `standing(at:)` next changes. `acquire` then recomputes the share, so that it never uses an expired one.
+    /// The time at which the current share expires and must be recomputed.
     var nextChange: MonotonicTime?
 
     /// - Parameter lifetime: how long a granted share stays valid after the last contact with the shared store.

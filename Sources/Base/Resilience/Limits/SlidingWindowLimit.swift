@@ -27,7 +27,7 @@ struct SlidingWindowLimit: Sendable {
 
     var entryCount: Int { entries.count }
 
-    /// Returns the nanoseconds until `count` permits are free, and reserves the permits if that is at most `limit`.
+    /// Returns the wait in nanoseconds until `count` permits are free. Reserves them if the wait is at most `limit`.
     mutating func reserve(_ count: Int, _ rate: LimitRate, at now: MonotonicTime, limit: Int64) -> Int64 {
         // Do not overtake the calls that are already waiting.
         let earliest = max(now, entries.last?.last ?? now)

@@ -134,8 +134,7 @@ struct HostHealth: Sendable {
         permit.period == period && probe != nil && permit.probe == probe?.id
     }
 
-    /// Returns whether a new probe may start. That is the case if no probe is running, or if `probe` has run for
-    /// `maxEjection`. The caller of such an old probe is presumed never to report its outcome.
+    /// Returns whether no trial call is outstanding. One that has run for `maxEjection` is presumed lost.
     private func isLost(_ probe: Probe?, at now: MonotonicTime, _ settings: OutlierConfiguration) -> Bool {
         probe.map { now - $0.started >= settings.maxEjection } ?? true
     }

@@ -67,8 +67,8 @@ struct PolicyCall: Sendable {
         begun = now
         if isHedged {
             attempts += 1
-            // A hedged attempt sends several concurrent requests, and each has its own `attemptTimeout`. So the attempt
-            // as a whole is limited only by the overall deadline, `expires`.
+            // With hedging, `attemptTimeout` is applied later to each concurrent request. Only the deadline applies
+            // here.
             cutOff = CutOff(moment: expires, isOurs: false)
         } else {
             cutOff = CutOff(after: attemptTimeout, within: expires, isEnforced: isEnforced, from: now)
@@ -90,7 +90,7 @@ struct PolicyCall: Sendable {
         CutOff(after: attemptTimeout, within: expires, isEnforced: false, from: now)
     }
 
-    /// The time at which an attempt is cancelled, and whether the policy or the caller's deadline cancels it.
+    /// The time at which an attempt is cancelled, and who is responsible for cancelling it.
     struct CutOff: Sendable {
         let moment: MonotonicTime?
         /// Whether the policy must cancel the attempt at `moment`, because the caller's deadline will not do so.

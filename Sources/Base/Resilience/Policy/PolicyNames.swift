@@ -1,6 +1,6 @@
 import ApusPrimitives
 
-/// The values of `ResilienceError.policy` for the stages of a policy, such as "payment breaker", built in advance.
+/// The precomputed names of a policy's stages, such as "payment breaker", for use in errors.
 struct PolicyNames: Sendable {
     let policy: String
     let deadline: String

@@ -1,6 +1,6 @@
 import ApusPrimitives
 
-/// The state that a policy's calls share. `ResiliencePolicy` passes in the time, and acts on results outside the lock.
+/// The state that all calls of one `ResiliencePolicy` share. The policy protects it with a lock.
 struct PolicyState: Sendable {
     let names: PolicyNames
     var settings: PolicySettings

@@ -8,8 +8,7 @@ extension ResiliencePolicy {
         _ call: inout PolicyCall, _ safety: RetrySafety, _ outcome: @Sendable (any Error) -> CircuitBreaker.Outcome,
         _ body: @Sendable (Attempt) async throws -> Value
     ) async throws -> Value {
-        // `call` is `inout` only to save memory. Passing it by value would add a copy to the caller's async frame,
-        // which every call allocates, hedged or not. The copy below is made only for hedged calls.
+        // Copy `call` here instead of taking it by value, so that calls without hedging need no memory for the copy.
         let call = call
         do {
             guard let hedge = call.hedge, safety != .never else { return try await single(call, 1, outcome, body) }

@@ -5,8 +5,8 @@ extension ResiliencePolicy {
     @usableFromInline
     func newCall() -> PolicyCall { PolicyCall(at: time.now()) }
 
-    /// Admits a call and starts its first attempt. Returns nil if the call must first wait for the rate limit or the
-    /// bulkhead, which `run` then does by calling `enter`.
+    /// Admits a call and starts its first attempt. Returns nil if the call must wait for the rate limit or the
+    /// bulkhead; the caller then continues with `enter`.
     @usableFromInline
     func arrive(_ call: inout PolicyCall) throws -> PolicyCall.Start? {
         let now = call.started

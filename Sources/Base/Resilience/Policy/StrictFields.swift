@@ -77,7 +77,8 @@ struct StrictFields<Key: CodingKey & CaseIterable> {
         return try container.decode(Value.self, forKey: key)
     }
 
-    /// Decodes an optional feature's settings. Returns nil for `false`, `standard` for `true`, and `absent` if missing.
+    /// Decodes an optional feature, which is written as a settings object or a Boolean. `false` gives nil, `true` gives
+    /// the value `standard`, and a missing key gives the value `absent`.
     func part<Value: Decodable>(_ key: Key, standard: Value, absent: Value?) throws -> Value? {
         guard has(key) else { return absent }
         if let isOn = try? container.decode(Bool.self, forKey: key) { return isOn ? standard : nil }

@@ -20,7 +20,7 @@ public enum RetrySafety: String, Hashable, Sendable, CaseIterable, Codable {
     /// Returns the decision of `RetryDecision.standard` if a retry is safe, and otherwise `.stop`.
     ///
     /// - Parameter notBegun: whether the callee definitely did not start the call: it was unreachable, or reported that
-    ///   it had not started. It is implied if `error` is a `ResilienceError` whose `isBeforeSending` is true.
+    ///   it had not started. This need not be passed for a `ResilienceError` whose `isBeforeSending` is true.
     public func decision(on error: any Error, notBegun: Bool = false) -> RetryDecision {
         guard self == .never, !notBegun else { return .standard(error) }
         return (error as? ResilienceError)?.isBeforeSending == true ? .standard(error) : .stop

@@ -21,8 +21,8 @@ extension ConcurrencyLimit {
         } else if isBusy, let median, window.dropShare == 0, median < targetLatency * 2, estimate * 2 > highest,
             median < targetLatency || (baseline ?? median) * configuration.tolerance < targetLatency
         {
-            // Steer the latency towards `targetLatency`. Latency is proportional to concurrency (Little's law). So if
-            // the latency is half of `targetLatency`, for example, the limit can double. Cap that factor at 3.
+            // Scale the limit so that the latency approaches `targetLatency`, but at most triple it. This works because
+            // latency is proportional to concurrency under load (Little's law).
             let target: Double = estimate * min(targetLatency.seconds / max(median.seconds, 1e-9), 3)
             set(estimate + configuration.smoothing * (target + estimate.squareRoot() - estimate))
         } else if isBusy {
@@ -60,8 +60,8 @@ extension ConcurrencyLimit {
     }
 
     private func isProbeDue(at now: MonotonicTime) -> Bool {
-        // The limit has fallen to half of its peak since `baseline` was measured. If the callee has simply become
-        // slower, the outdated `baseline` makes that look like queueing, so measure `baseline` again.
+        // If the limit has halved since `baseline` was measured, the callee may simply have become slower. That is
+        // indistinguishable from queueing until `baseline` is measured again.
         if estimate * 2 <= highest { return true }
         // With the limit near its minimum, few requests can queue, so `latency` should be close to `baseline`. If it is
         // much higher, `baseline` may be too low. Measure it again, which costs little at such a low limit.
@@ -82,8 +82,7 @@ extension ConcurrencyLimit {
             self.probe = nil
             return settle(baseline, at: now)
         }
-        // During start-up (`isRising`), the limiter keeps doubling its limit until requests queue. A probe halves the
-        // limit temporarily to measure latency. If the latency fell, requests were already queueing, so end start-up.
+        // If the lower limit reduced the latency, requests were queueing. So stop the initial doubling of the limit.
         if targetLatency > .zero, median.seconds < last.seconds * Self.improvement { isRising = false }
         // Requests may still be queueing in two cases. If the latency fell, halving the limit may have removed only
         // part of the queue. If the latency rose despite the lower limit, the queue was still growing.

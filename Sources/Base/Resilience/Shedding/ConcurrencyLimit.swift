@@ -50,8 +50,8 @@ public struct ConcurrencyLimit: Sendable {
         }
     }
 
-    /// A measurement of the latency without queueing. To drain the queue, a probe temporarily replaces the normal limit
-    /// with its own `limit`, which is half as high. It halves that again while requests still seem to be queueing.
+    /// A measurement of the latency without queueing. A probe drains the queue by temporarily halving the limit,
+    /// several times if necessary.
     struct Probe: Sendable {
         let number: UInt64
         var limit: Int
@@ -76,7 +76,7 @@ public struct ConcurrencyLimit: Sendable {
 
     var estimate: Double
     var window: Window
-    /// The running measurement of `baseline`, if any. It uses only the requests that were admitted after it began.
+    /// The measurement of the baseline latency that is in progress, if any.
     var probe: Probe?
     var probes: UInt64 = 0
     /// Whether the limit is still doubling, which it does until queueing first appears.

@@ -23,7 +23,7 @@ public struct SignedTokens: Hashable, Sendable {
     public var privateKeyFile: String?
     /// The path of a PEM file with the public key or a certificate. It is optional if `privateKeyFile` is set.
     public var publicKeyFile: String?
-    /// Lifetime of a token, whether it is used or not.
+    /// The lifetime of a token. Using a token does not extend it.
     public var ttl = Duration.seconds(300)
 
     public init(_ method: Method, privateKeyFile: String? = nil, publicKeyFile: String? = nil) {

@@ -57,9 +57,8 @@ struct ClusterPlan: Hashable, Sendable {
             do {
                 plan = try await joining(settings, addresses, timeout, logger)
             } catch let error as ControlPlaneError {
-                // To migrate from etcd, an operator moves etcd's data aside and restores them into this directory. If
-                // the restore was skipped, the member finds no data here and tries to join as a new member. In that
-                // case, report the missing restore, because it is the real cause of the failure.
+                // The join may have failed because a migration from etcd was left unfinished. If so, report that
+                // instead.
                 try folder.checkIsCarriedOver(for: settings)
                 throw error
             }

@@ -27,8 +27,8 @@ public struct ControlPlaneSettings: Sendable {
     public var name = "default"
     /// The data directory, which is created if it is missing. Only one process can use it at a time.
     public var dataFolder: String
-    /// The `--wal-dir` of the etcd server that this server replaces. A new member fails to start if that directory
-    /// still contains etcd's `.wal` files, because they suggest that etcd's data have not been migrated.
+    /// When migrating from etcd, its `--wal-dir`. A new member refuses to start while that directory still has `.wal`
+    /// files, because etcd's data have then probably not been migrated.
     public var formerLogFolder: String?
     /// A string that is hashed into the member and cluster IDs, to distinguish clusters with the same peer URLs.
     public var clusterToken = "etcd-cluster"

@@ -8,8 +8,8 @@ package struct DataFolder {
     let path: String
     /// The subdirectory of the member's log, named as in etcd.
     static let logName = "member"
-    /// The name of a placeholder file in the log directory. etcd needs a directory of this name, so an etcd that is
-    /// started here by mistake fails instead of creating an empty store.
+    /// The name of a guard file in the log directory. etcd wants to create a directory at that path. So if etcd is
+    /// started here by mistake, it fails instead of creating an empty store.
     private static let guardName = "snap"
     private static let guardText = """
         This folder has the data of `apus server`, which etcd cannot read. This file prevents etcd from creating an empty store here.

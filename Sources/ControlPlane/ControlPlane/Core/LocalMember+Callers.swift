@@ -33,8 +33,8 @@ extension LocalMember {
         return try caller(token: token, head)
     }
 
-    /// Returns the user that a call's token or client certificate identifies, or nil. Unlike `knownCaller`, it does not
-    /// wait for this member to apply a recent login.
+    /// Returns the user that a call's token or client certificate identifies, or nil. A token that another member
+    /// issued a moment ago may not be known here yet; `knownCaller` waits for it.
     ///
     /// - Throws: `.invalidAuthToken`.
     func caller(_ head: GRPCRequestHead) throws(EtcdError) -> Caller? {

@@ -37,7 +37,6 @@ enum MemberFile {
             try DataFolder(path: folder).prepareLogDirectory()
             try DiskFolder(path: folder).replace(name, with: writer.bytes)
         } catch {
-            // Point the user to `--data-dir`. Usually its parent directory belongs to another user.
             throw ControlPlaneError(
                 .badData, "--data-dir: cannot create or write the data directory \(folder)", cause: error)
         }

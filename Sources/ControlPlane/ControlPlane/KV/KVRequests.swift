@@ -6,8 +6,8 @@ import NIOCore
 import SwiftProtobuf
 
 extension BinaryDecodingOptions {
-    /// Decoding options that raise swift-protobuf's nesting limit of 100 to fit the deepest transaction that the store
-    /// accepts. Each nested transaction counts as one operation, and adds two levels of protobuf messages.
+    /// Decoding options for deeply nested transactions. The store's limit on operations also limits the nesting, and
+    /// each level takes two protobuf messages. That exceeds swift-protobuf's default depth limit of 100.
     static let transaction: BinaryDecodingOptions = {
         var options = BinaryDecodingOptions()
         options.messageDepthLimit = 2 * KVStore.maximumOperationsPerTransaction + 4

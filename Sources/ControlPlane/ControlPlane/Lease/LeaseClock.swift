@@ -18,7 +18,7 @@ struct LeaseClock: Sendable {
 
     private struct Entry: Sendable {
         var ends: MonotonicTime
-        /// The time of this lease's entry in the heap `queue`. A renewal moves `ends` later but leaves this unchanged.
+        /// The expiry under which this lease is sorted in `queue`. To keep renewals cheap, they update only `ends`.
         var queued: MonotonicTime
     }
 

@@ -12,9 +12,8 @@ import NIOCore
 /// therefore does not know how much time a lease has left. It first applies all entries of earlier terms. Then it
 /// restarts every lease with its full TTL, so that none expires early.
 ///
-/// A former leader's `expire` command could arrive late and revoke a restarted lease. So each such command carries its
-/// leader's term, and is ignored if it enters the log in another term.
-// Safe: everything happens on the node's event loop.
+/// Each `expire` command carries the term in which it was proposed, and is ignored in any other term. Otherwise a
+/// former leader's delayed command could revoke a lease that has since been restarted.
 final class LeaseManager: @unchecked Sendable {
     static let revokesPerSecond = 1_000
     static let tick = Duration.milliseconds(250)

@@ -96,7 +96,7 @@ public enum SnapshotArchive {
         return bump > 0 ? machine.store.revision.rawValue : nil
     }
 
-    /// Restores a snapshot with the default revision bump; see `restore(_:into:checkingHash:revisionBump:)`.
+    /// Restores a snapshot as `restore(_:into:checkingHash:revisionBump:)` does with a `revisionBump` of nil.
     public static func restore(
         _ path: String, into settings: ControlPlaneSettings, checkingHash: Bool = true
     ) async throws {

@@ -12,7 +12,7 @@ final class StreamOutbox<Element: Sendable>: Sendable {
         /// The size of the elements that the last `take` returned, which the sending task may not have sent yet.
         var takenBytes = 0
         var end: Result<Void, any Error>?
-        /// Whether the sending task still has elements to send. If so, `add` must not overtake them by using `offer`.
+        /// Whether earlier elements are still unsent. New ones must then be queued too, to keep their order.
         var isHeldBack = false
         /// Whether `room` reported a full queue, so that `whenRoom` must be called once there is room again.
         var owesRoom = false
@@ -58,8 +58,8 @@ final class StreamOutbox<Element: Sendable>: Sendable {
     private let offer: (@Sendable ([Element]) -> Bool)?
 
     /// - Parameters:
-    ///   - offer: Tries to send all the given elements immediately, and returns false if it sent none of them. If it is
-    ///     set, only one thread may call `add`.
+    ///   - offer: Sends all the given elements immediately and returns true, or sends none and returns false. With an
+    ///     `offer`, only one thread may call `add`.
     ///   - whenRoom: Called on any thread when there is room again after `room` reported none.
     init(
         limitBytes: Int, offer: (@Sendable ([Element]) -> Bool)? = nil, whenRoom: @escaping @Sendable () -> Void

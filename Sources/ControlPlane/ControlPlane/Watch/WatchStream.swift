@@ -60,8 +60,7 @@ final class WatchStream: @unchecked Sendable {
     private var readyBytes = 0
     /// The number of bytes that `sink` can certainly still accept. It is cached to avoid a lock for every response.
     private var knownRoom = 0
-    /// The bytes of large responses that this client has not read yet. All streams share one memory budget for such
-    /// responses, and this is the part to give back once the client has read them.
+    /// The size of this stream's large unread responses, which count against a memory budget that all streams share.
     var heldBytes = 0
     var watches: [Int64: Watch] = [:]
     var nextID: Int64 = 0
@@ -82,7 +81,7 @@ final class WatchStream: @unchecked Sendable {
         return nextID
     }
 
-    /// Whether the stream buffers less than `share` bytes. If not, `WatchHub.hasRoom` is called when room frees up.
+    /// Whether the stream buffers less than `share` bytes. If not, the hub is notified later when there is room.
     func hasRoom(_ share: Int) -> Bool {
         if knownRoom > 0 { return true }
         deliver()

@@ -136,8 +136,7 @@ extension Driver {
 
     /// Ends the requests that were sent to `peer`, which has been removed from the cluster and will not respond.
     ///
-    /// A request may itself have asked to remove members, such as `peer`. If it asked for nothing else and those
-    /// members are now removed, it succeeds even without a response. All other requests fail.
+    /// A request that only asked for removals succeeds if those members are now gone. All other requests fail.
     func targetWasRemoved(_ peer: NodeID) {
         for waiter in sentRequests.values.sorted(by: { $0.number < $1.number }) {
             guard waiter.target == peer, waiter.kind == .change, let changes = try? MemberChange.decode(waiter.request),

@@ -24,8 +24,7 @@ extension Driver {
         }
     }
 
-    /// Proposes queued commands until `raft` cannot accept more or `outstanding.count` reaches `window`. That count
-    /// includes the oldest unfinished proposal and every proposal sent after it, finished or not.
+    /// Proposes queued commands until Raft accepts no more, or until the `window` of outstanding proposals is full.
     func sendProposals() {
         guard raft.standing.leader != nil else { return }
         if isRepeatDue { repeatToNewLeader() }

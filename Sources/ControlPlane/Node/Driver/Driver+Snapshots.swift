@@ -136,9 +136,8 @@ extension Driver {
     private func failProposalsInSnapshot() {
         guard case .open(let id) = session else { return }
         guard sessions.contains(id) else {
-            // `sessions` records which proposals of each node were applied. The table has a limited size, and this
-            // node's record has been evicted. So any outstanding proposal may already have been applied. Fail them all,
-            // because a retry could apply one twice.
+            // The snapshot no longer has this node's session, so it is unknown which of its proposals were applied.
+            // Fail them all, because a retry could apply one twice.
             let error = NodeError(
                 .timeout, "this node fell too far behind to learn the command's outcome", mayHaveHappened: true)
             for waiter in outstanding.removeAll() { finish(waiter) { $0.fail(error) } }

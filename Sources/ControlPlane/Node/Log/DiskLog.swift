@@ -117,8 +117,8 @@ public final class DiskLog: Sendable {
     public var failure: RaftLogError? { shared.failure }
 
     /// Whether the disk has space for another segment file and for `RaftLogOptions.snapshotReserveBytes`. If not,
-    /// writes succeed until the current segment is full, and then wait. While this is false, the node should stop
-    /// adding entries, so that the rest of the current segment is left for votes and terms.
+    /// writes succeed until the current segment is full, and then wait. Stop adding entries while this is false, so
+    /// that the remaining space is left for recording elections.
     public var hasRoom: Bool { shared.hasRoom }
 
     /// Sets or replaces the observer of `hasRoom`. It runs on the log's thread at each change, and must return quickly.

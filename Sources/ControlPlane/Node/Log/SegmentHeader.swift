@@ -15,7 +15,7 @@ struct SegmentHeader: Equatable {
     var number: UInt64
     var salt: UInt64
     var firstSequence: UInt64
-    /// The log's hard state and last entry just before the segment's first record.
+    /// The node's term, vote and commit index, and the position of its last entry, at the start of this segment.
     var position: LogPosition
 
     func encoded() -> [UInt8] {

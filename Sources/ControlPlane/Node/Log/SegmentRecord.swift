@@ -64,8 +64,8 @@ enum SegmentRecord {
 
     /// Returns whether a record with a wrong checksum was cut short by a crash, rather than corrupted.
     ///
-    /// Records are written over zeros, so any part that did not reach the disk is still zero. A complete record ends in
-    /// 0xFF padding, and has exactly `header.zeroSectors` all-zero sectors.
+    /// Records are written over zeros, so an interrupted write leaves zeros behind: either in the record's last byte,
+    /// or as more all-zero sectors than its header lists.
     static func isTorn(_ record: UnsafeRawBufferPointer, _ header: Header, at offset: Int) -> Bool {
         record[record.count - 1] == 0 || DiskSectors.zeros(in: record, at: offset) > header.zeroSectors
     }

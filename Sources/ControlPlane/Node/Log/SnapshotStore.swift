@@ -118,7 +118,7 @@ final class SnapshotStore: Sendable {
 
     func remove(keeping used: [SnapshotMetadata]) throws(DiskError) {
         let kept = (used + [newest].compactMap { $0 }).map(Self.name)
-        // `dropLast` spares the latest snapshot on disk. `install` may have just renamed it, and not yet set `newest`.
+        // Always keep the latest file (`dropLast`): it may have just been installed, before `newest` was updated.
         try folder.installation.remove(try names().dropLast().filter { !kept.contains($0) })
     }
 

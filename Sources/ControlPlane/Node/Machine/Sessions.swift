@@ -45,8 +45,8 @@ struct Sessions: Hashable, Sendable {
 
     func contains(_ id: UInt64) -> Bool { table[id] != nil }
 
-    /// Returns true if the proposal `sequence` of the session `id` was applied. Also returns true if its proposer is
-    /// known to have given up on it, because such a proposal is skipped from then on.
+    /// Returns whether the proposal number `sequence` of the session `id` is settled: it was applied, or it was
+    /// abandoned and will never be applied.
     func has(_ id: UInt64, applied sequence: UInt64) -> Bool {
         guard let session = table[id] else { return false }
         return sequence <= session.through || session.beyond.contains(sequence)

@@ -60,8 +60,8 @@ struct RaftLog: Sendable {
 
     /// Returns the last index at which this log could match another node's log.
     ///
-    /// The other log has an entry of `term` at `index`. Terms never decrease along a log, so none of its earlier
-    /// entries has a greater term. This method therefore searches back from `index`, past our entries of greater terms.
+    /// All that is known of the other log is that its entry at `index` has the term `term`. Terms never decrease along
+    /// a log, so our entries with a greater term cannot match, and are skipped.
     func lastPossibleMatch(upTo index: LogIndex, notAfter term: Term) -> LogIndex {
         let index = min(index, lastIndex)
         guard index > compactedIndex else { return index }

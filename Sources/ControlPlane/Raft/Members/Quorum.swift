@@ -1,5 +1,5 @@
 /// Computes Raft majorities. In a joint configuration, a decision needs a majority of both the new and the outgoing
-/// voters. At other times there are no outgoing voters, so an empty set of voters always counts as agreeing.
+/// voters. An empty set of voters is defined to agree, so the same code works when there are no outgoing voters.
 enum Quorum {
     enum Verdict: Hashable {
         case won

@@ -28,8 +28,7 @@ struct ReadQueue: Sendable {
     private(set) var waiting: [Origin] = []
     private var rounds: Deque<Round> = []
     private(set) var round: UInt64 = 0
-    /// The tick at which each unconfirmed heartbeat round was sent. When a majority acknowledges a round, its tick
-    /// becomes `confirmedTick`. Rounds that are sent in the same tick share one entry.
+    /// The tick at which each unconfirmed round of heartbeats was sent, with at most one entry per tick.
     private var starts: Deque<(round: UInt64, tick: UInt64)> = []
     /// The start of the read lease: the send tick of the latest heartbeat round that a majority has acknowledged.
     private(set) var confirmedTick: UInt64?

@@ -6,7 +6,7 @@ extension Raft {
     /// Starts an election without waiting for the election timeout.
     ///
     /// It does nothing on a leader, a non-voter, or a node whose disk is full or stalled. With `checkQuorum`, it also
-    /// does nothing while the leader is alive: a follower must not vote during that time, not even for itself.
+    /// does nothing on a follower that has recently heard from the leader.
     public mutating func campaign() {
         guard role != .leader, isPromotable, !withholdsVote else { return }
         if options.preVote { startPreVote() } else { startElection(isTransfer: false) }
@@ -54,8 +54,7 @@ extension Raft {
             transferTarget = nil
             chunkRequests = []
             needsSnapshot = false
-            // A follower denies votes for `electionTicks` after it last heard from a leader. This node was the leader
-            // and is stepping down, so let it vote immediately.
+            // Followers normally withhold votes while they have a live leader. There is none now, so allow voting.
             ticksSinceLeader = options.electionTicks
         }
         role = .follower

@@ -37,8 +37,8 @@ extension Raft {
 
     var areReadsWaitingForRound: Bool { hasCommittedInTerm && !reads.waiting.isEmpty }
 
-    /// Completes the reads whose round of heartbeats a majority has acknowledged, which proves that this node was still
-    /// the leader. Each read must see the log through `round.index`, the commit index when that round was sent.
+    /// Completes the reads that are now confirmed: a majority has acknowledged a heartbeat that was sent after them.
+    /// Each read must see the log up to the commit index at the time of that heartbeat.
     mutating func releaseConfirmedReads() {
         let own = reads.round
         let round = Quorum.agreed(peers) { $0.id == id ? own : $0.ackedRound }

@@ -51,8 +51,8 @@ final class ClientStream: @unchecked Sendable, MessagePort {
 
     var handle: ClientHandle { connection.handle }
 
-    /// Whether this is a streaming call whose response headers have arrived. A stream may stay open for a long time
-    /// even on a fast server. So the load balancer records a success when the headers arrive, not when the call ends.
+    /// Whether the server has sent the response headers of a streaming call. Streams can stay open for long, so this is
+    /// the moment at which the load balancer counts the call as answered.
     private var hasRespondingServer: Bool { began != nil && headers != nil }
 
     func receivedHeaders(_ headers: HTTP2Headers) {

@@ -72,7 +72,7 @@ public final class GRPCClient: Service {
     ///     try await withTaskExecutorPreference(client.taskExecutor) { try await client.unary(…) }
     ///
     /// Use it for tasks that make many calls and compute little, because computing blocks the connection. With round
-    /// robin, only some of the connections are on this loop.
+    /// robin, the calls that go to connections on other loops still need the hop.
     public var taskExecutor: any TaskExecutor { core.executor }
 
     /// Keeps the server list up to date from the resolver until graceful shutdown or cancellation. A graceful shutdown

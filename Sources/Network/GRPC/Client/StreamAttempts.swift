@@ -131,7 +131,7 @@ final class StreamAttempts: Sendable {
         if isNew, policy.maxAttempts > 1 { client.core.attemptEnded(isFailure: false) }
     }
 
-    /// Handles the failure of attempt `number`. Returns once a later attempt has started, or throws if there is none.
+    /// Handles the failure of attempt `number`. Returns once a retry has started, or throws if no retry is allowed.
     private func restart(_ number: Int, _ error: GRPCError) async throws {
         switch state.withLock({ step($0.number != number, &$0, error) }) {
         case .again: return

@@ -18,8 +18,8 @@ public struct GRPCTracing: GRPCServerMiddleware, GRPCClientInterceptor {
         (self.records, self.isWanted) = (records, isWanted)
     }
 
-    /// Returns a tracer that is active only while `TelemetryRecorder` is on. It skips the methods whose paths end in
-    /// one of the suffixes in `waiting`, which is meant for long-lived calls such as watches.
+    /// Returns a tracer that is active only while `TelemetryRecorder` is on. `waiting` lists the path suffixes of
+    /// long-lived methods, such as watches, which are not traced.
     package static func whileRecording(except waiting: [String]) -> GRPCTracing {
         GRPCTracing(records: true) { TelemetryRecorder.isOn && !waiting.contains(where: $0.hasSuffix) }
     }

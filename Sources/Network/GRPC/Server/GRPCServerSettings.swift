@@ -35,8 +35,9 @@ public struct GRPCServerSettings: Sendable {
     /// The maximum bytes of incomplete unary requests that one connection may buffer. The same limit applies separately
     /// to its unread responses. Beyond the limit, calls fail with RESOURCE_EXHAUSTED.
     public var maxHeldBytes = 128 * 1024 * 1024
-    /// The budget for buffered requests and responses over all connections. While it is used up, calls that need
-    /// buffering fail with RESOURCE_EXHAUSTED. A response below 1 MiB is still sent if its connection's queue is empty.
+    /// The memory budget for the buffered requests and responses of all connections. Once it is exhausted, calls that
+    /// need buffering fail with RESOURCE_EXHAUSTED. A response below 1 MiB is still sent if no other is waiting on its
+    /// connection.
     public var memory = GRPCMemoryBudget(limitBytes: 2 << 30)
     /// The compression of responses, for clients that accept it.
     public var compression = MessageEncoding.identity

@@ -18,8 +18,8 @@ struct PeerCredentials: Sendable {
         let user: UInt32
     #endif
 
-    /// Returns the peer's credentials, or nil if `channel` is not a Unix socket. Call it on the channel's event loop.
-    /// On any other thread, the socket option would be read asynchronously, too late for the result.
+    /// Returns the peer's credentials, or nil if `channel` is not a Unix socket. Call it on the channel's event loop,
+    /// because only there is the socket option read synchronously.
     static func of(_ channel: any Channel) -> PeerCredentials? {
         guard case .unixDomainSocket? = channel.localAddress, let socket = channel as? any SocketOptionProvider
         else { return nil }

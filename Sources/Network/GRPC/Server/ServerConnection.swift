@@ -138,8 +138,8 @@ final class ServerConnection: HTTP2Driver, @unchecked Sendable {
         reportedBytes = bytes
     }
 
-    /// Returns the bytes that a finished response adds to the server's memory budget until the event loop picks it up.
-    /// The budget is only tracked in steps of 1 MiB, so a smaller response counts as 0.
+    /// Returns how many bytes a finished response counts against the memory budget while it waits for the event loop. A
+    /// response below 1 MiB counts as 0.
     static func counted(_ result: Result<ByteBuffer, any Error>) -> Int {
         guard case .success(let bytes) = result, bytes.readableBytes >= GRPCMemoryBudget.step else { return 0 }
         return bytes.readableBytes

@@ -15,7 +15,7 @@ final class ServerCore: Sendable {
     private let state = Locked(State())
 
     private enum Connection {
-        /// A connection whose protocol is not known yet, or is not HTTP/2. One that chooses HTTP/2 becomes `calls`.
+        /// A connection whose protocol is not known yet, or is not HTTP/2.
         case other(any Channel)
         /// An HTTP/2 connection, which is tracked until its handlers have returned.
         case calls(ServerHandle)

@@ -37,8 +37,8 @@ final class MessagePipe: Sendable {
         var incomingEnd: Result<Void, GRPCError>?
         var reader: (id: UInt64, continuation: CheckedContinuation<ByteBuffer?, any Error>)?
         var credit = 0
-        /// The HTTP/2 flow-control credit, in bytes, that we owe the sender for a partly received message. To slow the
-        /// sender down, we withhold this credit until the reader has taken all complete messages from `incoming`.
+        /// The received bytes of an incomplete message that have not yet been credited to the sender's HTTP/2 window.
+        /// Holding them back slows the sender down until the reader has taken all complete messages.
         var heldOfPartial = 0
 
         var outgoing: [Outgoing] = []

@@ -120,7 +120,7 @@ final class Admission: Sendable {
         let start: MonotonicTime = time.now()
         let deadline: MonotonicTime = terms.deadline?.expires ?? start + Queue.maxRetryAfter
         let halfway: MonotonicTime = start + (deadline - start) / 2
-        // If the client retries before its last `Retry-After` has passed, it first waits here, outside the queue.
+        // If the client has retried sooner than `Retry-After` allowed, delay the request before queueing it.
         if let retry = connection?.retry, retry.client == client, retry.time > start {
             try await time.sleep(until: min(retry.time, halfway))
         }
@@ -139,7 +139,7 @@ final class Admission: Sendable {
         try await reject(client, on: connection, delayingUntil: halfway, on: time)
     }
 
-    /// Rejects a request with 503. Inlining this would enlarge the async frame that every queued request holds.
+    /// Rejects a request with 503. It is not inlined, so that queued requests need no memory for its local variables.
     @inline(never)
     private func reject(
         _ client: Int, on connection: ConnectionControl?, delayingUntil halfway: MonotonicTime, on time: TimeSource

@@ -94,13 +94,11 @@ struct AdmissionQueue<Request: AnyObject> {
     mutating func release(
         _ permit: ConcurrencyLimit.Permit, _ outcome: ConcurrencyLimit.Outcome, isAbandoned: Bool, at now: MonotonicTime
     ) -> Int? {
-        // At times `limit` lowers itself to measure the latency without queuing ("probing"). Fewer requests finish
-        // then, which would understate the throughput. So restart the measurement.
+        // While the limit is lowered for a latency probe, the throughput is untypically low, so do not measure it.
         if limit.isProbing, window != nil { window = Window(start: now) }
         window?.ended += 1
         if isAbandoned { window?.abandoned += 1 }
-        // Requests that run concurrently may all finish in one burst, so a short window can give a misleading rate.
-        // Keep the window open until as many requests have ended as can run concurrently.
+        // Concurrent requests may all finish in one burst. So measure the rate over at least `limit` requests.
         if let window, now - window.start >= Self.windowLength, window.ended >= limit.limit {
             let measured: Double = Double(window.ended) / (now - window.start).seconds
             throughput = (measured + (throughput ?? measured)) / 2

@@ -11,8 +11,7 @@ extension ServiceResponder {
 
     /// Whether `policy` has a rate limit, a bulkhead or load shedding.
     ///
-    /// These limits must apply before a request is queued. The fast path for RPC methods (`servesMethodsDirectly`)
-    /// queues a request first, so it is not used if this is true.
+    /// If so, requests cannot take the fast path for RPC methods, which would queue them before applying these limits.
     var policyLimitsRequests: Bool {
         let parts: ResiliencePolicy.Configuration = policy.configuration
         return parts.rateLimit != nil || parts.bulkhead != nil || parts.loadShedding != nil
@@ -47,8 +46,7 @@ extension ServiceResponder {
     /// Waits until a request that bypasses Hummingbird's request loop is admitted, and then calls `reply` with nil. If
     /// the request is rejected, `reply` gets the error instead.
     ///
-    /// `reply` needs much memory for its async stack frames. It is called only after the wait, so that queued requests
-    /// do not hold that memory.
+    /// Taking `reply` as a callback keeps its large async frames from being allocated while the request is queued.
     @inline(never)
     func whenAdmitted(
         _ request: DirectRequest, on channel: any Channel, _ control: ConnectionControl,

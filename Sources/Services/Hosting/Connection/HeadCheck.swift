@@ -7,8 +7,8 @@ import NIOHTTP1
 
 /// Validates an HTTP/1.1 or HTTP/2 request head and converts it to an `HTTPRequest`, before routing.
 enum HeadCheck {
-    /// - Parameter fields: the header fields of the connection's previous request, which are overwritten. Clients
-    ///   repeat most fields in the same order, and comparing them is cheaper than validating and copying them again.
+    /// - Parameter fields: holds the previous request's header fields, and is updated in place. Clients repeat most
+    ///   fields in the same order, and an unchanged field need not be validated or copied again.
     static func request(_ head: RequestHead, scheme: String, reusing fields: inout HTTPFields) throws(Problem)
         -> HTTPRequest
     {
@@ -27,8 +27,9 @@ enum HeadCheck {
                         }
                         count += 1
                     } else if let name = HTTPField.Name(bytes[field.name].text) {
-                        // Remove the remaining old fields and append the new one. Assigning to `fields[count]` is not
-                        // enough: `HTTPFields` skips the assignment if only the case of the name differs.
+                        // From here on, the fields differ from the previous request's, so drop the rest of those.
+                        // Assigning to `fields[count]` would not do: `HTTPFields` ignores the assignment if only the
+                        // name's case differs.
                         if count < fields.count { fields.removeSubrange(count..<fields.count) }
                         fields.append(HTTPField(name: name, value: value.text))
                         count += 1

@@ -15,8 +15,8 @@ extension RequestGate {
 
     /// Returns whether a request can bypass Hummingbird's request loop. Its whole body must already be buffered.
     ///
-    /// If the client is not reading, the request loop is needed, because only it waits for the channel to become
-    /// writable. Handlers of server-sent events also need the request loop, to notice a disconnect.
+    /// The request loop is also needed for back-pressure when the channel is not writable, and for server-sent events,
+    /// whose handlers must notice a disconnect.
     func isDirect(
         _ head: RequestHead, _ request: HTTPRequest, bufferedBytes: Int, _ context: ChannelHandlerContext
     ) -> Bool {
@@ -90,8 +90,7 @@ extension RequestGate {
     private func startWorker(with first: DirectRequest, _ context: ChannelHandlerContext) {
         let loop = context.eventLoop
         let bound = NIOLoopBound((gate: self, context: context), eventLoop: loop)
-        // The task lives as long as the connection, and so would a request that it captured. So pass the first request
-        // in a box, which the task empties.
+        // Pass the first request in a box that the task empties. Capturing it would retain it until the task ends.
         let first = Locked<DirectRequest?>(first)
         control.directTask = Task.detached { [service, control, peer, channel = context.channel] in
             var next = first.withLock { $0.take() }

@@ -93,8 +93,8 @@ final class RequestGate: ChannelDuplexHandler {
     var reading = Reading.idle
     var exchange: Exchange?
     var direct: Direct?
-    /// Whether a `direct` request's handler has ever suspended on this connection. While false, handlers may start on
-    /// the event loop, which is faster if they never suspend. Once true, they start on the global thread pool.
+    /// Whether a handler has ever suspended on this connection. If so, later handlers start on the global thread pool,
+    /// because starting on the event loop pays off only for handlers that never suspend.
     var hasWaited = false
     var idleWorker: IdleWorker?
     var isDraining = false

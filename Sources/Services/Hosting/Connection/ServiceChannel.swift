@@ -8,11 +8,11 @@ import NIOCore
 
 /// Sets up and serves the connections of a service.
 ///
-/// Requests normally reach their handlers through Hummingbird's request loop (`HTTP1Channel`), because parts of
-/// Hummingbird's API need a request body that was created there. Two settings let a request bypass that loop if it
-/// arrives complete: `HostSettings.requestsOnEventLoop` and `servesMethodsDirectly`.
+/// Requests normally reach their handlers through Hummingbird's request loop (`HTTP1Channel`), on which parts of
+/// Hummingbird's API depend. With `HostSettings.requestsOnEventLoop` or `servesMethodsDirectly`, a request that is
+/// already fully buffered bypasses that loop.
 final class ServiceChannel: ServerChildChannel {
-    /// A source of requests for one run of Hummingbird's request loop: an HTTP/1.1 connection, or an HTTP/2 stream.
+    /// A sequence of requests for Hummingbird to serve: an HTTP/1.1 connection, or an HTTP/2 stream.
     struct Conversation: Sendable {
         let parts: HTTP1Channel.Value
         let control: ConnectionControl

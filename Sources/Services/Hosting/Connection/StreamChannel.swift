@@ -167,7 +167,11 @@ final class StreamChannel: Channel, ChannelCore, @unchecked Sendable {
         if let moment = readDue, moment <= now {
             // The request body is overdue. Allow more time if the delay is the handler's fault (it has unread bytes),
             // or if this request is exempt from the read timeout.
-            if unreadBytes > 0 || control.skipsReadTimeout { readDue = due(limits.readTimeout) } else { fail(.bodyTimeout) }
+            if unreadBytes > 0 || control.skipsReadTimeout {
+                readDue = due(limits.readTimeout)
+            } else {
+                fail(.bodyTimeout)
+            }
         }
         gate.wake(at: min(readDue ?? .distantFuture, writeDue ?? .distantFuture))
     }

@@ -21,8 +21,8 @@ package struct HostMesh: Sendable {
         /// Where the authorization service's edits to the response headers are collected; nil unless this is HTTP.
         package var reply: Locked<Reply>?
 
-        /// A copy of the call without empty path segments, or nil if the path has no empty segment. The router skips
-        /// empty segments, so a rule for `/admin` must also apply to `/admin/`.
+        /// A copy of the call with repeated and trailing slashes removed from its path, or nil if there are none. The
+        /// router ignores such slashes, so a rule for `/admin` must also apply to `//admin/`.
         var asRouted: Call? {
             let path = target.utf8.prefix { $0 != UInt8(ascii: "?") }
             let routed = "/" + path.split(separator: UInt8(ascii: "/")).map(Substring.init).joined(separator: "/")

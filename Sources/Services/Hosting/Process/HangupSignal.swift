@@ -24,8 +24,7 @@ public func runServer(
 /// Handles SIGHUP, which means either that an operator asks for a reload, or that the terminal was closed.
 package enum HangupSignal {
     private static let pollInterval: Duration = .milliseconds(250)
-    /// A SIGHUP normally only reloads files. If the terminal disappears within this time before or after the signal,
-    /// the process shuts down.
+    /// A SIGHUP counts as "the terminal was closed" if the terminal disappears within this time before or after it.
     private static let window: Duration = .seconds(2)
 
     /// Calls the running `ReloadHandler`s at each SIGHUP while `body` runs.

@@ -15,7 +15,7 @@ final class HostClaim: Sendable {
         let processPort: Int?
     }
 
-    /// The claims of all hosts in the process. If several hosts want `PORT`, the first in this list gets it.
+    /// All hosts in this process. If several want the port in the environment variable `PORT`, the first one gets it.
     private static let entries: Locked<[Entry]> = Locked([])
 
     let id: String
@@ -54,8 +54,8 @@ final class HostClaim: Sendable {
         }
     }
 
-    /// Returns the settings to listen with. Only one listener in the process can bind the port in `PORT`. A host that
-    /// asks for that port but does not get it receives port 0 instead, which selects any free port.
+    /// Returns the settings to listen with. Only one host in the process can have the port in the environment variable
+    /// `PORT`. For the others, it is replaced by 0, which selects any free port.
     func resolvingPort(of settings: HostSettings) -> HostSettings {
         guard settings.processVariables.providesPort else { return settings }
         let isOwner: Bool = Self.entries.withLock { entries in

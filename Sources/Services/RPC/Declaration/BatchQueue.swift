@@ -5,7 +5,7 @@ import ApusResilience
 
 /// A queue that can delay its next batch, so that calls that arrive together end up in the same batch.
 package protocol BatchHolding: Sendable {
-    /// Stops scheduling batches. The caller must call `release` afterwards, with no `await` between the two calls.
+    /// Delays the next batch until `release` is called. Do not suspend in between, as that would stall other calls.
     func hold()
     func release()
 }
@@ -124,8 +124,7 @@ package final class BatchQueue<Input: Sendable, Output: Sendable>: BatchHolding 
         let trace = calls.count == 1 ? calls[0].trace : nil
         return try await Deadline.$current.withValue(latest) {
             try await RequestPriority.$current.withValue(calls.map(\.priority).max() ?? .normal) {
-                // `origin` holds the service name for logs and spans. A batch of several calls runs without a trace, so
-                // take the name from the first call's trace.
+                // Attribute logs and spans to the first call's service, even if the batch runs without a trace.
                 try await SharedOrigin.$current.withValue(calls[0].trace?.origin) {
                     try await TraceContext.$current.withValue(trace) { try await handler(calls) }
                 }

@@ -68,9 +68,8 @@ package struct GatewayRules: Sendable {
         let first = list.first { rule, regex in
             guard rule.methods.isEmpty || rule.methods.contains(call.method) else { return false }
             if let regex { return path.withUnsafeBytes(regex.matches) }
-            // Each call is checked under two paths: its REST path, say "/cart", and "/Service/Method". With the rules
-            // "allow /cart, deny /", the second path would match "deny /", and the call would be denied. So a rule for
-            // "/" applies only to REST paths.
+            // A rule for "/" applies only to REST paths. Every call is also checked as "/Service/Method", so the rules
+            // "allow /cart, deny /" would otherwise deny even the calls to /cart.
             guard call.isREST || rule.path.count > 1 else { return false }
             let foldsCase = call.isREST && !rule.isAllowed
             guard path.starts(with: rule.path, by: { $0 == $1 || foldsCase && $0 | 0x20 == $1 | 0x20 }) else {

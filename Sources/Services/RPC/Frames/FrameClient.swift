@@ -17,7 +17,7 @@ public final class FrameClient: Sendable {
         package let reason: String
     }
 
-    /// An executor for the connection's event loop. A task with this executor preference saves two thread hops a call.
+    /// An executor for the connection's event loop. Calling from a task that runs on it saves two thread hops.
     public let taskExecutor: any TaskExecutor
     private let handler: FrameClientHandler
     private let loop: any EventLoop

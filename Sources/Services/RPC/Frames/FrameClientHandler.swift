@@ -17,8 +17,8 @@ final class FrameClientHandler: ChannelInboundHandler, @unchecked Sendable {
         let kind: Frame.Kind
         let head: FrameCallHead
         let input: ByteBuffer
-        /// The hash of the method's name and schemas. The call is sent only if the server has the same hash or lists no
-        /// hashes. Nil if values are encoded by field name, which needs no matching schemas.
+        /// The hash of the method's name and schemas, which must match the server's if the server announces its hashes.
+        /// Nil if values are encoded by field name, which needs no matching schemas.
         let fingerprint: UInt64?
         /// Whether the call may share a `FrameEnvelope` with other calls of the same method.
         let mayShareFrame: Bool

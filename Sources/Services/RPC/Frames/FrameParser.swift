@@ -1,7 +1,6 @@
 import NIOCore
 
-/// Splits a byte stream into frames. It buffers at most one frame of `maxBytes` plus the bytes of one socket read, even
-/// if a frame header claims a greater length.
+/// Splits a byte stream into frames. A frame longer than `maxBytes` is never buffered, so memory use is bounded.
 struct FrameParser {
     enum Item: Equatable {
         case frame(Frame)

@@ -90,8 +90,8 @@ extension GRPCCallOptions {
         return options
     }
 
-    /// Returns a copy of these options that disables retries, if the method is not idempotent and `retry` is not set.
-    /// Even with retries disabled, a call is sent again if the server never saw it.
+    /// Returns these options with retries disabled for a non-idempotent method, unless `retry` was set explicitly. A
+    /// call that never reached the server is still sent again.
     fileprivate func repeating(_ signature: RPCSignature) -> GRPCCallOptions {
         var options = self
         if retry == nil, signature.effect == .other { options.retry = GRPCRetryPolicy.none }

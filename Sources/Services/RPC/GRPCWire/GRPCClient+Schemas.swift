@@ -4,7 +4,7 @@ import ApusResilience
 import NIOCore
 
 extension GRPCClient {
-    /// How long requests include a JSON copy of their input after a server has reported a schema mismatch.
+    /// After a server has reported a schema mismatch, requests include a JSON copy of their input for this long.
     private static let mismatchLifetime: Duration = .seconds(60)
     /// Stream messages above this size get no JSON copy, as the copy could push them over the server's size limit.
     private static let maxNamedStreamBytes: Int = 64 * 1024

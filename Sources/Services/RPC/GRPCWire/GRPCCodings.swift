@@ -3,8 +3,8 @@ import NIOCore
 
 /// Decodes a method's requests and encodes its replies.
 ///
-/// Messages normally identify their fields by number. If the client has a different schema, the numbers may not match
-/// the server's. The message then carries field names instead.
+/// Messages normally identify their fields by number. If the client's schema hash differs from the server's, the
+/// numbers may not match, so the messages carry field names instead.
 struct GRPCCodings: Sendable {
     /// The metadata key under which a client sends its schema hashes. A server sets the same key on its error to ask
     /// the client to repeat the request with field names.

@@ -25,7 +25,7 @@ struct GobPlan: Sendable {
         let isOptional: Bool
     }
 
-    /// The nodes of the plan's root type, which is `nodes[0]`, and of every type nested in the root type.
+    /// One node for each type in the plan. The first is the root type, and the others are nested in it.
     fileprivate(set) var nodes: [Node] = []
     fileprivate(set) var fields: [Field] = []
     /// The encoded gob messages that define the plan's types.

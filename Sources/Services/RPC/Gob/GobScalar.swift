@@ -8,7 +8,7 @@ protocol GobScalar: Codable {
     /// - Throws: `EncodingError` if `kind`, which the schema declares for this value, does not match `Self`.
     func write(_ writer: GobWriter, _ kind: GobPlan.Kind) throws
 
-    // `list` and `write` are protocol requirements so that each type gets a specialized loop for its arrays.
+    // These two are protocol requirements so that the compiler specializes the array loops for each scalar type.
     static func list(_ reader: GobReader, _ id: Int, _ count: Int) throws -> Any
     static func write(_ list: Any, _ writer: GobWriter, _ kind: GobPlan.Kind) throws
 }

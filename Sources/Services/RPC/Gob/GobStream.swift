@@ -19,7 +19,7 @@ struct GobInput {
     let maxBytes: Int
     private(set) var types = GobTypes()
     private var buffer = ByteBuffer()
-    /// A value that has only partly arrived. A value spans several gob messages if it contains inline type definitions.
+    /// A value that has only partly arrived. Gob can split a value over several messages to define types in between.
     private var open: (value: GobValue, scanner: GobScanner, position: Int)?
     /// The cached results of `GobTypes.containsInterface`, by type ID. It is cleared when a message defines a new type.
     private var withInterfaces: [Int: Bool] = [:]

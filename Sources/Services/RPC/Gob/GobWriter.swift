@@ -44,7 +44,7 @@ final class GobWriter {
         return writer.bytes
     }
 
-    /// Writes a top-level value, which is preceded by a zero unless it is a structure.
+    /// Writes a top-level value. The gob format requires a zero byte before it, unless it is a structure.
     private func whole<Value: Encodable>(_ value: Value) throws {
         if plan.nodes[0].kind != .structure { bytes.append(0) }
         try write(value, 0)

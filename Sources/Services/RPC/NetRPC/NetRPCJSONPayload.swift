@@ -16,7 +16,7 @@ struct NetRPCJSONPayload: RPCPayload {
 
     func encode(_ value: some Encodable) throws -> ByteBuffer { try Self.encode(value) }
 
-    /// Encodes `value` as JSON. Field names are not capitalized for Go, whose decoder matches them case-insensitively.
+    /// Encodes `value` as JSON. The field names need no change for Go, whose decoder ignores their case.
     static func encode(_ value: some Encodable) throws -> ByteBuffer {
         if let text = JSONCoding.encodeIfUsual(value, dates: dates) { return ByteBuffer(bytes: text) }
         let encoder = JSONCoding.encoder()

@@ -88,8 +88,8 @@ package enum OpenAPIDocument {
     {
         let media: JSONValue
         switch body.kind {
-        // Describe an optional response as `oneOf` with an enum of null. Apple's swift-openapi-generator ignores the
-        // usual `type: null`, and the code that it generates for `anyOf` fails to decode a null.
+        // Describe an optional response as "the type, or the constant null". Apple's swift-openapi-generator mishandles
+        // the more usual spellings with `type: null` or `anyOf`.
         case .json(let type, true) where isResponse:
             media = ["schema": ["oneOf": [schemas.schema(type), ["enum": .array([.null])]]]]
         case .json(let type, _): media = ["schema": schemas.schema(type)]

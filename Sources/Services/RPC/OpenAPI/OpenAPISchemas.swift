@@ -2,7 +2,7 @@
 struct OpenAPISchemas {
     private(set) var components: [String: JSONValue] = [:]
     private var keys: [TypeSchema: String] = [:]
-    /// The component names in use. `Problem` and the class names that openapi-python-client reserves are always taken.
+    /// The component names in use. It starts with our error type and the names that openapi-python-client reserves.
     private var names: UniqueNames = UniqueNames(taken: ["problem", "client", "file", "response", "unset"])
     /// The structures that are currently being described, outermost first. A recursive `.reference` is looked up here.
     var around: [TypeSchema.Structure] = []

@@ -5,8 +5,7 @@ struct ProtoFileBuilder {
     typealias Field = Google_Protobuf_FieldDescriptorProto
 
     private var file = Google_Protobuf_FileDescriptorProto()
-    /// The names of the messages and enums already in the file. Each key is a text listing of a type's name and its
-    /// fields or cases, so identical types share one definition.
+    /// Maps a description of a type's name and members to its name in the file, so that equal types are defined once.
     private var known: [String: String] = [:]
     private var taken: Set<String>
     private var imports: Set<String> = []

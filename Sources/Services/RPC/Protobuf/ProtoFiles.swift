@@ -33,7 +33,7 @@ extension RPCService {
     fileprivate var package: String { name.lastIndex(of: ".").map { String(name[..<$0]) } ?? "" }
 }
 
-/// The descriptor of google.protobuf.Timestamp. It must equal protoc's, or a client that has both reports a conflict.
+/// The descriptor of google.protobuf.Timestamp. It must equal the official one, which clients may also have loaded.
 enum ProtoTimestamp {
     static let name = ".google.protobuf.Timestamp"
     static let file = Google_Protobuf_FileDescriptorProto.with { file in

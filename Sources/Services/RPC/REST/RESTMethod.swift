@@ -114,8 +114,7 @@ package struct RESTMethod: Sendable {
     private func members(_ pairs: [(name: String, value: String)]) throws -> [(name: String, value: JSONFragment)] {
         var (names, values): ([String], [String: [String]]) = ([], [:])
         for (name, value) in pairs {
-            // Keep only the first value of a parameter that is not in the schema. Such parameters are allowed, but a
-            // second value would fail the request with a "given 2 times" error.
+            // Ignore repeats of an unknown parameter, so that they are not rejected as duplicates.
             if values[name] != nil, schema != nil, field(name) == nil { continue }
             if values[name] == nil { names.append(name) }
             values[name, default: []].append(value)

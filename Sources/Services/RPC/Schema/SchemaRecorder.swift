@@ -23,8 +23,8 @@ final class SchemaRecorder {
     }
 
     @TaskLocal private static var hasMetClass: Locked<Bool>?
-    /// Whether to list the cases of enums that are not `CaseIterable`. It must be false for protobuf. Existing `.proto`
-    /// files declare such an enum as an integer, and listing its cases would change that field's type.
+    /// Whether schemas list the cases of enums that are not `CaseIterable`. It must be false for protobuf, where
+    /// listing the cases would change the field's published type.
     @TaskLocal static var findsAllCases: Bool = false
 
     /// Returns whether `type` and everything that it decodes are value types; false if that cannot be determined.
@@ -65,8 +65,8 @@ final class SchemaRecorder {
 
     private var result: TypeSchema { schema ?? .structure(.init(name: name, fields: fields)) }
 
-    /// Returns the schema and a placeholder value of a `RawRepresentable` type, or nil if they cannot be determined.
-    /// The type is not decoded, because it might reject an empty raw value such as 0 or "".
+    /// Returns the schema and a sample value of a `RawRepresentable` type, or nil if they cannot be determined. Such a
+    /// type cannot be probed by decoding a dummy value, because it might reject 0 or "".
     private static func enumeration<Value: RawRepresentable>(
         _ type: Value.Type, _ around: [ObjectIdentifier]
     ) throws(TypeSchema.Unknown) -> (TypeSchema, (any Decodable)?)? {
@@ -87,7 +87,7 @@ final class SchemaRecorder {
 
     private static func allCases<Value: CaseIterable>(of type: Value.Type) -> [Any] { Array(type.allCases) }
 
-    /// Creates the first case of an enum without associated values by zeroing memory, which is how that case is stored.
+    /// Returns the first case of a simple enum. Swift stores that case as zero, so this just zeroes the memory.
     private static func firstCase<Value>(of type: Value.Type) -> Value? {
         guard _isPOD(type), MemoryLayout<Value>.size <= 1 else { return nil }
         return withUnsafeTemporaryAllocation(of: Value.self, capacity: 1) { memory in

@@ -157,8 +157,8 @@ private final class LocalValues<Input, Output>: RPCPayload, @unchecked Sendable 
         hasOutput ? decodeOutput() : unsafeBitCast(input, to: type)
     }
 
-    /// Returns the output. Reading it needs a lookup of type metadata at run time. This method is not inlined, so that
-    /// `decode` does not pay for that lookup when it returns the input.
+    /// Returns the output. It is not inlined, so that its generic type lookup does not slow down the path for the
+    /// input.
     @inline(never)
     private func decodeOutput<Value>() -> Value {
         unsafeBitCast(output!, to: Value.self)

@@ -60,8 +60,8 @@ public final class SiteClient: Sendable {
     /// Sends `request`, trying each gateway at most once. The time limit is the current `Deadline`, if there is one, or
     /// else `SiteClientSettings.timeout`.
     ///
-    /// - Returns: The first response other than 502 or 503. After a 502 or 503, the next gateway is tried, unless the
-    ///   request is not repeatable and may have been processed. If no gateway does better, the 502 or 503 is returned.
+    /// - Returns: The gateway's response. After a 502 or 503, the next gateway is tried if repeating the request is
+    ///   safe. Such a status is returned only if no other gateway does better.
     /// - Throws: `SiteError` with `.invalidRequest`, with `.outcomeUnknown` if the request is not repeatable and may
     ///   have arrived, or otherwise with `.unreachable`; `CancellationError`.
     public func send(_ request: SiteRequest) async throws -> SiteResponse {

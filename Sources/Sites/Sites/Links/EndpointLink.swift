@@ -5,8 +5,7 @@ import ApusSiteHealth
 
 /// Carries calls to one site endpoint, and reconnects if the connection is lost. Probes use separate connections.
 final class EndpointLink: Sendable {
-    /// The time after which a silent connection is presumed dead. When a call has waited this long and fails, its
-    /// connection is replaced, unless another call got a response on it in the meantime.
+    /// A connection is presumed dead, and replaced, if a call fails after this long without any response on it.
     private static let suspectAfter = Duration.seconds(2)
 
     private let dialer: LinkDialer

@@ -3,8 +3,8 @@ import ApusPrimitives
 /// Publishes a key-value table as numbered changes, which other sites read in pages. Only each key's latest change is
 /// kept, so an offline reader causes no backlog.
 ///
-/// The feed is kept only in memory, so its numbers start over at each restart. It then also gets a new random ID. That
-/// tells readers to read from the beginning, instead of skipping numbers that they have seen before.
+/// The feed is kept only in memory, so its numbers start over at each restart. Readers notice a restart by the feed's
+/// new random ID, and then read from the beginning.
 struct ChangeFeed: Sendable {
     struct Cursor: Sendable, Equatable {
         /// The random ID of the feed that was read. If the feed now has another ID, reading restarts at the beginning.

@@ -27,8 +27,7 @@ struct MirroredApplication: Sendable {
     private var stored: StorePrefixCache
     private var records: [Bytes: SettingRecord] = [:]
     private var digests: [Bytes: Bytes] = [:]
-    /// When each setting was last written to this site's store, in microseconds since 1970. Each time comes from the
-    /// clock of the machine that wrote the setting, and is not converted.
+    /// When each setting was last written to this site's store, in microseconds since 1970 on the writer's clock.
     private var written: [String: Int64] = [:]
 
     init(namespace: String) {
@@ -119,8 +118,8 @@ struct MirroredApplication: Sendable {
         for var step in steps {
             if let incoming = step.incoming {
                 let value = try localized(incoming, at: step.entry, now)
-                // Services read settings through a `ConfigCenter`, which ignores a value unless its write time is later
-                // than that of the cached value. So give the incoming value a later `written` time.
+                // Services ignore a new value unless its write time is later than that of the value they have cached.
+                // So advance the write time. Config files are ordered by their own serial number instead.
                 if !step.entry.hasPrefix(Self.files) {
                     step.record.written = max(now.machine, written[step.entry.text, default: 0] &+ 1)
                     written[step.entry.text] = step.record.written

@@ -45,7 +45,7 @@ struct RegistryMirror: Sendable {
         }
     }
 
-    /// Writes the differences between `table` and `cache` to the store. Returns false if another endpoint wrote first.
+    /// Writes the differences between `table` and `cache` to the store. Returns false if a concurrent write interferes.
     private func write(_ table: [Bytes: Bytes], over cache: StorePrefixCache) async throws -> Bool {
         var rest = Set(table.keys).union(cache.entries.keys).filter { table[$0] != cache.entries[$0]?.value }
             .sorted()[...]

@@ -103,8 +103,7 @@ struct SettingsMirror: Sendable {
         _ application: inout MirroredApplication, others: [Bytes: SharedSetting], lead: Int64, wasWatched: Bool
     ) async throws {
         for _ in 0..<Self.maxTransactions {
-            // `application.next` timestamps the changes that the last read of the store found. Read the clock again in
-            // every iteration, so that no change gets a timestamp from before it was made.
+            // Read the clock in every iteration, so that no change gets a timestamp from before it was made.
             let now = SharedClock.Reading(lead: lead)
             guard let request = try application.next(site: site, others: others, at: now, wasWatched: wasWatched) else {
                 return

@@ -94,8 +94,8 @@ extension SiteSurvey {
             ? "\(left) of \(sites.count) sites would be left, which is not a majority" : nil
     }
 
-    /// Lists the sites that do not yet see `site` in the condition that `drill` should cause. Without a majority of
-    /// live sites, a failed site is expected to be `unknown` instead of `down`.
+    /// Lists the sites that have not yet noticed the effect of `drill` on `site`. It takes a majority to declare a site
+    /// down, so without one, a failed site is expected to appear as `unknown`.
     fileprivate func disagreeing(with drill: SiteDrill?, at site: String) -> [String] {
         let hasQuorum = alive.count > sites.count / 2
         let expected: SiteCondition =

@@ -4,11 +4,11 @@ import ApusResilience
 
 /// Suspends the background work of a process while all sites are idle, and resumes it when data changes at any site.
 ///
-/// Every process sends periodic health probes to the sites' endpoints. After it changes data, it sets a flag in those
-/// probes. The endpoints then set the flag in their responses to every process. A change thus wakes all processes
-/// within two probe intervals.
+/// News of a change travels with the health probes that every process sends to the sites' endpoints. A process
+/// announces its change in its probes, and the endpoints repeat the news in their responses to all other processes. A
+/// change thus wakes all processes within two probe intervals.
 ///
-/// A flag can be lost if a site is down or slow, so the sites never count as idle then.
+/// While any site is down or slow, that news can be lost, so background work is never suspended.
 public final class SiteActivity: Sendable {
     /// Runs the iterations of one background loop, and suspends them while the sites are idle.
     public struct Gate: Sendable {

@@ -12,7 +12,7 @@ public import ServiceLifecycle
 /// Keeps an instance from serving requests until its `CRDTStore` has caught up with the other sites.
 ///
 /// A database cannot detect that it was restored from a backup. So after every start, the instance first fetches
-/// changes from a majority of the sites, which recovers any of its own writes that a restore has lost. Run the replica
+/// changes from a majority of the sites, which recovers any of its own writes that a restore has lost. Run this class
 /// as a service, next to the store.
 public final class SiteReplica: Service {
     /// Names a replica, and provides the RPC methods by which other services of the same site call it.

@@ -24,7 +24,7 @@ struct ACMESchedule: Codable, Sendable {
     /// certificate repeatedly within the authority's rate limits.
     private var replaceAfter: Int64 = 0
 
-    /// Whether the certificate is missing, is in the last third of its lifetime, or becomes valid in more than a day.
+    /// Whether the certificate is missing, is in the last third of its lifetime, or is dated over a day in the future.
     func needsCertificate(at now: Int64) -> Bool {
         guard let validity else { return true }
         return now >= validity.upperBound - (validity.upperBound - validity.lowerBound) / 3

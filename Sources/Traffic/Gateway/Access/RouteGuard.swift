@@ -31,7 +31,7 @@ struct RouteGuard: Sendable {
     private var scopes: [String] { access.credentials?.scopes ?? [] }
 
     /// Returns whether this guard is at least as strict as `other` in rate limits, external checks and credentials.
-    /// The callers, `covers` and `admits`, check scopes and address rules themselves.
+    /// Scopes and address rules are not compared here.
     private func isComparable(to other: RouteGuard) -> Bool {
         if rejectsAll || other.rejectsAll { return rejectsAll }
         guard other.access.rateLimits.allSatisfy(access.rateLimits.contains) else { return false }

@@ -2,7 +2,7 @@ import ApusHTTP
 import NIOCore
 import NIOHTTP1
 
-/// Looks up one request in the cache, and stores its response if it is forwarded.
+/// Looks up one request in the cache. If the request has to be forwarded, this also stores the service's response.
 final class CacheLookup: ExchangeObserver {
     /// The statuses that count as an error for `stale-if-error` (RFC 5861, section 4).
     private static let errors: Set<Int> = [500, 502, 503, 504]

@@ -74,7 +74,7 @@ public final class ResponseCache: Sendable {
 
     func withFills<Result>(_ body: (inout CacheFills) -> Result) -> Result { state.withLock { body(&$0.fills) } }
 
-    /// Ends the fetch `fill` and wakes its waiters, without recording whether the response for `key` is cacheable.
+    /// Ends the fetch `fill` of the response for `key`, and wakes the requests that wait for it.
     func end(_ fill: CacheFill, of key: String, _ outcome: CacheFill.Outcome) {
         withFills { $0.remove(key, expected: fill) }?.end(outcome)
     }

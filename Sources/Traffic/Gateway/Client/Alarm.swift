@@ -1,8 +1,7 @@
 import NIOCore
 
 protocol AlarmTarget: AnyObject {
-    /// Called when the alarm fires. A fired `Alarm` keeps its old deadline and ignores all later ones, so the target
-    /// must replace it with a new `Alarm`.
+    /// Called when the alarm fires. An `Alarm` fires only once, so the target must then replace it with a new one.
     func alarmRang(at now: NIODeadline)
 }
 

@@ -120,8 +120,8 @@ final class ClientHandler: ChannelDuplexHandler, AlarmTarget, BatchReader {
 
     func channelReadComplete(context: ChannelHandlerContext) {
         if http2 != nil { context.fireChannelReadComplete() }
-        // `writer` normally defers its output until the event loop has read all ready sockets. Write that output now:
-        // if the client has half-closed, NIO closes the channel before the deferred write, and the output is lost.
+        // Send the deferred output now. If this read saw the client half-close, NIO is about to close the channel, and
+        // the output would be lost.
         writer?.writeBatch()
     }
 

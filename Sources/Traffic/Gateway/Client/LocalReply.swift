@@ -49,7 +49,8 @@ extension LocalReply {
 }
 
 extension Problem {
-    /// Creates the error for a request that failed upstream. The service's name is omitted, as it may be an address.
+    /// Creates the error for a request that failed upstream. It does not name the service, so that no internal address
+    /// leaks.
     ///
     /// - Parameter budgetError: the retry budget's error, if it denied a retry.
     init(_ failure: ExchangeState.Failure, budgetError: ResilienceError? = nil) {

@@ -7,7 +7,8 @@ import Foundation
 import Logging
 import NIOPosix
 
-/// Watches a gateway's TLS files, reports faults and expiry dates, and opens listeners whose files have appeared.
+/// Watches a gateway's TLS files, and reports faults and expiry dates. It also opens listeners that were waiting for
+/// their certificate files.
 final class CertificateMonitor {
     private struct Series: Hashable {
         let name: String

@@ -3,7 +3,7 @@ import ApusJSON
 import ApusTraffic
 
 /// Makes the decisions that come before HTTP routing, for one event loop. It selects TCP routes, responds to ACME
-/// challenges, and rejects misdirected requests, whose host does not belong to the server name of their TLS connection.
+/// challenges, and rejects misdirected requests, whose host does not match the TLS server name (SNI).
 final class ConnectionRouter {
     private struct Listener {
         let table: ServerNameTable

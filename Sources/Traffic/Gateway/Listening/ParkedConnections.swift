@@ -21,8 +21,8 @@ final class ParkedConnections {
     /// Free memory is returned to the system after this many connections have been parked.
     private static let releaseEvery = 256
 
-    /// A parked connection. A memory page can be returned to the system only if no object on it is still in use.
-    /// Keeping each connection's `Peer` object would hold on to many pages, so its fields are copied here instead.
+    /// A parked connection. It copies the fields of the connection's `Peer`, so that the `Peer` can be freed. Many
+    /// small objects scattered over the heap would keep memory from being returned to the system.
     private struct Entry {
         let address: String
         let listener: String

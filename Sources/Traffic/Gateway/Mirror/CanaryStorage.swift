@@ -38,7 +38,7 @@ final class CanaryStorage: Sendable {
         await synchronize(routing.canaries, settings: settings, logger: gateway.core.logger)
     }
 
-    /// Loads and saves the state of the canaries. A canary gets no requests until all its stored state was read once.
+    /// Loads and saves the state of the canaries. A canary gets no requests until its stored state has been loaded.
     func synchronize(_ canaries: [Canary], settings: GatewaySettings, logger: Logger) async {
         guard !canaries.isEmpty else { return }
         let directory = settings.stateDirectory.map { DiskFolder(path: $0 + "/canaries") }

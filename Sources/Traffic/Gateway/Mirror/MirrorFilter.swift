@@ -17,7 +17,7 @@ final class MirrorFilter: RequestFilter {
     fileprivate let now: Routing.Now
     fileprivate var inFlight = 0
 
-    /// - Parameter canary: the canary that gets the comparisons and decides when to mirror; nil for a plain mirror.
+    /// - Parameter canary: the canary rollout that is judged by the mirrored responses; nil for a plain mirror.
     init(_ record: MirrorRecord, canary: Canary? = nil, route: TrafficRoute, worker: Worker, now: @escaping Routing.Now)
     {
         self.record = record
@@ -103,8 +103,7 @@ private final class MirroredExchange: ExchangeObserver {
         var sample = mirrored.sample
         sample.difference = mirrored.difference(from: real, by: filter.record.rule.body).map { "\(title): \($0)" }
         filter.record.record(real: real.sample, mirrored: sample)
-        // A canary checks both the failure rate and the differences between responses. A failed response already counts
-        // as a failure, so do not count it as a difference too.
+        // Do not count a difference if either response failed, because the canary's failure rate is judged separately.
         if sample.isFailure || real.sample.isFailure { sample.difference = nil }
         filter.canary?.record(sample, at: filter.now(), core: request.worker.core)
     }

@@ -16,8 +16,8 @@ final class Forwarding {
     var timeout: TimeAmount?
     var limits: RouteLimits.Resolved
     var retries = RetryPlan()
-    /// Whether the route's service probably does not exist: the configuration files define others in its namespace, but
-    /// not this one. If it has no endpoints either, requests get 500 ("does not exist") instead of 503 ("unavailable").
+    /// Whether the route's service is missing from configuration files that do define other services of its namespace.
+    /// If it has no endpoints either, requests get 500 ("does not exist") instead of 503 ("unavailable").
     var isUndefined: Bool = false
     var cors: CORSPolicy?
     var partitionKey: PartitionKeySource?

@@ -28,7 +28,7 @@ extension Request {
         case .inbound: checksHost = true
         case .upstream(let service): checksHost = authority?.hasPrefix(service) != true || isDirect
         case .proxy:
-            // Allow a request that has an absolute URL or arrives inside a CONNECT, since web pages can send neither.
+            // A request with an absolute URL, or inside a CONNECT, cannot come from a web page, so it needs no check.
             guard head.authority == nil, peer.destination == nil else { return nil }
             checksHost = isDirect
         case .inboundTCP, .redirected: return nil

@@ -90,9 +90,10 @@ extension RouteTable {
             let (other, route) = (rules.rules[index].match.path, traffic[rules.rules[index].route])
             // Skip a rule that covers the rewrite's whole target. If `/public/*` is rewritten to `/api/*`, a rule for
             // `/api/admin` must still apply, but a rule for `/api/*` would lock the entire public route.
-            let isGeneral = rewriteTarget.withUnsafeBytes(other.matches) || Array("/".utf8).withUnsafeBytes(other.matches)
+            let isGeneral =
+                rewriteTarget.withUnsafeBytes(other.matches) || Array("/".utf8).withUnsafeBytes(other.matches)
             let isSameService = route.clusters.contains(where: traffic[own.route].clusters.contains)
-            // This rule protects the same resource only if it forwards to the same service, and has no rewrite itself.
+            // `other` protects the rewritten path only if it forwards that path, unchanged, to the same service.
             return !isGeneral && route.pathRewrite == nil && isSameService ? index : nil
         }
     }

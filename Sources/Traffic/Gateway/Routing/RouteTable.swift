@@ -44,8 +44,8 @@ final class RouteTable: Sendable {
         defaultCORS = settings.cors
     }
 
-    /// Returns the value that a route tests in place of `header` if the peer is not a trusted proxy. Such a peer could
-    /// forge proxy headers. For example, `X-Forwarded-Proto` is replaced by the connection's real scheme.
+    /// Returns what a routing condition on `header` must test when the peer is not a trusted proxy, and so could have
+    /// forged the header. For example, it tests the connection's real scheme instead of `X-Forwarded-Proto`.
     private static func asForwarded(_ header: String) -> RequestCondition.Subject {
         switch FieldKind(header) {
         case .forwardedProto: .scheme
@@ -88,8 +88,8 @@ final class RouteTable: Sendable {
         }
     }
 
-    /// Returns the path to route by. A path such as `/a//b` can be read as normalized (`/a/b`), or literally, with its
-    /// `//` or `%2F` kept. The spelling that matches the earliest rule wins. In a tie, the normalized one wins.
+    /// Returns the path to route by. An irregular path such as `/a//b` has a normalized and a literal spelling. The one
+    /// that matches the higher-ranked rule wins. In a tie, the normalized one wins.
     func spelling(of path: RoutingPath, in view: RequestView) -> [UInt8] {
         guard path.isIrregular else { return path.bytes }
         func rank(_ spelling: [UInt8]) -> Int {

@@ -56,8 +56,8 @@ extension Exchange {
     }
 
     func streamReset(_ code: HTTP2ErrorCode) {
-        // Normally, treat the instance's reset as a lost connection, which may lead to a retry. But a gRPC client
-        // derives the call's status from `code`. So if a gRPC call cannot be retried, forward the reset.
+        // If a gRPC call cannot be retried, forward the reset to the client, which derives the call's status from
+        // `code`. In all other cases, treat the reset as a lost connection, which may lead to a retry.
         guard request.isGRPC, state.phase == .responding || !state.mayRetryElsewhere || !state.retriesResets else {
             return upstreamLost(.closedBeforeResponse)
         }

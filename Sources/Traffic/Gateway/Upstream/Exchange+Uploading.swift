@@ -3,9 +3,9 @@ import ApusTraffic
 import NIOCore
 
 // An upload can stall because the client stops sending, or because the instance stops reading. Only the side that
-// causes the stall times out: the client after `bodyTimeout`, the instance after the route's timeouts.
-// Progress restarts these timeouts, so an upload may take any time in total. The exception is a client that asked for a
-// shorter timeout than the route's. That timeout is never restarted.
+// causes the stall times out: the client after `bodyTimeout`, the instance after the route's timeouts. Progress
+// restarts these timeouts, so an upload may take any time in total. Only a shorter deadline that the client itself has
+// requested is never restarted.
 extension Exchange {
     private var isUploading: Bool { bodyDue != .distantFuture }
 

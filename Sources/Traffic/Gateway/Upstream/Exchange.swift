@@ -100,8 +100,8 @@ final class Exchange {
     }
 
     private func facts(at now: NIODeadline) -> ForwardedFacts {
-        // With `hasDeadline`, the gateway tells the service in the `apus-timeout-ms` header how much time is left.
-        // A gRPC call does not need that header, because the client's own `grpc-timeout` covers the whole call.
+        // Send the remaining time to the service, except in two cases. A gRPC call carries its own `grpc-timeout`. And
+        // a long upload has no fixed deadline, unless the client set one.
         let hasDeadline = !request.isGRPC && (!deadlineIsOurs || forwarding.timeout != nil && !isLongUpload)
         return ForwardedFacts(
             clientAddress: request.peer.address, via: worker.settings.via, trustsForwarded: request.trustsForwarded,
@@ -130,8 +130,8 @@ final class Exchange {
         state.requestCompleted()
         uploadProgressed()
         bodyDue = .distantFuture
-        // In a tunnel, the end of the body means that the client has closed its sending side. It may be gone entirely,
-        // so wait only for the `stall` limit from now on, not for the tunnel's long idle timeout.
+        // The client of a tunnel has closed its sending side, and may have left. So switch from the tunnel's long idle
+        // timeout to the shorter `stall` limit.
         if request.isTunnel, !request.peer.isTCP { expectProgress(within: forwarding.limits.stall, at: .now()) }
         upstream?.sendEnd(request.trailers)
     }

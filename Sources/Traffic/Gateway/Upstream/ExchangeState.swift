@@ -60,8 +60,8 @@ struct ExchangeState: Hashable {
     private(set) var mayHaveActed = false
     let isRepeatable: Bool
     let maxAttempts: Int
-    /// Whether the request is idempotent. If so, it may be resent after the instance closes a reused connection, even
-    /// if `retriesResets` is false.
+    /// Whether the request is idempotent. If so, it is retried when a reused connection turns out to be closed, even if
+    /// `retriesResets` is false.
     var isIdempotent = true
     var retriesConnects = true
     var retriesResets = true
@@ -192,7 +192,8 @@ struct ExchangeState: Hashable {
         return .ignore
     }
 
-    /// Handles the expiry of a deadline. `waitsForClient` is true if the gateway is ready for more of the request body.
+    /// Handles the expiry of a deadline. Pass true for `waitsForClient` if the gateway was waiting for more of the
+    /// request body, which makes the timeout the client's fault.
     mutating func deadlinePassed(waitsForClient: Bool) -> Verdict {
         switch phase {
         case .connecting, .sending: fail(waitsForClient && !requestComplete ? .bodyTimedOut : .timedOut)

@@ -21,8 +21,8 @@ final class HTTP2UpstreamHandler: BatchingHTTP2Driver, AlarmTarget {
         self.pool = pool
         let settings = pool.worker.settings
         var configuration = HTTP2Configuration(settings, headBytes: settings.maxResponseHeaderBytes)
-        // If a client stops reading its response, up to `streamWindow` unread bytes pile up on its stream. Once the
-        // total reaches `maxUnreadBytes`, all streams stall. So set that limit higher than all streams can hold.
+        // Allow every stream to fill its window with unread bytes. With a lower limit, a few clients that stop reading
+        // could stall all the other streams on this connection.
         configuration.maxUnreadBytes = Self.maxStreams * configuration.streamWindow + configuration.connectionWindow
         super.init(role: .client, configuration: configuration, channel: channel, batch: pool.worker.batch)
         DirectSocket.install(in: channel, batch: pool.worker.batch)

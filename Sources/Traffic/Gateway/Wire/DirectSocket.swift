@@ -16,8 +16,8 @@ protocol BatchReader: AnyObject {
 
 /// Collects a connection's short writes, and sends them to the socket with one system call.
 ///
-/// The send happens after the event loop has read all ready sockets, so the peer wakes once for many messages. It
-/// bypasses NIO's write queue, which costs as much as parsing a request. Long writes, and bytes that the socket cannot
+/// The send happens after the event loop has read all ready sockets, so the peer wakes once for many messages. Using
+/// NIO's write queue instead would cost as much as parsing a request. Long writes, and bytes that the socket cannot
 /// take, still use that queue. On a busy event loop, reads bypass NIO too (see `ReadBatch`).
 final class DirectSocket: ChannelOutboundHandler, BatchWriter {
     typealias OutboundIn = ByteBuffer
@@ -117,7 +117,7 @@ final class DirectSocket: ChannelOutboundHandler, BatchWriter {
         input.writeWithUnsafeMutableBytes(minimumWritableBytes: max(size, Self.inputBytes.lowerBound)) {
             [descriptor] room in
             let count = recv(descriptor, room.baseAddress, room.count, 0)
-            // Save the error. The kernel reports it only once, so NIO's own read would mistake a reset for EOF.
+            // This call has consumed the socket's error, so save it. NIO's next read would see only an EOF.
             if count < 0, errno != EAGAIN, errno != EINTR { readError = errno }
             return max(0, count)
         }
@@ -151,8 +151,7 @@ final class DirectSocket: ChannelOutboundHandler, BatchWriter {
         if promise == nil, unwrapOutboundIn(data).withUnsafeReadableBytes(append) { return }
         mayBeQueued = true
         guard !waiting.isEmpty else { return context.write(data, promise: promise) }
-        // The `waiting` bytes must go out before `data`. Join them into one write. With two writes, the first could
-        // trigger a callback that writes again, and its bytes would end up between them.
+        // Send the `waiting` bytes and `data` as one write. Between two writes, a callback could insert other bytes.
         var joined = ByteBuffer(bytes: batch.bytes(in: waiting))
         joined.writeImmutableBuffer(unwrapOutboundIn(data))
         waiting = 0..<0

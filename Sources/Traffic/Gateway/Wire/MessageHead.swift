@@ -35,7 +35,7 @@ extension Field {
     /// The span of the whole line, including its CR LF.
     var line: Span { Span(Int(name.start), Int(end)) }
 
-    /// Returns whether this is normally an end-to-end field, but was marked hop-by-hop, for example by `Connection`.
+    /// Returns whether this field is hop-by-hop only in this message, as when the `Connection` header lists its name.
     func isNominated(in bytes: UnsafeRawBufferPointer) -> Bool {
         kind == .hopByHop && FieldKind(bytes[name]) != .hopByHop
     }

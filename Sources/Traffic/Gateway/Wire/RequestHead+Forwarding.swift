@@ -22,7 +22,7 @@ struct ForwardedFacts {
     var isLocal = false
     /// The value of the `apus-gateway-rules` header, which lists the gateway's path restrictions for this client.
     var rules: String?
-    /// The complete value of `X-Forwarded-For`. If nil, `clientAddress` is appended to a trusted proxy's values.
+    /// The complete value to send as `X-Forwarded-For`. If nil, the value is built from `clientAddress`.
     var forwardedFor: String?
 }
 

@@ -46,8 +46,8 @@ struct ResponseRepair {
         return out
     }
 
-    /// Repairs a line of a chunked body that ends with LF instead of CR LF. Call it after the decoder `body` has
-    /// thrown. If the rejected byte was LF, it feeds the decoder CR LF instead. Returns whether decoding can continue.
+    /// Tolerates a bare LF as the line ending in a chunked body. Call it after the decoder `body` has thrown. If the
+    /// rejected byte was LF, the decoder is fed CR LF instead. Returns whether decoding can continue.
     mutating func endChunkLine(of body: inout BodyDecoder, after input: ByteBuffer) -> Bool {
         var consumed = input
         consumed.moveReaderIndex(to: input.readerIndex - 1)
@@ -57,7 +57,7 @@ struct ResponseRepair {
         return (try? body.next(&lineEnd)) != nil
     }
 
-    /// Returns the status line in strict syntax, accepting any version, extra spaces and an IIS substatus (`403.1`).
+    /// Rewrites a status line in strict syntax. The input may have any version, extra spaces, or a status like `403.1`.
     private static func statusLine(_ line: Line) -> [UInt8]? {
         let words = line.split(separator: ASCII.space, maxSplits: 2)
         guard words.count >= 2, line.starts(with: "HTTP/".utf8), words[0].contains(UInt8(ascii: ".")) else {

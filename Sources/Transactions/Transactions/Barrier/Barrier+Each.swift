@@ -2,12 +2,11 @@ public import ApusSQL
 
 /// The result of one call in `SQLConnection.barrier(each:accept:)`.
 public enum BarrierOutcome: Hashable, Sendable {
-    /// The call is recorded, and this transaction must do its work.
+    /// The call is new. It has been recorded, and its work must be done in this transaction.
     case accepted
-    /// The call needs no work, so respond with success. Either it repeats an earlier call, or it would undo an action
-    /// or a TCC try that never ran.
+    /// The call needs no work, so respond with success. It is a duplicate, or it would undo something that never ran.
     case skipped
-    /// `accept` returned false. Nothing is recorded, so a later compensation or cancel is skipped.
+    /// The handler declined the call. Nothing is recorded, so a later call to undo it has nothing to do.
     case declined
     /// The call is invalid or out of order, such as an action after its compensation. Nothing is recorded.
     case rejected(BarrierError)

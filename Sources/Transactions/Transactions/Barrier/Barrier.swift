@@ -19,11 +19,11 @@ public enum Barrier {
             ])
     ]
 
-    /// Deletes the rows of branches whose last operation is at least `age` old. The row of a TCC try is kept as long as
-    /// its confirm or cancel has not arrived.
+    /// Deletes the records of calls that are at least `age` old. The first phase of a try-confirm-cancel is kept until
+    /// its confirm or cancel has arrived.
     ///
-    /// - Parameter age: must exceed the longest life of a saga, including stuck ones. Once a branch's row is deleted, a
-    ///   duplicate of its action would run again, and its compensation would be skipped.
+    /// - Parameter age: must exceed the longest life of a saga, including stuck ones. Once a record is deleted, a
+    ///   duplicate of that action would run again, and its compensation would be skipped.
     /// - Returns: the number of deleted rows.
     /// - Throws: `SQLError`; `misuse` for a negative age.
     @discardableResult
@@ -79,7 +79,7 @@ extension SQLConnection {
 extension BranchCall {
     var missingTry: BarrierError { BarrierError(.contradiction, "the \(self) follows no try") }
 
-    /// Returns the error for a call that may not follow the branch's `last` operation, or nil for a harmless duplicate.
+    /// Returns why this call may not follow the recorded operation `last`, or nil if the call is just a duplicate.
     func rejection(after last: String?) -> BarrierError? {
         switch (operation, last.flatMap(SagaOperation.init(wireName:))) {
         case (_, operation), (.try, .confirm): nil

@@ -5,7 +5,7 @@ public struct BranchCall: Codable, Hashable, Sendable, CustomStringConvertible {
     /// The maximum UTF-8 length of `transactionID` and of `branch`, so that both fit into a PostgreSQL index entry.
     public static let maxIDBytes = 1_000
 
-    /// The ID of the saga or the TCC.
+    /// The ID of the saga or the try-confirm-cancel transaction.
     public var transactionID: String
     /// The name of the step or branch. If one call runs two SQL transactions, give each its own `branch`. Otherwise the
     /// barrier would treat the second as a duplicate of the first.
@@ -51,7 +51,7 @@ extension SagaOperation {
         self = operation
     }
 
-    /// Whether this is a branch's first operation: an action or a try. A participant may reject these.
+    /// Whether this operation begins a step's work, rather than confirming or undoing it. Only these may be rejected.
     package var isFirst: Bool { origin == nil }
     package var undoes: Bool { self == .compensation || self == .cancel }
 

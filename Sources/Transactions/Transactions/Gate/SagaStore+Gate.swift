@@ -4,7 +4,7 @@ import ApusSQL
 extension SagaStore {
     struct Gating: Sendable {
         var gate: (any SagaGate)?
-        /// Caches the partition keys, by saga ID, of the due sagas that `gate` rejected in the last `admit` call.
+        /// Maps the IDs of recently rejected sagas to their partition keys, so that the keys are not read again.
         var skipped: [String: String?] = [:]
     }
 
@@ -15,9 +15,9 @@ extension SagaStore {
     var gate: (any SagaGate)? { gating.withLock { $0.gate } }
 
     /// Returns up to `limit` due sagas that this coordinator may run. `gate` rejects the sagas of other partitions.
-    /// Those may fill the front of the queue, so this method fetches more IDs until it has enough or none are left.
+    /// Rejected sagas may fill the front of the queue, so this method keeps fetching until it has enough.
     ///
-    /// - Parameter due: takes a count, and returns the IDs of at least that many due sagas (or of all), oldest first.
+    /// - Parameter due: returns the IDs of the oldest due sagas, given how many are wanted.
     func admit(_ limit: Int, by gate: any SagaGate, in connection: any SQLConnection, due: (Int) throws -> [String])
         throws -> [(id: String, pass: (any SagaPass)?)]
     {

@@ -19,7 +19,7 @@ extension RunListing {
         let all: [RunSummary] = pages.flatMap(\.runs).filter { run in end.map { run.position >= $0 } ?? true }
             .sorted { $0.position > $1.position }
         let last: RunPosition? = all.prefix(query.clampedLimit).last?.position
-        // Runs of different databases can have the same position. They stay on one page, or paging would skip some.
+        // Keep runs with equal positions on one page, because the next page starts strictly after that position.
         runs = all.filter { run in last.map { run.position >= $0 } ?? true }
         next = runs.count < all.count ? last : end
     }

@@ -14,7 +14,7 @@ package struct SagaOutline: Sendable {
 
     package let name: String
     package let state: any (Codable & Sendable).Type
-    /// The steps in order, followed by the confirms of a TCC.
+    /// The steps in order. The confirm steps of a try-confirm-cancel come last.
     package let steps: [Step]
 
     init<State>(_ saga: Saga<State>) {

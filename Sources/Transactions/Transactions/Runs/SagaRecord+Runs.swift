@@ -99,8 +99,8 @@ extension SagaRecord {
 }
 
 extension SagaMachine.Plan {
-    /// Whether the saga can no longer be cancelled once it reaches this step. That is true of the confirm in a
-    /// try-confirm-cancel, and of an ordinary step that has no compensation and is retried forever.
+    /// Whether the saga can no longer be cancelled once it reaches this step, because the step must succeed. That holds
+    /// for the confirm phase of a try-confirm-cancel, and for a step that is retried forever and cannot be undone.
     var isPointOfNoReturn: Bool {
         role == .confirm || role == nil && !hasCompensation && retry.maxAttempts == .max && deadline == nil
     }
@@ -111,7 +111,7 @@ extension SagaStepRecord {
         if mustEnd, overdueAt != nil { return .overdue }
         switch phase {
         case .pending: return .pending
-        // A step can ask to wait and run again later, which resets its `attempts` to 0.
+        // A running step has no attempts only if it has asked to wait, which resets the count.
         case .running where attempts == 0: return .waiting
         case .running: return error != nil && (retryAt != nil || attempts > 1) ? .retrying : .running
         case .succeeded: return .succeeded
@@ -139,8 +139,8 @@ extension RunDetail.Step {
             name: step.name, role: step.role?.rawValue, status: status, attempts: step.attempts,
             compensationAttempts: step.compensationAttempts, startedAt: step.startedAt,
             endedAt: status.isUnfinished ? nil : step.endedAt,
-            // While a step waits for a signal, `retryAt` holds either the timeout or a placeholder up to a year away.
-            // The record does not say which, so show no due time for any such wait.
+            // For a signal wait without a timeout, `retryAt` is only a placeholder. The record does not say whether
+            // there is a timeout, so show no due time for any signal wait.
             dueAt: step.awaitsSignal ? nil : step.retryAt,
             error: [.running, .waiting].contains(status) ? nil : step.error, failedAttempts: step.failedAttempts ?? [])
     }

@@ -138,7 +138,7 @@ extension TwoPhaseCoordinator {
             cause: error)
     }
 
-    /// Commits or rolls back the branches. Recovery takes over those that fail to end, or whose `fate` is undecided.
+    /// Commits or rolls back the branches, as `fate` says. Any branch that remains prepared is left to recovery.
     private func finish(_ branches: [TwoPhaseTransaction.Branch], of id: TwoPhaseID, _ fate: TwoPhaseStatus.Fate) async
     {
         let left = await withTaskGroup(of: TwoPhaseTransaction.Branch?.self) { group in

@@ -25,7 +25,8 @@ extension TwoPhaseCoordinator {
             .mapValues { $0.map(\.branch).sorted() }
     }
 
-    /// Searches each database once for branches in doubt, and ends those that it safely can. `run` does this in a loop.
+    /// Searches each database once for prepared transactions that were left behind, and commits or rolls back each one
+    /// whose outcome is certain. `run` does this in a loop.
     ///
     /// - Returns: the `status` after the search.
     @discardableResult
@@ -101,9 +102,8 @@ extension TwoPhaseCoordinator {
             suspect((try? decided.get()) ?? [], in: participant)
             throw error
         }
-        // A prepared branch is in doubt unless its transaction is `active`, that is, still running in this process.
-        // Read `active` only now, after listing the branches. An earlier copy would lack the transactions that have
-        // begun since, and their branches would look abandoned.
+        // Branches of transactions that are still running here (`active`) must be left alone. Read `active` after
+        // listing the branches, so that it includes every transaction that could have prepared one of them.
         let (own, active) = state.withLock { ($0.run, $0.active) }
         let now = time.now()
         var doubtful: [(name: String, run: TwoPhaseRun)] = []

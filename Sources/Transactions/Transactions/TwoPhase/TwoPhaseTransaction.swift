@@ -52,8 +52,8 @@ public final class TwoPhaseTransaction: Sendable {
             var failure = error
             var phase = Branch.Phase.failed
             if var named = error as? SQLError {
-                // `outcomeUnknown` means that this branch may or may not be prepared. The outcome of the transaction is
-                // known, though: any error rolls it back. So report `unavailable` to the caller instead.
+                // It is unknown whether this branch was prepared. But the transaction as a whole will certainly roll
+                // back, so do not report an unknown outcome to the caller.
                 if named.code == .outcomeUnknown { (named.code, phase) = (.unavailable, .unknown) }
                 named.message = "\(database): \(named.message)"
                 failure = named

@@ -62,7 +62,7 @@ public struct WorkflowStepContext: Hashable, Sendable {
     /// A key that is the same for each attempt of a step, so that a service can recognize a repeated call.
     ///
     /// It is `<workflowID>/<createdAt>/<generation>/<step>/<n>`. The first three parts come from the run's
-    /// `WorkflowStatus`. `n` numbers the steps that have this name. If the workflow runs in an `App`, a key with over
+    /// `WorkflowStatus`. `n` distinguishes steps with the same name. If the workflow runs in an `App`, a key with over
     /// 255 bytes, or with any character other than visible ASCII, is replaced by its digest.
     public let idempotencyKey: String
     /// The number of this attempt, from 1. It also counts attempts that a crash interrupted.

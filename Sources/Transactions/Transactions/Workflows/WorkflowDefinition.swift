@@ -6,7 +6,7 @@ struct WorkflowDefinition: Sendable {
         case completed(output: String)
         case failed(String)
         case startsOver(input: String)
-        /// The run is waiting and has released its claim, or `Workflow.replay` has reached the end of the history.
+        /// The run has paused to wait, and has released its claim. A test replay also ends this way.
         case parked
         /// The worker is stopping, and another worker may continue the run immediately.
         case yields

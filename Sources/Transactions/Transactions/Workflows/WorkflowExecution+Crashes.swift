@@ -10,8 +10,8 @@ extension WorkflowExecution {
     func playUnlessParked(_ definition: WorkflowDefinition) async throws -> WorkflowDefinition.Pass {
         let past: CrashLog.History = claim.fencingToken > 1 ? await crashes.history(of: crashName) : .init()
         let history: WorkflowHistory = try await worker.history(of: claim.id)
-        // At startup, a worker retries all stuck runs, including parked ones. But a parked run must wait for an
-        // operator. So if this run is already parked, mark it as stuck again instead of executing it.
+        // A run that was stopped for repeated crashes must wait for an operator. Workers claim all stuck runs at
+        // startup, though, so mark such a run as stuck again instead of executing it.
         let isParked: Bool =
             history.status.phase == .stuck && history.status.error.map(CrashLog.isParkingReason) == true
         if let reason = isParked ? history.status.error : past.parkingReason {

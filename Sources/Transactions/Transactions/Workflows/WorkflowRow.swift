@@ -2,8 +2,9 @@ import ApusSQL
 
 /// Reads and changes one run inside a transaction.
 ///
-/// A run may begin to wait for a signal or a child's result just as another transaction delivers it. The wake-up is
-/// never lost, because transactions are serializable: either the run sees the value, or the sender sees a waiting run.
+/// A run may begin to wait for a signal just as another transaction sends it, and likewise for a child's result. No
+/// wake-up is lost, because transactions are serializable: either the run sees the signal, or the sender sees a waiting
+/// run.
 struct WorkflowRow {
     typealias Event = WorkflowHistory.Event
 

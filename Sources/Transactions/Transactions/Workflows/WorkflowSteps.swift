@@ -2,9 +2,9 @@
 ///
 /// It is not `Sendable`: a workflow does one thing at a time, and uses children for concurrent work.
 ///
-/// When a run has to wait, its call throws an internal error, which unwinds the body; the run is replayed later.
-/// Catch only `WorkflowError`. If the body catches the internal error too, every further call throws it again, and the
-/// body's result is ignored.
+/// When a workflow has to wait, the waiting method throws an internal error to exit the workflow's code. The run is
+/// replayed later. So catch only `WorkflowError`. If the code catches the internal error too, every further method
+/// throws it again, and the workflow's result is ignored.
 public final class WorkflowSteps {
     typealias Event = WorkflowHistory.Event
 
@@ -148,7 +148,8 @@ public final class WorkflowSteps {
         return Interruption()
     }
 
-    /// Returns `ending`, or `.stuck` if the body ended without repeating all the calls that its history records.
+    /// Returns `ending` if the replay has consumed the whole history. Otherwise the code has changed, so the run is
+    /// stuck.
     func verified(_ ending: WorkflowDefinition.Ending) -> WorkflowDefinition.Ending {
         guard let next = upcoming else { return ending }
         return switch ending {

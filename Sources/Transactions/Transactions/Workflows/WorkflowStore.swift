@@ -89,9 +89,8 @@ struct WorkflowStore: Sendable {
         if let problem = violation(ofName: name) { throw WorkflowError(.invalid, "\(role) \(problem)") }
     }
 
-    /// Returns the SQL condition for runs whose claim expires after `time`. `due_at_ms` holds a claim's expiry.
-    /// That column is also in the future for all ended and delayed runs, so a search of its index would scan them all.
-    /// The `+ 0` keeps SQLite from using the index.
+    /// Returns the SQL condition for runs whose claim expires after `time`. The expiry is stored in `due_at_ms`. The `+
+    /// 0` keeps SQLite from using that column's index, which would match all ended and delayed runs too.
     static func isClaimed(after time: Int64) -> SQLQuery { "owner IS NOT NULL AND due_at_ms + 0 > \(time)" }
 
     /// Claims up to `limit` due runs of the workflows in `names`, oldest first.
@@ -123,8 +122,8 @@ struct WorkflowStore: Sendable {
             LIMIT \(limit)
             """
         }
-        // Concurrency limits must count every run that is still executing. A cancelled or replaced run has lost its
-        // claim, but this worker may not have stopped it yet. So count this worker's `active` runs too.
+        // A cancelled run has lost its claim, but may still be executing here. So for the concurrency limits, count
+        // this worker's `active` runs as well as the claimed ones.
         let isRunning: SQLQuery = """
             id IN (SELECT id FROM apus_workflows WHERE \(Self.isClaimed(after: now))
                 UNION SELECT id FROM apus_workflows WHERE id IN (\(list: active)))

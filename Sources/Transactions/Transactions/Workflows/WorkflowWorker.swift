@@ -63,7 +63,7 @@ public final class WorkflowWorker: Service {
         var admission: WorkflowAdmission?
     }
 
-    /// The migrations for the workflow tables, in a group of their own. Apply them first, with `SQLDatabase.migrate`.
+    /// The migrations that create the workflow tables. Pass them to `SQLDatabase.migrate` before running a worker.
     public static let migrations: [SQLMigration] = WorkflowStore.migrations
 
     package let monitor: PartMonitor

@@ -111,7 +111,8 @@ private final class ClientHeaderEditor: ExchangeObserver {
 }
 
 extension LocalReply {
-    /// Creates the reply for an authorization service's denial. A gRPC client gets 401 for any status below 400.
+    /// Creates the reply for an authorization service's denial. If the denial is a redirect or another status below
+    /// 400, a gRPC client gets 401 instead.
     init(_ denial: ExternalResponse, to request: Request) {
         let status = request.isGRPC && denial.status < 400 ? 401 : denial.status
         self.init(

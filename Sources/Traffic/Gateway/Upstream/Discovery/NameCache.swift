@@ -16,8 +16,7 @@ final class NameCache: Sendable {
     private static let maxIdle: TimeAmount = .seconds(60)
 
     private struct Entry {
-        /// The sorted addresses from the last successful lookup. Nil during the first lookup, and empty if no lookup
-        /// has succeeded.
+        /// The sorted addresses from the last successful lookup, if any. Nil until the first lookup has ended.
         var addresses: [IPAddress]?
         var error: String?
         /// When the last lookup ended. It is nil while a lookup runs, which prevents a second lookup of the name.

@@ -4,11 +4,11 @@ struct HealthState: Hashable, Sendable {
     /// Whether the endpoint is healthy; nil until a probe has ended, unless the state was inherited from another check.
     private(set) var isHealthy: Bool?
     private(set) var failure: String?
-    /// The number of consecutive results that contradict `isHealthy`; nil before the first result.
+    /// How many probe results in a row have disagreed with `isHealthy`; nil before the first probe has ended.
     private var streak: Int?
 
-    /// Starts with a copy of `previous`, so that an endpoint whose health is already known keeps that status for now.
-    /// The first probe result replaces the copy.
+    /// Starts with the endpoint's health from an earlier health check, if any. The first probe result then overrides
+    /// it.
     init(inheriting previous: HealthState? = nil) {
         isHealthy = previous?.isHealthy
         failure = previous?.failure
