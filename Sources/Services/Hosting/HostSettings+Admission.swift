@@ -32,8 +32,8 @@ extension HostSettings {
         return settings
     }
 
-    /// The default of `maxConcurrentRequests` in an `App`. In-process calls are exempt from the limit, unless the
-    /// application has chosen a limit below this default.
+    /// The default of `maxConcurrentRequests` in an `App`. In-process calls skip the request queue, because they are
+    /// part of work that has already begun. An application that chooses a lower limit has them queued too.
     package static let applicationConcurrency: Int = 1_024
     static let waitingRequests: ClosedRange<Int> = 0...1_000_000
     static let connections = 1...1_000_000

@@ -31,7 +31,8 @@ public struct HostSettings: Sendable {
     /// - The task-local values of `ServiceHost.run` are not inherited.
     /// - A response body with a known length of at most 64 KiB is collected before it is sent.
     /// - Hummingbird's `consumeWithInboundCloseHandler` and `consumeWithCancellationOnInboundClose` falsely report a
-    ///   disconnect. Server-sent events rely on them, so requests that accept `text/event-stream` never start this way.
+    ///   disconnect. Handlers of server-sent events may need them, so requests that accept `text/event-stream` never
+    ///   start this way.
     public var requestsOnEventLoop = false
     /// The host name or address that is registered for callers to connect to; nil to use `host`.
     public var advertisedHost: String?
@@ -70,8 +71,8 @@ public struct HostSettings: Sendable {
     /// concurrency limit is reached, for as long as its deadline allows. Each queue serves clients round-robin.
     ///
     /// With queueing on, reads, writes, uploads and each method of `rpcPort` get their own queue and their own
-    /// concurrency limit. Each limit is `maxConcurrentRequests`, or a quarter of that for uploads, and is lowered only
-    /// when the latency exceeds 250 ms.
+    /// concurrency limit. Uploads get a fixed quarter of `maxConcurrentRequests`. The other limits adapt up to that
+    /// value, and tolerate any latency below 250 ms.
     public var maxWaitingRequests: Int = 0
     /// The rate limit, above which requests get 429 with Retry-After; nil for no limit.
     public var rateLimit: RateLimiter.Configuration?

@@ -107,7 +107,7 @@ extension ServiceHost {
     }
 
     /// Runs the host as `runService()` does, together with services that the host depends on, such as a store. `others`
-    /// start before the host, and stop after it.
+    /// start together with the host, and stop after it.
     public func runService(
         beside others: [any Service], gracefulShutdownSignals: [UnixSignal] = [.sigterm, .sigint]
     ) async throws {
@@ -138,8 +138,8 @@ extension ServiceHost {
         let channel = ServiceChannel(
             responder: responder, tls: tls, requestFactory: requestFactory, directRoutes: directRoutes,
             connections: connections, logger: logger)
-        // A gateway in this process can connect in memory instead of through a socket. Such a connection has no TLS and
-        // never uses Hummingbird's request loop. So offer it only if the host needs neither.
+        // A gateway in this process can connect in memory instead of through a socket. Offer that only if TLS and the
+        // mesh are off, and if handlers may start on the event loop.
         let inProcess =
             requestFactory != nil && directRoutes == nil && tls == nil && settings.mesh == nil
             ? InProcessListener(channel, all: connections, logger: logger) : nil

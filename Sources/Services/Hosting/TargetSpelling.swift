@@ -3,8 +3,8 @@ import Foundation
 import Hummingbird
 
 /// Normalizes the percent-encoding of a request target (RFC 3986, section 6.2.2), so that a route matches every
-/// equivalent URL. Reserved characters stay escaped until after routing, so `%2F` does not split a path segment. `..`
-/// is not resolved, and is treated as an ordinary segment.
+/// equivalent URL. Delimiters such as `/` and `?` stay escaped until after routing, so `%2F` does not split a path
+/// segment. `..` is not resolved, and is treated as an ordinary segment.
 struct TargetSpelling: Sendable {
     /// The literal route segments that a URI would have to escape, such as `grüße`.
     private let literals: Set<String>

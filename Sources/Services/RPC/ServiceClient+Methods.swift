@@ -2,8 +2,8 @@ import ApusPlacement
 
 /// Calls that send and expect JSON.
 ///
-/// A 5xx `Problem` thrown by these methods names the failed service in `failedService`. If a handler rethrows the
-/// problem, that name is passed on in a response header, so the original caller learns where the failure began.
+/// A 5xx `Problem` thrown by these methods names the failed service in `failedService`. If a handler rethrows such an
+/// error response, that name is passed on in a response header, so the original caller learns where the failure began.
 extension ServiceClient {
     /// Sends a GET request for `path` to `service`, and decodes the JSON response.
     ///

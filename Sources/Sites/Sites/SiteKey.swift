@@ -9,8 +9,8 @@ public struct SiteKey: Sendable, Equatable {
     private static let byteCount = 32
     /// The first bytes of every new key (`apus+tls` in Base64). The other 208 bits are random.
     ///
-    /// With such a key, a site accepts only TLS links, unless the site file sets `legacyHandshake: true`. It then
-    /// cannot connect to a site whose release predates TLS links.
+    /// With such a key, a site uses only TLS links. To reach a site whose release predates TLS links, set
+    /// `legacyHandshake: true` in the site file.
     private static let prefix: [UInt8] = [0x6A, 0x9B, 0xAC, 0xFA, 0xD9, 0x6C]
 
     let secret: SymmetricKey

@@ -77,7 +77,7 @@ final class SagaAttempt: Sendable {
 
     /// Runs the attempt, and returns its outcome. A step timeout is an outcome too.
     ///
-    /// - Parameter task: the task to run the step in, which a timeout cancels. If nil, a new task is started.
+    /// - Parameter task: the calling task, if a timeout may cancel it. With nil, the step runs in a new task.
     /// - Throws: `CancellationError` if the whole saga is being stopped.
     func run(in task: DeadlineTask? = nil) async throws -> SagaMachine.Outcome {
         try await TelemetryRecorder.isOn ? runInSpan(in: task) : runMeasured(in: task)

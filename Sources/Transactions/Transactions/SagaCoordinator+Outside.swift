@@ -9,8 +9,8 @@ extension SagaCoordinator {
 
     /// Sends a signal to a saga. The signal is on disk when this returns, and is kept until a step consumes it.
     ///
-    /// - Returns: false if the saga has already received this signal. The earlier payload is then kept, unless the saga
-    ///   is stuck because it cannot decode that payload.
+    /// - Returns: false if the saga has already received this signal. The earlier payload is then kept. But if the saga
+    ///   is stuck because it cannot decode that payload, the new one replaces it, and the result is true.
     /// - Throws: `SagaError`: `notFound`; `wrongPhase` if the saga no longer waits for the signal; `invalidArgument`
     ///   for a payload above `maxSignalBytes`. Or `SQLError`.
     @discardableResult

@@ -131,7 +131,7 @@ extension SagaCoordinator {
     }
 
     /// Prepares a new saga in memory, so that this coordinator can run it immediately. Returns nil if the saga must be
-    /// queued instead, for example during a resharding.
+    /// queued instead, for example because it belongs to a partition that is being moved.
     private func begin(_ record: SagaRecord, fixedState: (any Sendable)?, trace: TraceContext?) -> ClaimedSaga? {
         guard let definition = definitions.withLock({ $0[record.name] }) else { return nil }
         var machine = machine(for: record, of: definition)

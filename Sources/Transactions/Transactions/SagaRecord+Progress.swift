@@ -100,7 +100,7 @@ extension SagaStepRecord {
     /// a step correctly: they run it in order, and compensate it if the saga fails.
     var isMarked: Bool { phase == .failed && attempts == 0 && startedAt == nil }
 
-    /// Whether this step waits for an external signal that has not arrived yet.
+    /// Whether this step waits for an external signal, which had not arrived when the step last checked.
     var awaitsSignal: Bool { role == .signal && phase == .running && retryAt != nil && attempts == 0 }
 
     /// Whether the next attempt is charged to the retry budget. A first attempt is free, and so is a retry that an

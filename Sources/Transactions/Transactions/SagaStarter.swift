@@ -11,7 +11,8 @@ extension SagaCoordinator {
     /// - Parameters:
     ///   - key: two inputs with the same key are never passed to one call of `body`.
     ///   - body: makes the application's writes for a batch of inputs. It returns one element per input: nil to create
-    ///     that saga, or a reason not to create it. The writes are committed in both cases.
+    ///     that saga, or a reason not to create it. The writes are committed in both cases. It may run more than once;
+    ///     see `SQLDatabase.batched(key:_:)`.
     public func batchedStart<State, Input: Sendable, Key: Hashable & Sendable, Reason: Sendable>(
         _ saga: Saga<State>, key: @escaping @Sendable (Input) -> Key,
         _ body: @escaping @Sendable ([Input], any SQLConnection) throws -> [Reason?]

@@ -32,7 +32,8 @@ extension SagaState {
 extension SagaCoordinator {
     /// Returns whether a request to start the saga `id` is a retry of a request that another program version handled.
     ///
-    /// The states of the two requests can differ, because the versions may have different fields in `State`.
+    /// Call it only if the states of the two requests differ. They can still be the same request, because the versions
+    /// may have different fields in `State`.
     ///
     /// - Parameters:
     ///   - json: `state`, encoded with sorted members and without escaped slashes.
@@ -82,10 +83,10 @@ extension JSONFragment {
     /// Merges a change to an array. `self` is the stored array, which may have fields that this version does not know.
     /// `before` is what this version read from it, and `after` is what it wants to save.
     ///
-    /// Returns `after`, with each unchanged element replaced by its stored original, so that no unknown field is lost.
+    /// Returns `after`, with each unchanged element replaced by its stored original, which keeps its unknown fields.
     private func changedArray(from before: JSONFragment, to after: JSONFragment) -> JSONFragment {
         var originals: [ArraySlice<UInt8>: ArraySlice<JSONFragment>] = [:]
-        // Match each stored element with its decoded form. Skip pairs that differ, since decoding can reorder a `Set`.
+        // Match stored and decoded elements by position. Decoding can reorder a `Set`, so verify each match.
         for (stored, known) in zip(elements, before.elements) where stored.includes(known) {
             originals[known.bytes, default: []].append(stored)
         }

@@ -59,7 +59,7 @@ extension SagaStore {
         }
     }
 
-    /// The kind of UPDATE that a save needs. Saves of the same kind are sent to PostgreSQL as one statement.
+    /// The kind of UPDATE that a save needs. Saves with the same SQL text are sent to PostgreSQL as one statement.
     ///
     /// `kept` keeps the coordinator's claim on the saga, and `released` gives it up. `other` is for the rare saves that
     /// need extra SQL, because a step is overdue or awaits a signal.

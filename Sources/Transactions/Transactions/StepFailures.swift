@@ -6,14 +6,14 @@ import ApusResilience
 /// Two kinds of attempt do not count: those interrupted by a restart, and those whose call could not be sent during a
 /// short outage. Times are in milliseconds since 1970.
 struct StepFailures: Hashable, Sendable, Codable {
-    /// How long a step without a deadline may find its service unreachable before its attempts count as failures.
+    /// If a step without a deadline cannot send its call, its attempts are free for this long.
     private static let maxFreeOutage: Duration = .seconds(60)
     /// The minimum backoff, before jitter, while calls cannot be sent. Without it, a policy with no backoff would spin.
     private static let minOutageInterval: Duration = .milliseconds(500)
 
     /// The number of failures that count against `RetryPolicy.maxAttempts`.
     private(set) var count: Int = 0
-    /// When the called service became unreachable; nil if the latest call reached it.
+    /// When the current series of unsendable calls began; nil if the latest call was sent.
     private var outageStart: Int64?
 
     /// Records a failure, and returns whether it counts against `RetryPolicy.maxAttempts`.

@@ -64,7 +64,7 @@ public struct QuotaShares: Sendable {
     private let lifetime: Duration
     /// The share that this instance may use until `expires`. It never exceeds the share recorded in the store.
     private var granted = 0
-    /// Set while a write that timed out may still take effect: the share's revision before that write.
+    /// Set while a write that got no response may still take effect: the share's revision before that write.
     private var revisionInDoubt: Int64?
     /// The store's revision of this instance's share at the last read.
     private var revision: Int64 = 0
@@ -135,8 +135,9 @@ public struct QuotaShares: Sendable {
         }
         let raised = min(target, stored + max(total - taken, 0))
         if raised > stored, !isClose || stored == 0 { return .raise(to: raised) }
-        // An earlier write timed out, and could still arrive and change the share. Writes are compare-and-swap on the
-        // share's revision. So write the current share again: that raises the revision, and makes the late write fail.
+        // An earlier write got no response, and could still arrive and change the share. Writes are compare-and-swap on
+        // the share's revision. So write the current share again: that raises the revision, and makes the late write
+        // fail.
         return revisionInDoubt == nil ? nil : .raise(to: stored)
     }
 

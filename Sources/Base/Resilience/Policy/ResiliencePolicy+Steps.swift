@@ -119,7 +119,8 @@ extension ResiliencePolicy {
         return PolicyState.Failure(
             error: error, lateness: lateness,
             outcome: isExcused ? .ignored : Self.verdict(on: error, lateness, outcome), decision: decision,
-            // A cancelled attempt that failed with `.deadlineExceeded` counts as a timeout, not as a cancellation.
+            // Some callers enforce their deadline by cancelling this task. If the error is `.deadlineExceeded`, report
+            // the call as failed, not as cancelled.
             isCancelled: isCancelled && known?.code != .deadlineExceeded,
             isDropped: !isExcused && (lateness != .inTime || ConcurrencyLimit.Outcome.of(error) == .dropped))
     }

@@ -1,7 +1,7 @@
 import ApusPrimitives
 
 extension ConcurrencyLimit {
-    /// The smallest factor by which one adjustment can multiply the limit.
+    /// The lower bound of the factor by which high latency scales the concurrency limit down.
     private static let minGradient = 0.5
     /// The minimum time between periodic probes, as a multiple of `baseline` (the latency without queueing). A probe
     /// briefly halves the limit to measure `baseline`.
@@ -21,8 +21,8 @@ extension ConcurrencyLimit {
         } else if isBusy, let median, window.dropShare == 0, median < targetLatency * 2, estimate * 2 > highest,
             median < targetLatency || (baseline ?? median) * configuration.tolerance < targetLatency
         {
-            // Scale the limit so that the latency approaches `targetLatency`, but at most triple it. This works because
-            // latency is proportional to concurrency under load (Little's law).
+            // Scale the limit, by a factor of at most 3, so that the latency approaches `targetLatency`. This works
+            // because latency is proportional to concurrency under load (Little's law).
             let target: Double = estimate * min(targetLatency.seconds / max(median.seconds, 1e-9), 3)
             set(estimate + configuration.smoothing * (target + estimate.squareRoot() - estimate))
         } else if isBusy {
@@ -60,7 +60,7 @@ extension ConcurrencyLimit {
     }
 
     private func isProbeDue(at now: MonotonicTime) -> Bool {
-        // If the limit has halved since `baseline` was measured, the callee may simply have become slower. That is
+        // If the limit has fallen to half of its peak, the callee may simply have become slower. That is
         // indistinguishable from queueing until `baseline` is measured again.
         if estimate * 2 <= highest { return true }
         // With the limit near its minimum, few requests can queue, so `latency` should be close to `baseline`. If it is

@@ -52,7 +52,7 @@ package struct DataFolder {
     private var guardPath: String { "\(logPath)/\(Self.guardName)" }
 
     /// Creates the log directory, with a guard file that makes etcd fail if it is started on this data directory by
-    /// mistake. Call it before `MemberFile.write`, so that a member's directory is never without the guard.
+    /// mistake.
     func prepareLogDirectory() throws {
         do {
             try FileManager.default.createDirectory(

@@ -14,6 +14,7 @@ import NIOCore
 ///
 /// Each `expire` command carries the term in which it was proposed, and is ignored in any other term. Otherwise a
 /// former leader's delayed command could revoke a lease that has since been restarted.
+// Safe: everything happens on the node's event loop.
 final class LeaseManager: @unchecked Sendable {
     static let revokesPerSecond = 1_000
     static let tick = Duration.milliseconds(250)

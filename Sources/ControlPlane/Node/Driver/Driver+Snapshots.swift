@@ -13,7 +13,7 @@ extension Driver {
         takeSnapshot { _ in }
     }
 
-    /// Large snapshots are taken less often. This caps the log between two snapshots, which a restart must replay.
+    /// Large snapshots are taken less often, but are postponed by at most this much log, which a restart must replay.
     private static let maximumBytesBetweenSnapshots = 256 << 20
     private static let ticksAfterFailedSnapshot: UInt64 = 100
 

@@ -23,7 +23,8 @@ struct SegmentRecovery {
         var leftovers: [String] = []
         /// The size in bytes of a write that a crash interrupted at the end of the log. It was never acknowledged.
         var tornBytes = 0
-        /// Whether recovery discarded all entries because they conflict with the snapshot. The caller must log that.
+        /// Whether recovery discarded all entries because they conflict with the snapshot. If so, the caller must
+        /// append a record that resets the log.
         var isReset = false
         /// The hard state and last entry as found on disk, before any entries were discarded (see `isReset`).
         var diskPosition = LogPosition()

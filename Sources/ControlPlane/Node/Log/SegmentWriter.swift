@@ -79,8 +79,8 @@ struct SegmentWriter {
         let (file, offset) = (current.file, current.offset)
         try file.write(record.writer.bytes, at: offset)
         let end = offset + record.count
-        // The file is filled with zeros ahead of the records (see `zeros`). If that region is nearly used up, extend it
-        // now, so that the extension shares this record's sync.
+        // The file is prefilled with zeros, which must be synced before a record overwrites them. If they are nearly
+        // used up, write more now, so that they share this record's sync.
         let isNear = current.zeroEnd - end < Self.zeros.count / 2
         let zeroEnd = isNear ? try writeZeros(upTo: current.zeroEnd + Self.zeros.count) : current.zeroEnd
         try file.sync()

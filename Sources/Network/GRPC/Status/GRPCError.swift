@@ -26,7 +26,7 @@ public struct GRPCError: Error, Sendable {
     public var details: [Google_Protobuf_Any]
     /// The trailers that accompany the status.
     public var metadata: GRPCMetadata
-    /// How far the call got. Only clients use this, so a server's handler need not set it.
+    /// How far the call got. It is never sent over the network, so a server's handler need not set it.
     public var reach: Reach
     /// How long the server asked to wait before a retry; negative if it asked not to retry.
     public var retryPushback: Duration?

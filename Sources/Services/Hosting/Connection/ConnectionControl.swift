@@ -33,7 +33,7 @@ final class ConnectionControl: Sendable {
     var hasEnded: Bool { state.withLock { $0.isGone || $0.hasInputEnded } }
 
     /// The client that was last rejected for overload on this connection, and when it may retry. If it retries sooner,
-    /// it is made to wait. Clients behind a proxy share a connection, so `client` is a hash of credentials or address.
+    /// it may be delayed. Clients behind a proxy share a connection, so `client` is a hash of credentials or address.
     var retry: (client: Int, time: MonotonicTime)? {
         get { state.withLock { $0.retry } }
         set { state.withLock { $0.retry = newValue } }

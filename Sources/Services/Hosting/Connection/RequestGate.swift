@@ -93,8 +93,8 @@ final class RequestGate: ChannelDuplexHandler {
     var reading = Reading.idle
     var exchange: Exchange?
     var direct: Direct?
-    /// Whether a handler has ever suspended on this connection. If so, later handlers start on the global thread pool,
-    /// because starting on the event loop pays off only for handlers that never suspend.
+    /// Whether a handler that started on the event loop has ever suspended on this connection. If so, later handlers
+    /// start on the global thread pool, because the event loop pays off only for handlers that never suspend.
     var hasWaited = false
     var idleWorker: IdleWorker?
     var isDraining = false

@@ -10,7 +10,7 @@ import NIOCore
 ///
 /// Requests normally reach their handlers through Hummingbird's request loop (`HTTP1Channel`), on which parts of
 /// Hummingbird's API depend. With `HostSettings.requestsOnEventLoop` or `servesMethodsDirectly`, a request that is
-/// already fully buffered bypasses that loop.
+/// already fully buffered can bypass that loop.
 final class ServiceChannel: ServerChildChannel {
     /// A sequence of requests for Hummingbird to serve: an HTTP/1.1 connection, or an HTTP/2 stream.
     struct Conversation: Sendable {

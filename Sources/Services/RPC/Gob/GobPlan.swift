@@ -25,7 +25,7 @@ struct GobPlan: Sendable {
         let isOptional: Bool
     }
 
-    /// One node for each type in the plan. The first is the root type, and the others are nested in it.
+    /// The root type's node, followed by a node for each field, element, key and value that is nested in it.
     fileprivate(set) var nodes: [Node] = []
     fileprivate(set) var fields: [Field] = []
     /// The encoded gob messages that define the plan's types.

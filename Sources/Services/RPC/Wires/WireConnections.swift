@@ -11,7 +11,7 @@ protocol WireConnection: Sendable {
     /// - Throws: the instance's `Problem`; `WireFailure` if there is no response; `CancellationError`.
     func call<Input, Output>(_ method: RPCMethod<Input, Output>, _ input: Input, encoded: ByteBuffer) async throws
         -> any RPCPayload
-    /// Makes a streaming call. If the stream cannot be opened, throws `WireFailure` without calling either closure.
+    /// Makes a streaming call. A `WireFailure` means that neither closure has run, so another instance can be tried.
     func stream<Input, Output, Result: Sendable>(
         _ method: RPCStreamingMethod<Input, Output>,
         _ sending: @escaping @Sendable (RPCSender<Input>) async throws -> Void,

@@ -76,6 +76,6 @@ final class FeedExchange: Sendable {
         }
     }
 
-    /// Records that the local store has all the changes that `site` had made by the time `asked`.
+    /// Records that the local store has all the changes that `site` had published by the time `asked`.
     func noteApplied(_ site: String, asked: MonotonicTime) { state.withLock { $0.applied[site] = asked } }
 }

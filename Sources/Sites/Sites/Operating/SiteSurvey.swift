@@ -5,8 +5,8 @@ public import ApusSiteHealth
 public struct SiteSurvey: Sendable, Codable {
     public struct Entry: Sendable, Codable {
         public var name: String
-        /// The site's condition, as seen by another site that can reach a majority of the sites. If there is no such
-        /// observer, this is the site's own view.
+        /// The site's condition, as seen by another site that can reach a majority of the sites. If no such site knows
+        /// the condition, this is the site's own view.
         public var condition: SiteCondition
         /// The status of the site's first responding endpoint, if any.
         public var status: DoorStatus?

@@ -15,7 +15,7 @@ final class ForwardedClient {
     private(set) var isSecure: Bool?
     private(set) var authority: String?
     private(set) var port: Int?
-    /// Whether the peer was checked against a configured list of trusted proxies. If not, `address` may be forged.
+    /// Whether the gateway has a configured list of trusted proxies. Without one, `address` may be forged.
     let isListed: Bool
 
     /// Parses the forwarding headers in `head`. Returns nil if they say nothing about a client.

@@ -140,7 +140,7 @@ extension RequestMatch {
 
 extension TrafficRoute {
     /// Translates a pattern of client paths into the pattern of the paths that the service receives after this route's
-    /// rewrite. Returns nil if that is unknown: the rewrite uses a regex, or differs between destinations.
+    /// rewrite. Returns nil if that is unknown: the rewrite uses a regex, or a destination has a rewrite of its own.
     func pathAtService(_ path: TextMatch) -> TextMatch? {
         switch (pathRewrite, path.kind) {
         case (nil, _): pathRewrites.isEmpty ? path : nil

@@ -30,8 +30,8 @@ struct CacheFills {
         return running[key]
     }
 
-    /// Records whether the latest response for `key` could be cached. If not, requests for `key` stop waiting for each
-    /// other's responses for a while.
+    /// Records whether other requests could reuse the latest response for `key`. If not, requests for `key` stop
+    /// waiting for each other's responses for a while.
     mutating func note(_ key: String, isReusable: Bool, now: Int64) {
         let hash = key.hashValue
         bypassed[hash & (Self.bypassSlots - 1)] = isReusable ? nil : (hash, now + Self.bypassSeconds)

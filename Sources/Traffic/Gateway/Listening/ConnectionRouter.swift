@@ -3,7 +3,8 @@ import ApusJSON
 import ApusTraffic
 
 /// Makes the decisions that come before HTTP routing, for one event loop. It selects TCP routes, responds to ACME
-/// challenges, and rejects misdirected requests, whose host does not match the TLS server name (SNI).
+/// challenges, and rejects misdirected requests, whose host is not served under the TLS server name (SNI) of their
+/// connection.
 final class ConnectionRouter {
     private struct Listener {
         let table: ServerNameTable

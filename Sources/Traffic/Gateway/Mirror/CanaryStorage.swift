@@ -73,9 +73,9 @@ final class CanaryStorage: Sendable {
                 if own.supersedes(stored) { try await write(JSONCoding.encode(own)) }
             } catch {
                 failure = "\(canary.id): \(error)"
-                // The unread state may say that the canary was stopped, so clear `isRead`, which keeps traffic away
-                // from the canary. If permission was denied, carry on: this gateway can never have stored any state
-                // there.
+                // A canary gets no traffic until its state has been read once, since that state may say that it was
+                // stopped. So note that this read failed. Ignore "permission denied": this gateway cannot have stored
+                // any state there.
                 if !hasRead, (error as? CoordinationError)?.code.rawValue != "permission denied" { isRead = false }
             }
         }

@@ -16,7 +16,7 @@ struct RecordedResponse {
     var isBroken = false
     /// Whether the client disconnected before the response ended.
     var isAbandoned = false
-    /// Whether the mirror refused the copied request, as a service does if a write would change production data.
+    /// Whether the mirror refused the copied request, as the `MirroredWrites` middleware does for writes.
     var isRejectedCopy = false
 
     var sample: ResponseSample {

@@ -7,7 +7,7 @@ extension RouteTable {
     /// Applies access rules to the other ways in which a service might interpret the request. For example, a service
     /// may treat `/a//b` as `/a/b`, or honor `X-HTTP-Method-Override`. Each such "reading" must be allowed too.
     ///
-    /// - Parameter further: additional readings of the path. Unlike the others, they are allowed if no route matches.
+    /// - Parameter further: additional readings of the path. They need not match any route.
     func checked(
         _ resolution: Resolution, _ head: RequestHead, _ view: RequestView, _ readings: PathReadings?,
         routed: RoutingPath? = nil, further: [[UInt8]] = []

@@ -34,7 +34,7 @@ final class Router {
         }
     }
 
-    /// The fallback routes for a sidecar's outgoing requests that match no configured route; nil in a gateway.
+    /// The fallback routes for outgoing requests whose host has no configured route; nil except in an outbound sidecar.
     let outbound: OutboundRoutes?
     let crossSite: CrossSiteGuard
     /// Handles TCP routes, checks of the TLS server name and ACME challenges; nil if the gateway uses none of them.

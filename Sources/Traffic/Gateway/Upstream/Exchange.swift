@@ -100,8 +100,8 @@ final class Exchange {
     }
 
     private func facts(at now: NIODeadline) -> ForwardedFacts {
-        // Send the remaining time to the service, except in two cases. A gRPC call carries its own `grpc-timeout`. And
-        // a long upload has no fixed deadline, unless the client set one.
+        // Send the remaining time to the service if the client set a deadline, or if the route has a timeout and this
+        // is not a long upload. A gRPC call carries its own `grpc-timeout` instead.
         let hasDeadline = !request.isGRPC && (!deadlineIsOurs || forwarding.timeout != nil && !isLongUpload)
         return ForwardedFacts(
             clientAddress: request.peer.address, via: worker.settings.via, trustsForwarded: request.trustsForwarded,

@@ -60,8 +60,8 @@ struct ExchangeState: Hashable {
     private(set) var mayHaveActed = false
     let isRepeatable: Bool
     let maxAttempts: Int
-    /// Whether the request is idempotent. If so, it is retried when a reused connection turns out to be closed, even if
-    /// `retriesResets` is false.
+    /// Whether the request is idempotent. If so, it may be retried when a reused connection turns out to be closed,
+    /// even if `retriesResets` is false.
     var isIdempotent = true
     var retriesConnects = true
     var retriesResets = true

@@ -1,7 +1,7 @@
 import ApusObservability
 import ApusPrimitives
 
-/// The IDs of the span that the gateway creates for a request, which it sends to the service in `traceparent`.
+/// The IDs of the span that the gateway creates for a request. With telemetry on, it sends them to the service.
 ///
 /// Even with telemetry off, a request without a trace gets these IDs, so that an error response can be matched to its
 /// log line.

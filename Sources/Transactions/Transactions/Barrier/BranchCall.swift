@@ -51,7 +51,7 @@ extension SagaOperation {
         self = operation
     }
 
-    /// Whether this operation begins a step's work, rather than confirming or undoing it. Only these may be rejected.
+    /// Whether this operation begins a step's work, rather than confirming or undoing it.
     package var isFirst: Bool { origin == nil }
     package var undoes: Bool { self == .compensation || self == .cancel }
 

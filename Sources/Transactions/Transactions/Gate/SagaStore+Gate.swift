@@ -9,7 +9,8 @@ extension SagaStore {
     }
 
     /// The minimum wait between searches for due sagas during a resharding. The database then holds copies of other
-    /// partitions' sagas, which look due but must not run here. Without a minimum, they could cause a busy loop.
+    /// partitions' sagas, which must not run here. Without a minimum, the coordinator would wake up each time one
+    /// became due.
     static let movingIntervalMilliseconds: Int64 = 50
 
     var gate: (any SagaGate)? { gating.withLock { $0.gate } }
@@ -17,7 +18,8 @@ extension SagaStore {
     /// Returns up to `limit` due sagas that this coordinator may run. `gate` rejects the sagas of other partitions.
     /// Rejected sagas may fill the front of the queue, so this method keeps fetching until it has enough.
     ///
-    /// - Parameter due: returns the IDs of the oldest due sagas, given how many are wanted.
+    /// - Parameter due: returns the IDs of the oldest due sagas, given how many are wanted. A shorter result means that
+    ///   no more are due.
     func admit(_ limit: Int, by gate: any SagaGate, in connection: any SQLConnection, due: (Int) throws -> [String])
         throws -> [(id: String, pass: (any SagaPass)?)]
     {

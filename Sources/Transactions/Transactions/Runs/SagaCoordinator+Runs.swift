@@ -41,8 +41,8 @@ extension SagaCoordinator: RunEngine {
             else { return nil }
             var detail: RunDetail = try detail(of: row, known: Set(names))
             let recorded: [RunIntervention] = try Self.interventions(in: id, connection).map(\.record)
-            // `recorded` holds the interventions made in the console. Those made through the Swift API or the command
-            // line are stored with their steps, and are already in `detail`. Merge both lists, without duplicates.
+            // `recorded` holds the interventions from the console and the command line. Those made through the Swift
+            // API are stored with their steps, and are already in `detail`. Merge both lists, without duplicates.
             let others: [RunIntervention] = detail.interventions.filter { other in
                 !recorded.contains { $0.at == other.at && $0.by == other.by }
             }

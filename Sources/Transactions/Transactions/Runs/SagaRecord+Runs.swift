@@ -100,7 +100,8 @@ extension SagaRecord {
 
 extension SagaMachine.Plan {
     /// Whether the saga can no longer be cancelled once it reaches this step, because the step must succeed. That holds
-    /// for the confirm phase of a try-confirm-cancel, and for a step that is retried forever and cannot be undone.
+    /// for the confirm phase of a try-confirm-cancel, and for an ordinary step that is retried forever and cannot be
+    /// undone.
     var isPointOfNoReturn: Bool {
         role == .confirm || role == nil && !hasCompensation && retry.maxAttempts == .max && deadline == nil
     }

@@ -65,7 +65,7 @@ public final class TwoPhaseCoordinator: Service {
     /// Creates a coordinator. It calls no database, so the databases need not be available yet.
     ///
     /// - Parameters:
-    ///   - databases: keyed by name. Every coordinator that shares `log` must always use the same name for a database.
+    ///   - databases: keyed by name. A name must always mean the same database, in every coordinator that shares `log`.
     ///   - log: stores the commit decisions. It is SQLite or PostgreSQL, with `migrations` applied. It may be on the
     ///     server of one of `databases`, but needs a connection pool of its own.
     ///   - owner: the name of this instance. Keep it across restarts, so that recovery immediately ends the

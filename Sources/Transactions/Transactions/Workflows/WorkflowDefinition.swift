@@ -6,7 +6,8 @@ struct WorkflowDefinition: Sendable {
         case completed(output: String)
         case failed(String)
         case startsOver(input: String)
-        /// The run has paused to wait, and has released its claim. A test replay also ends this way.
+        /// The run has paused to wait, and has released its claim. A test replay that runs out of history also ends
+        /// this way.
         case parked
         /// The worker is stopping, and another worker may continue the run immediately.
         case yields

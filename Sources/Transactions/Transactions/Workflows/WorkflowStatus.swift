@@ -8,8 +8,8 @@ public struct WorkflowStatus: Hashable, Sendable, Codable {
         /// The run waits for a timer, a signal, a child or the next attempt of a step, and occupies no worker.
         case waiting
         /// The run cannot continue, for example because the deployed code no longer matches its history, or because the
-        /// history is too large. It is retried periodically. It waits for an operator instead if it keeps crashing its
-        /// process, or if it is a background job with no attempts left.
+        /// history is too large. Most stuck runs are retried periodically. A run waits for an operator instead if it
+        /// keeps crashing its process, or if it is a background job with no attempts left.
         case stuck
         case completed
         /// The workflow's body threw an error.
