@@ -30,9 +30,9 @@ public struct RaftOptions: Hashable, Sendable {
     public var maximumLogBytes = 512 << 20
     /// The number of entries kept before a snapshot's index, so that slow followers can catch up from the log.
     public var trailingEntries = 5_000
-    /// The bytes of applied entries to keep in memory, so that slow followers can catch up without a snapshot. The log
-    /// is trimmed to this size whenever it has grown to twice the size. On a leader, this trimming spares entries that
-    /// a member still lacks.
+    /// The bytes of applied entries to keep in memory, so that slow followers can catch up without a snapshot. Older
+    /// entries are dropped once the log in memory reaches twice this size. A leader postpones that for entries that it
+    /// still has to send.
     public var trailingBytes = 4 << 20
     /// The maximum number of linearizable reads that wait for confirmation.
     public var maximumPendingReads = 65_536

@@ -79,16 +79,17 @@ final class CallResponder: MethodMiddleware {
                 "detail": "\(problem.detail ?? "")",
             ])
         ended(in: span, status: problem.status, problem.detail, since: start)
-        // Pass a `GRPCError` on unchanged, to keep its details. The exception is an error from a downstream call that
-        // says "not started, safe to retry" (`isBeforeWork`). That is false for our own caller, because this handler
-        // did run. So send the converted error, `problem`, which does not carry that flag over the network.
+        // Pass a `GRPCError` on unchanged, to keep its details. But an error from a downstream call may say "not
+        // started, safe to retry". Our own caller must not see that, because this handler did run. In that case, return
+        // the converted `problem`, which is sent without that information.
         return error is GRPCError && !problem.isBeforeWork ? error : problem
     }
 
     @inline(never)
     private func ended(in span: TraceContext, status: Int, _ detail: String?, since start: MonotonicTime) {
         let took = TimeSource.continuous.now() - start
-        // Slow calls are normally recorded even if they were not sampled. Exempt streams, which are long by nature.
+        // Record the span if the call was sampled, failed or slow. Being slow is normal for a stream, and does not
+        // count.
         let isKept =
             (method.streaming == .none || span.isSampled || status >= 500)
             && span.end(after: took, hasFailed: status >= 500) {

@@ -19,8 +19,8 @@ struct HostRegistration: Service {
     func run() async throws {
         let partition: PartitionAnnouncement? = host.settings.partition
         defer { partition?.set(.stopped, of: host.name) }
-        // A shared registry outlives this host, and would keep renewing the host's entry. For a partition, clients
-        // would then keep calling a host that is gone. So remove the entry on exit, even if this task is cancelled.
+        // The host of a partition normally lets its registry entry expire. With a shared registry, which outlives the
+        // host, the entry would be renewed forever. So remove it on exit, even if this task is cancelled.
         let entry = ServiceInstance(service: host.name, id: host.id, host: "", port: 0)
         defer {
             if partition != nil, host.settings.sharedRegistry != nil { Task { try? await registry.deregister(entry) } }
@@ -45,8 +45,8 @@ struct HostRegistration: Service {
         if partition == nil {
             try await registry.deregister(instance)
         } else {
-            // Mark the registry entry as draining instead of deleting it. If many entries vanish together, clients
-            // assume a registry outage and keep calling those hosts. But another host is about to own this partition.
+            // Another host will take over this partition, so clients must stop calling this one. Mark the entry as
+            // draining instead of deleting it: clients ignore deletions when many entries vanish together.
             var draining: ServiceInstance = labelled(instance)
             draining.isDraining = true
             try await registry.register(draining)

@@ -5,7 +5,7 @@ extension HostSettings {
     /// The initial configuration of `ServiceHost.policy`, which decides whether a request is served or rejected.
     ///
     /// The policy lowers its concurrency limit once the latency is twice that of an idle host, but never below
-    /// `minConcurrentRequests`. A lower threshold could mistake a mix of fast and slow requests for overload.
+    /// `minConcurrentRequests`. A smaller rise in latency can come from a mere mix of fast and slow requests.
     ///
     /// If `maxWaitingRequests` is set, the host's queues limit the concurrency, and the policy only limits the rate.
     public var admission: ResiliencePolicy.Configuration {
@@ -32,8 +32,8 @@ extension HostSettings {
         return settings
     }
 
-    /// The default of `maxConcurrentRequests` in an `App`. In-process calls skip the request queue, because they are
-    /// part of work that has already begun. An application that chooses a lower limit has them queued too.
+    /// The default of `maxConcurrentRequests` in an `App`. A lower value is taken as a deliberate limit, and then also
+    /// applies to in-process calls. Otherwise those calls are not queued, since they continue work that has begun.
     package static let applicationConcurrency: Int = 1_024
     static let waitingRequests: ClosedRange<Int> = 0...1_000_000
     static let connections = 1...1_000_000

@@ -71,8 +71,8 @@ public struct HostSettings: Sendable {
     /// concurrency limit is reached, for as long as its deadline allows. Each queue serves clients round-robin.
     ///
     /// With queueing on, reads, writes, uploads and each method of `rpcPort` get their own queue and their own
-    /// concurrency limit. Uploads get a fixed quarter of `maxConcurrentRequests`. The other limits adapt up to that
-    /// value, and tolerate any latency below 250 ms.
+    /// concurrency limit. The limit for uploads is a quarter of `maxConcurrentRequests`. The others start at
+    /// `maxConcurrentRequests`, and latency lowers them only if it exceeds 250 ms.
     public var maxWaitingRequests: Int = 0
     /// The rate limit, above which requests get 429 with Retry-After; nil for no limit.
     public var rateLimit: RateLimiter.Configuration?

@@ -10,7 +10,7 @@ extension ServiceHost {
         watch { PartMonitor.all }
     }
 
-    /// Makes the host unready while one of its own `services` has not migrated its database.
+    /// Makes the host unready while any of its own `services` reports a setup mistake, such as a missing migration.
     func watchOwnParts() {
         let monitors = services.compactMap { ($0 as? any MonitoredPart)?.monitor }
         if !monitors.isEmpty { watch { monitors } }

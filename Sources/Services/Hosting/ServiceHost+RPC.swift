@@ -37,8 +37,9 @@ extension ServiceHost {
             router.on(RouterPath(method.path), method: verb) { request, context in
                 let path = method.pathNames.map { context.parameters.get($0) ?? "" }
                 let body = try await method.hasBody ? json(of: request, context) : ByteBuffer()
-                // A gateway lists its allowed and denied paths in a header, for this service to enforce. That is needed
-                // only if the gateway used a catch-all route. Any other route has checked this path already.
+                // If a gateway forwarded this request by a route for all paths, it has not checked this path. So
+                // enforce the path rules that the gateway sent along. With any other route, the gateway has checked the
+                // path.
                 let rules = GatewayRules(request).flatMap { $0.isCatchAll ? $0 : nil }
                 return try await GatewayRules.applying(rules) {
                     try await context.runningCalls {

@@ -267,7 +267,7 @@ final class ServiceResponder: Sendable {
     private func response(_ problem: Problem, to request: Request, context: ServiceContext) -> Response {
         var problem = problem
         if problem.instance == nil { problem.instance = "urn:trace:\(context.trace.traceID)" }
-        // Log a traced 5xx at notice level, which is visible by default, because the trace lacks the error's detail.
+        // Someone who sees a 5xx in a trace will look for its detail in the log, so log it at a visible level.
         context.logger.log(
             level: problem.status >= 500 && context.trace.isSampled && TelemetryRecorder.isOn ? .notice : .debug,
             "rejected",

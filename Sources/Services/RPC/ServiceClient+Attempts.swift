@@ -82,8 +82,8 @@ extension ServiceClient {
     /// Decides whether a failed attempt counts against the circuit breaker of the whole service.
     ///
     /// - Each attempt that times out counts.
-    /// - A failure of the instance counts once per call, unless the handler never ran or another instance will be
-    ///   tried.
+    /// - An error from the instance is ignored if the handler never ran, or if another instance will be tried.
+    ///   Otherwise it counts, but only once per call.
     /// - Other errors, such as a response that is too long, do not count.
     private func outcome(of error: any Error, of call: ClientCall, _ callee: Callee) -> CircuitBreaker.Outcome {
         guard let failure = error as? Attempt.Failure else { return Self.isTimeout(error) ? .failure : .ignored }

@@ -22,8 +22,8 @@ extension ServiceClient {
 
     /// Returns a name for "another partition of `service`", for use in the `apus-failed-service` header.
     ///
-    /// An instance sends this name when it has forwarded a call to another partition, and the call has failed there.
-    /// Its own service name would make the client count the failure against the forwarding instance, which is healthy.
+    /// An instance reports this name when it has forwarded a call to another partition, and the call has failed there.
+    /// The client then knows that the forwarding instance is not to blame.
     package static func otherPartition(of service: String) -> String { "\(service)-partition" }
 
     /// Sets `call.partition` and returns the `Callee` for that partition. Waits while no instance serves the partition.
@@ -46,7 +46,7 @@ extension ServiceClient {
         do {
             try await wait(for: call, timeout: nil) { try hasOwner(call) }
         } catch is Problem {
-            // Carry on without an instance. The caller's retry then fails with the error of the previous attempt.
+            // The partition still has no instance. Do not throw, so that the call reports its previous attempt's error.
         }
     }
 
@@ -82,8 +82,8 @@ extension ServiceClient {
         return try call.partition != nil && hasOwner(call)
     }
 
-    /// Returns the partition that owns a hash slot, or nil if unknown. The registry may be out of date, so only the
-    /// local settings decide whether a slot belongs to this process's own partition.
+    /// Returns the partition that owns a hash slot, or nil if unknown. If the registry names this process's partition
+    /// but the local settings do not list the slot, the registry is out of date, and the result is nil.
     private func partition(ofSlot slot: Int, in service: String) -> Int? {
         if let own = settings.partition, own.label.slots.contains(slot) { return own.number }
         let number: Int? = directory.partitions(of: service)?.partition(ofSlot: slot)

@@ -13,7 +13,8 @@ public struct ServiceResponse: Sendable {
 
     /// The header that marks a 503 as safe to retry, because the instance has not started the request.
     ///
-    /// It is a header because services pass error bodies on to their own callers, for whom the mark would be false.
+    /// The mark is not part of the error body, because a service may forward that body to its own caller. That service
+    /// has started its request, so its response must not carry the mark.
     public static let unprocessedHeader = Problem.unprocessedHeader
 
     /// The header that names the downstream service that caused a 5xx. If A calls B, and B fails because C did, B's

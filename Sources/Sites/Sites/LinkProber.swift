@@ -90,8 +90,8 @@ struct LinkProber: Sendable {
                 return wasSilent
             }
             if endsSilence || pulse.hasChange != false { network.activity.wake() }
-            // If the endpoint responds again after an outage, but only on a fresh connection, also reconnect `link`.
-            // TCP's retransmission backoff can keep its old connection stalled long after the network recovers.
+            // Probes have their own connections. If it took a new one to get through after an outage, the RPC
+            // connection in `link` is probably stalled too, by TCP's retransmission backoff. So replace it.
             if endsSilence, connection.responses == 1 { link.renew() }
         } catch {
             let isCurrent = state.withLock { state in

@@ -149,7 +149,7 @@ public final class SiteEndpoint: Service {
         return prefixes + (settings?.prefixes ?? [])
     }
 
-    /// Watches the keys under `prefix`, and resumes paused replication at all sites if one changes or the watch breaks.
+    /// Watches the keys under `prefix`. A changed key or a broken watch resumes paused replication at all sites.
     private func watch(_ prefix: Bytes) async {
         try? await PrefixFollower(store: store, prefix: prefix, time: network.time).run { [self] update in
             if case .changed(let events, _) = update, events.isEmpty { return }

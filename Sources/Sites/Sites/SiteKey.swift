@@ -7,10 +7,11 @@ import Foundation
 /// The secret that all sites share. Any holder is trusted as a site and as an operator.
 public struct SiteKey: Sendable, Equatable {
     private static let byteCount = 32
-    /// The first bytes of every new key (`apus+tls` in Base64). The other 208 bits are random.
+    /// The bytes that mark a key as made for TLS links (`apus+tls` in Base64). Older keys lack them. The other 208 bits
+    /// of a key are random.
     ///
-    /// With such a key, a site uses only TLS links. To reach a site whose release predates TLS links, set
-    /// `legacyHandshake: true` in the site file.
+    /// With a marked key, a site uses only TLS. To reach a site whose release predates TLS links, set `legacyHandshake:
+    /// true` in the site file.
     private static let prefix: [UInt8] = [0x6A, 0x9B, 0xAC, 0xFA, 0xD9, 0x6C]
 
     let secret: SymmetricKey

@@ -18,9 +18,8 @@ public final class SiteNetwork: Service {
     struct State {
         var health: SiteHealth
         var drill: SiteDrill?
-        /// When `drill` was last asked for. Responses can arrive out of order, so only a later request may change
-        /// `drill`. It is `.distantFuture` while this process hosts an endpoint itself, and so knows the drill
-        /// first-hand.
+        /// The send time of the query that returned the current value of `drill`. Responses to older queries are
+        /// ignored. It is `.distantFuture` while this process hosts an endpoint, and so needs no queries.
         var drillAsked = MonotonicTime(nanoseconds: .min)
         /// The error of each endpoint whose last probe failed.
         var failures: [DoorID: String] = [:]

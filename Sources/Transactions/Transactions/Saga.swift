@@ -17,7 +17,7 @@ public struct Saga<State: Codable & Sendable>: Sendable {
     public var hasFixedState = false
     /// A custom encoder for a new saga's state, for use with `hasFixedState`. Its JSON must decode as `State`.
     public var encodeFixedState: (@Sendable (State) -> [UInt8])?
-    /// The points at which progress is saved. With `.decisions`, `hasFixedState` must be set, or registering traps.
+    /// The points at which progress is saved. `.decisions` requires `hasFixedState`; without it, `register` crashes.
     public var checkpoints = SagaCheckpoints.everyStep
 
     /// - Parameter steps: at least one, with distinct names. A stored saga keeps the step list that it started with.

@@ -145,8 +145,8 @@ final class SagaAttempt: Sendable {
             switch outcome {
             case .waits, .unreadable, .failed(_, .retry), .notSent: return outcome
             case .succeeded, .aborted, .failed:
-                // The wait has timed out, so reject any later signal. If a signal slipped in just before that, discard
-                // the outcome and run the step again to receive it.
+                // The step has ended without a signal, so it timed out. Reject any later signal. If a signal slipped in
+                // just before that, discard the outcome and run the step again to receive it.
                 let isClosed = try await coordinator.store.close(signal: step, for: context.sagaID)
                 return isClosed ? outcome : .waits(reason: "the signal has just come", pause: .zero)
             }

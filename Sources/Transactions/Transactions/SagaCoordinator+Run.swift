@@ -17,8 +17,8 @@ extension SagaCoordinator {
         monitor.markStarted()
         defer { metrics.stopped() }
         await withGracefulShutdownHandler {
-            // A paused coordinator may have `run` called again during a shutdown, to finish its remaining sagas. Run
-            // the loop once in that case, although `isStopping` is already true.
+            // An application can pause this coordinator by cancelling `run`, and resume it by calling `run` again. If a
+            // shutdown has begun in between, still run the loop once, to finish the remaining sagas.
             var wasPaused: Bool = active.withLock { $0.isStopping && $0.hasRun }
             while exchange(&wasPaused, with: false) || !isStopping, !Task.isCancelled {
                 do {
@@ -45,8 +45,8 @@ extension SagaCoordinator {
 
     var isStopping: Bool { active.withLock { $0.isStopping } }
 
-    /// The time at which a graceful shutdown stops trying to finish sagas; nil if no shutdown has begun. It comes
-    /// early, so that a stopping coordinator is unlikely to take over the sagas of another one that has just died.
+    /// The time at which a graceful shutdown stops trying to finish sagas; nil if no shutdown has begun. Until then the
+    /// coordinator also claims other due sagas, so the period is only a third of the timeout.
     private var finishingEnd: MonotonicTime? {
         active.withLock { $0.stoppingSince }.map { $0 + settings.shutdownTimeout / 3 }
     }

@@ -24,9 +24,9 @@ public final class SagaCoordinator: Service {
         public var claimTTL: Duration = .seconds(10)
         /// How often to query the database for due sagas, in addition to the queries that `wake` triggers.
         public var pollInterval: Duration = .seconds(1)
-        /// The time limit of a graceful shutdown. The program's next version may be unable to resume the current sagas,
-        /// so the coordinator spends the first third of this time trying to finish them. After that, it lets running
-        /// steps finish, but begins no new ones.
+        /// The time limit of a graceful shutdown. For the first third of it, the coordinator tries to finish its sagas,
+        /// in case the next version of the program cannot resume them. After that, running steps may finish, but no new
+        /// ones begin.
         public var shutdownTimeout: Duration = .seconds(10)
         /// How long ended sagas stay visible.
         public var retention: Duration = .seconds(7 * 86_400)
@@ -35,8 +35,8 @@ public final class SagaCoordinator: Service {
         /// Limits how often failed steps are retried; nil is unlimited. Each kind of step and of compensation has a
         /// budget of its own, which all sagas of that type share.
         ///
-        /// By default, each successful attempt earns two retries. While the called service is down, nothing is earned,
-        /// so the step is retried only 10 times a second in total, however many sagas wait.
+        /// The default allows 10 retries a second, plus two for each successful attempt. So a service that is down gets
+        /// only 10 retries a second for a step, however many sagas wait.
         public var retryBudget: RetryBudget.Configuration? = RetryBudget.Configuration(share: 2, floorPerSecond: 10)
         /// How long a compensation may keep failing, from its first attempt, before it is reported as overdue and
         /// listed for an operator. The retries continue. It also applies to the confirm and cancel of

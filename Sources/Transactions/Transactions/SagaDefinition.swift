@@ -9,8 +9,8 @@ final class SagaDefinition: Sendable {
     typealias Body = @Sendable (SagaAttempt) async throws -> [UInt8]
 
     final class Operation: Sendable {
-        /// The step name that the code sees. The confirm step of a try-confirm-cancel shares the name of its first
-        /// phase.
+        /// The value of `SagaContext.step`. It is the step's name, except that a confirm step uses the name of its try
+        /// step.
         let branch: String
         let timeout: Duration
         let classify: @Sendable (any Error) -> RetryDecision
@@ -97,9 +97,9 @@ final class SagaDefinition: Sendable {
         }
     }
 
-    /// Returns whether the saga can still be rolled back when it is at `step`. A rollback starts in one of two ways.
-    /// The step may give up, if it has a deadline or an attempt limit. Or an operator may cancel the saga, unless it
-    /// has reached a step that must complete (`isPointOfNoReturn`).
+    /// Returns whether the saga can be rolled back at `step` even if no step aborts. That can happen in two ways. The
+    /// step may give up, if it has a deadline or an attempt limit. Or an operator may cancel the saga, unless it has
+    /// reached a step that must complete (`isPointOfNoReturn`).
     private static func canCompensate<State>(
         at step: SagaStep<State>, of saga: Saga<State>, plans: [String: SagaMachine.Plan]
     ) -> Bool {
@@ -121,9 +121,9 @@ final class SagaDefinition: Sendable {
     {
         { attempt in
             var state: State = try attempt.state()
-            // A parallel step or another program version may also write to the state. In that case, take a snapshot
-            // now, and later save only this step's changes. Encode the snapshot afresh, because the stored JSON may
-            // list a `Set` in another order, which would look like a change.
+            // Save only this step's own changes if a parallel step or another program version may have written the
+            // state too. `before` is the basis for finding those changes. It is encoded anew, because the stored JSON
+            // may list a `Set` in another order, which would look like a change.
             let before = merges || !attempt.hasOwnState ? try SagaState.encode(state) : nil
             try await body(&state, attempt.context)
             let changed = try SagaState.encode(state)

@@ -22,7 +22,7 @@ extension SagaExecution {
         return CrashLog.History()
     }
 
-    /// Returns a scope in which a crash of the process is blamed on this step, including on its `atCommit` writes.
+    /// Returns a scope that records a crash of the process as caused by this step. It also covers `atCommit` writes.
     func crashScope(step: String, isCompensation: Bool) -> CrashScope? {
         coordinator.store.crashes.recorder { [saga] in
             (saga.crashName, "the \(isCompensation ? "compensation of" : "step") \(step)")

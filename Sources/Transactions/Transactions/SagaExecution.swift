@@ -178,8 +178,8 @@ final class SagaExecution {
         let now = checkTime()
         switch report {
         case .finished(let attempt, let outcome):
-            // A restarted service can report that this call has crashed it repeatedly. Do not retry such a call. Mark
-            // the saga as stuck instead, until an operator resumes it.
+            // The called service may respond that this same call has crashed it several times before. Do not retry such
+            // a call. Mark the saga as stuck instead, until an operator resumes it.
             if case .failed(let reason, _) = outcome, CrashLog.isParkingReason(reason) {
                 return try step(.parked(reason: reason), at: now, in: &group)
             }
@@ -254,8 +254,8 @@ final class SagaExecution {
     private func makeSave(_ claim: SagaMachine.Claim) throws -> SagaStore.Save {
         saga.progress.beginSave()
         var record = machine.recordToSave
-        // `endedAt` comes from `coordinator.clock`, which never goes backwards. If the wall clock was set back, that
-        // clock is `lead` milliseconds ahead of it. Subtract `lead` to store the wall-clock time.
+        // Convert `endedAt` from the coordinator's clock to wall-clock time. The two differ by `lead` milliseconds,
+        // which is zero unless the wall clock was set back.
         record.endedAt = record.endedAt.map { $0 - coordinator.clock.lead }
         return try SagaStore.Save(
             record, token: saga.fencingToken, claim: claim, writesState: record.state != storedState,

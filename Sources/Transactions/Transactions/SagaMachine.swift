@@ -44,8 +44,8 @@ struct SagaMachine: Sendable {
         self.plans = plans
     }
 
-    /// A copy of `record` to store, in which upcoming steps are recorded as "may have run". This lets those steps begin
-    /// without another save. `record` itself stays exact, so that this process compensates only steps that did begin.
+    /// The record to store. A step must be on record before it starts, so that a crash cannot hide it. To avoid a save
+    /// for each step, this copy lists several upcoming steps as "may have run". `record` itself stays exact.
     var recordToSave: SagaRecord { record.marking(first: markedSteps) }
 
     /// - Parameter now: milliseconds since 1970.
@@ -237,8 +237,8 @@ struct SagaMachine: Sendable {
         case .aborted(let reason, _) where record.steps[index].mustEnd:
             backOff(work, because: reason, decision: .retry, at: now, using: &random)
         case .aborted(let reason, let isFinal):
-            // If a delayed duplicate of the rejected call could still succeed, this step must be compensated too. By
-            // default, that is assumed only for the first phase of a try-confirm-cancel.
+            // If the abort is not final, a delayed duplicate of the step's request could still take effect, so the step
+            // must be compensated too. Only the try of a try-confirm-cancel is not final by default.
             let isCertain: Bool = isFinal ?? (record.steps[index].role != .try)
             if !isCertain { record.steps[index].isUncertain = true }
             fail(index, because: reason, at: now)

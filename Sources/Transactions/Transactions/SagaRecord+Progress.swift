@@ -23,8 +23,8 @@ extension SagaRecord {
         steps.firstIndex { $0.phase == .pending && !$0.hasCompensation } ?? steps.count
     }
 
-    /// Returns a copy in which the pending steps among the first `count` are recorded as "may have run". That is stored
-    /// as a failure with an unknown outcome, so that a rollback after a crash compensates them.
+    /// Returns a copy in which the pending steps among the first `count` are recorded as "may have run", because they
+    /// are about to run without further saves. A rollback after a crash then compensates them.
     func marking(first count: Int) -> SagaRecord {
         var record = self
         for index in 0..<count where steps[index].phase == .pending {
@@ -94,10 +94,10 @@ extension SagaStepRecord {
     /// Whether the step is being compensated, cancelled or confirmed, and so is retried until it succeeds.
     var mustEnd: Bool { phase == .compensating || phase == .running && role == .confirm }
 
-    /// Whether the step was saved in advance as "may have run", so that it could begin without a save of its own.
+    /// Whether the step is recorded as "may have run". A saga that saves rarely records its upcoming steps like this.
     ///
-    /// The mark is stored as a failure without any attempts. Older releases do not know the mark, but still handle such
-    /// a step correctly: they run it in order, and compensate it if the saga fails.
+    /// Such a step is stored as failed, but without any attempts. Older releases handle that correctly too: they run
+    /// every step that has not succeeded, and compensate it if the saga fails.
     var isMarked: Bool { phase == .failed && attempts == 0 && startedAt == nil }
 
     /// Whether this step waits for an external signal, which had not arrived when the step last checked.

@@ -15,9 +15,9 @@ extension SagaState {
     {
         if stored == before { return after }
         let merged: [UInt8] = applying(after, from: before, to: stored)
-        // Use `merged` only if the fields that it preserves do not change the decoded state, as the old name of a
-        // renamed property could. The encoded bytes are sorted for this comparison, because the order of a `Set`
-        // varies.
+        // Preserving old fields can change the decoded state. For example, a decoder may still accept a renamed
+        // property under its old key. So use `merged` only if it decodes to the same value as `after`. Comparing the
+        // sorted bytes is a rough check that tolerates the varying order of a `Set`.
         func value(of json: [UInt8]) -> [UInt8]? { try? encode(decode(json) as State).sorted() }
         return merged == after || value(of: merged) == value(of: after) ? merged : after
     }
@@ -37,8 +37,7 @@ extension SagaCoordinator {
     ///
     /// - Parameters:
     ///   - json: `state`, encoded with sorted members and without escaped slashes.
-    ///   - isOriginal: gets a candidate for the first request's state, formatted like `json`, and returns whether it
-    ///     matches.
+    ///   - isOriginal: returns whether a JSON text, formatted like `json`, equals the state of the first request.
     package func wasStartedByOtherVersion<State>(
         _ saga: Saga<State>, id: String, state: State, json: [UInt8], isOriginal: (String) -> Bool
     ) async throws -> Bool {
@@ -51,8 +50,9 @@ extension SagaCoordinator {
             let completed: String = SagaStore.text(SagaState.applying(json, from: known, to: record.state))
             if isOriginal(completed.replacing("\\/", with: "/")) { return true }
         }
-        // An older version may have had fewer fields, so compare only the fields that it stored. This comparison is
-        // lenient, so allow it only if different step names show that another version did start the saga.
+        // The first request may come from an older version with fewer fields, so try again without the new fields. That
+        // could confuse two different requests. So do it only if the saga's steps have changed too, which proves that
+        // another version started it.
         guard record.steps.map(\.name) != saga.records.map(\.name) else { return false }
         let stored = JSONFragment(accepted: record.state[...])
         return isOriginal(JSONFragment(accepted: json[...]).restricted(toMembersOf: stored).source)

@@ -49,8 +49,8 @@ extension SagaStep {
                 return try receive(&state, payload)
             }
             let end = timeout.map { waiting.since + $0.milliseconds } ?? .max
-            // Keep waiting unless the timeout has passed, or an earlier attempt has already closed the wait. A closed
-            // wait is stored as an empty signal.
+            // An empty signal means that an earlier attempt has already timed out, so wait only if there is none at
+            // all.
             if waiting.signal == nil, waiting.now < end { throw pause("waiting for the signal", until: end, waiting) }
             guard let onTimeout else { throw SagaAbort("the signal did not come in time") }
             try onTimeout(&state)
@@ -65,9 +65,9 @@ extension SagaStep {
     {
         waiting(name, as: .timer) { state, waiting in
             let end = end(state, waiting)
-            // If the system clock was set back, `end` may include a correction of `lead` milliseconds. That correction
-            // disappears if the system clock is set right again. So wake at the uncorrected time, and recheck
-            // periodically from then on.
+            // Normally `lead` is zero, and the saga sleeps until `end`. After the system clock was set back by `lead`,
+            // it may be corrected at any moment, which can make the timer due up to `lead` earlier. So poll during that
+            // last stretch.
             let next = min(end, max(end - waiting.lead, waiting.now + recheckMilliseconds))
             if waiting.now < end { throw pause("waiting for the timer", until: next, waiting) }
         }

@@ -59,7 +59,7 @@ extension SagaStore {
         }
     }
 
-    /// The kind of UPDATE that a save needs. Saves with the same SQL text are sent to PostgreSQL as one statement.
+    /// The form of a save's UPDATE statement. Having few forms lets PostgreSQL run many saves as one statement.
     ///
     /// `kept` keeps the coordinator's claim on the saga, and `released` gives it up. `other` is for the rare saves that
     /// need extra SQL, because a step is overdue or awaits a signal.
@@ -92,8 +92,8 @@ extension SagaStore {
     func write(_ save: Save, isRepeated: Bool = false) async throws -> Bool {
         let call = Save.Call(save: save, isRepeated: isRepeated)
         do {
-            // `saves` writes in batches, one batch at a time. Always try it first, even though this save may need its
-            // own transaction. A save that bypassed `saves` could overtake an older save that is still waiting there.
+            // Always go through the queue `saves`, so that older saves are written first. Only when this save's turn
+            // has come, and it turns out to need its own transaction, is it run separately.
             do {
                 return try await saves(call, timer: save.timer).get()
             } catch let error as SQLError where error.code == .needsOwnTransaction {

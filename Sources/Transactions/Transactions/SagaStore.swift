@@ -160,7 +160,7 @@ final class SagaStore: Sendable {
             let claimed = try claim(due.prefix(count), for: definitions, at: now, until: expiry, in: connection)
             if due.count > claimed.count {
                 try clock.synchronize(in: connection, isNeeded: true)
-                // Some due sagas remain unclaimed. Return `now`, so that the caller searches again immediately.
+                // Some due sagas remain unclaimed. Return `now`, so that the caller searches again as soon as it can.
                 return (claimed, now)
             }
             let next: Int64? = try connection.queryValue(
@@ -171,7 +171,8 @@ final class SagaStore: Sendable {
                 ORDER BY due_at_ms LIMIT 1
                 """)
             try clock.synchronize(in: connection, isNeeded: next != nil)
-            // If the query covered only a limited range of times, a saga may be due after it. Search again at its end.
+            // If the query covered only a limited range of due times, have the caller search again when that range
+            // ends.
             guard let next else { return (claimed, times == DueWindow.all ? nil : times.upperBound) }
             guard gate?.isMoving == true else { return (claimed, next) }
             return (claimed, max(next, now + Self.movingIntervalMilliseconds))
@@ -193,7 +194,7 @@ final class SagaStore: Sendable {
             guard let row = found.first, var record = try decoded(row, in: connection) else { continue }
             let wasStuck: Bool = record.phase == .stuck
             record.resumeIfStuck()
-            // A compensating saga that was resumed at startup has lost its error message. Restore it from the steps.
+            // `takeOver` may have resumed this saga earlier, and cleared its error. A rollback still needs that error.
             record.restoreRollbackCause()
             if let definition = definitions[record.name],
                 let obstacle = try Self.obstacle(for: record, of: definition, in: connection)

@@ -15,8 +15,8 @@ public struct SagaWrites<Input: Sendable>: Sendable {
         self.init(timer: nil, body)
     }
 
-    /// - Parameter timer: pass one if `body` is user code, which may be slow or may fail. The batch size then adapts to
-    ///   its speed, and one input's failure or `SET LOCAL` is kept from affecting the other sagas in the commit.
+    /// - Parameter timer: marks `body` as user code, and measures it. User code gets smaller batches if it is slow, and
+    ///   is isolated so that a failure or a `SET LOCAL` cannot affect the other sagas in the commit.
     package init(timer: SQLBodyTimer?, _ body: @escaping @Sendable ([Input], any SQLConnection) throws -> Void) {
         self.body = SagaWrite.Body(timer: timer) { erased, connection in
             var inputs: [Input] = []

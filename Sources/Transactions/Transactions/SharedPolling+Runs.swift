@@ -1,13 +1,13 @@
 import ApusPrimitives
 import ApusSQL
 
-/// Waits for work in a table of sagas or workflows. The queries use `MIN` instead of `EXISTS` to test for a row,
-/// because that makes PostgreSQL use an index.
+/// Waits for work in a table of sagas or workflows. The queries are written with `MIN` so that PostgreSQL uses an
+/// index.
 extension SharedPolling {
     /// Calls `wake` after each poll that finds a due saga or workflow run in `table`, until the task is cancelled.
     ///
-    /// To stay fast, the poll looks only for runs that became due in the last 10 s. Older ranges of the index can be
-    /// full of dead entries on PostgreSQL. `waitForMaintenance` notices runs that became due earlier.
+    /// The poll looks only for runs that became due in the last 10 s, because searching all due times can be slow.
+    /// `waitForMaintenance` notices runs that became due earlier.
     func whenDue(in table: String, by clock: SteadyClock, _ wake: () -> Void) async {
         while !Task.isCancelled {
             await wait { hasDue(in: "\($0).\(table)", "BETWEEN \(clock.now() - 10_000) AND \(clock.now())") }
@@ -15,8 +15,8 @@ extension SharedPolling {
         }
     }
 
-    /// Waits until the periodic background pass has something to look at in `table`: a scheduled or running run, a
-    /// stuck run, or a run that ended more than `retention` ago.
+    /// Waits until `table` is no longer idle: it has a run that is scheduled, executing or stuck, or one that ended
+    /// more than `retention` ago and can be purged.
     func waitForMaintenance(of table: String, retention: Duration, by clock: SteadyClock) async {
         await wait { schema in
             let name: String = "\(schema).\(table)"

@@ -7,8 +7,8 @@ import ApusSQL
 /// The latest reading is stored in the database, so the clock also continues after a restart. All processes that share
 /// the database follow the clock that is furthest ahead.
 final class SteadyClock: Sendable {
-    /// The largest backward jump of the wall clock that counts as normal skew. `now()` does not correct such a jump.
-    /// This value is also the minimum interval between writes of the time to the database.
+    /// The largest backward jump of the wall clock that is accepted as normal skew, without a correction. The time is
+    /// also written to the database at most once in this interval.
     private static let toleranceMilliseconds: Int64 = 1_000
 
     let wall: @Sendable () -> Int64

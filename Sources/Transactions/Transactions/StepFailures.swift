@@ -6,7 +6,7 @@ import ApusResilience
 /// Two kinds of attempt do not count: those interrupted by a restart, and those whose call could not be sent during a
 /// short outage. Times are in milliseconds since 1970.
 struct StepFailures: Hashable, Sendable, Codable {
-    /// If a step without a deadline cannot send its call, its attempts are free for this long.
+    /// How long an outage may last before the attempts of a step without a deadline count as failures.
     private static let maxFreeOutage: Duration = .seconds(60)
     /// The minimum backoff, before jitter, while calls cannot be sent. Without it, a policy with no backoff would spin.
     private static let minOutageInterval: Duration = .milliseconds(500)

@@ -8,12 +8,12 @@ public import ApusPrimitives
 public struct CircuitBreaker: Sendable {
     /// The state of a breaker.
     public enum State: Hashable, Sendable {
-        /// Calls are admitted and counted. → `open` when the rate of failures or of slow calls reaches its threshold.
+        /// Calls are admitted and counted. The breaker opens when the rate of failed or slow calls reaches a threshold.
         case closed
-        /// Calls are rejected. → `halfOpen` at the given time.
+        /// Calls are rejected until the given time, when the breaker becomes half-open.
         case open(until: MonotonicTime)
-        /// A fixed number of trial calls (probes) are admitted. → `open` as soon as too many have failed or been slow.
-        /// → `closed` as soon as enough have gone well that the remaining probes cannot change the result.
+        /// A fixed number of trial calls (probes) are admitted. The breaker opens as soon as too many have failed or
+        /// been slow. It closes as soon as the remaining probes can no longer change a good result.
         case halfOpen
         /// Calls are rejected until `forceClosed` or `reset`.
         case forcedOpen

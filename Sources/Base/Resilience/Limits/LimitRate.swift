@@ -2,8 +2,8 @@ import ApusPrimitives
 
 /// A rate limit of `permits` permits per `period` nanoseconds.
 ///
-/// To avoid rounding errors, amounts are fixed-point numbers, called units: a number of permits multiplied by `period`.
-/// In these units, every nanosecond earns a whole number, namely `permits`.
+/// To avoid rounding errors, it counts in fractions of a permit, called units. One permit equals `period` units, so
+/// each nanosecond adds exactly `permits` units.
 struct LimitRate: Sendable {
     let permits: Int
     let burst: Int
@@ -11,7 +11,7 @@ struct LimitRate: Sendable {
     let period: Int64
     let maxWait: Int64
     let capacity: Int128
-    /// How far waiting calls can overdraw the limit: the amount that is earned in `maxWait`, in units.
+    /// The most that waiting calls can reserve in advance: the permits earned in `maxWait`, scaled like `capacity`.
     private let longestDebt: Int128
 
     init(_ configuration: RateLimiter.Configuration) {

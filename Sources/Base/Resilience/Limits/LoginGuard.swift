@@ -53,10 +53,10 @@ public final class LoginGuard: Sendable {
         }
     }
 
-    /// Starts a login attempt and returns nil, or throws if the account is blocked.
+    /// Tries to start a login attempt. Returns nil if it has started, and throws if the account is blocked.
     ///
-    /// An unfinished attempt counts as a failure until it succeeds, so a block may be about to end. If there is such an
-    /// attempt, this returns a signal instead of throwing. Wait for the signal, and then call this method again.
+    /// Attempts that are still being checked count as failures, so they can block the account temporarily. In that case
+    /// this method returns a signal. Wait for the signal, and then try again.
     private func begin(_ account: String, _ limits: LoginThrottle.Limits) throws -> Signal<Void>? {
         try state.withLock { state -> Signal<Void>? in
             guard let backoff = state.throttle.begin(account, limits: limits, at: time.now()) else {

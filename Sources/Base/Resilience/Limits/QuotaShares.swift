@@ -37,18 +37,18 @@ public struct QuotaShares: Sendable {
 
     /// The state of this instance's grant from the shared store. It decides which share of the limit the instance uses.
     public enum Standing: String, Hashable, Sendable {
-        /// The instance has not started or has stopped, and the share is zero. → `starting` on `start`.
+        /// The instance has not started or has stopped, and the share is zero.
         case stopped
         /// The instance awaits the store's first response, and its share is zero. It then becomes `granted`, or `alone`
         /// if the request fails.
         case starting
-        /// The store has reserved the share for this instance. → `cautious` when the grant expires.
+        /// The store has reserved the share for this instance. If the grant expires, the state becomes `cautious`.
         case granted
         /// The grant could not be renewed in time. The instance keeps its previous share, but at most an even split of
         /// the limit. It takes no more yet, because other instances may still hold valid grants. It becomes `granted`
         /// on renewal, or `alone` once those other grants must have expired too.
         case cautious
-        /// The store is unavailable, and the instances split the limit evenly. → `granted` when the store is back.
+        /// The store is unavailable, and the instances split the limit evenly until it is back.
         case alone
     }
 
@@ -64,7 +64,7 @@ public struct QuotaShares: Sendable {
     private let lifetime: Duration
     /// The share that this instance may use until `expires`. It never exceeds the share recorded in the store.
     private var granted = 0
-    /// Set while a write that got no response may still take effect: the share's revision before that write.
+    /// The revision that an unanswered write was based on; nil if no such write can still take effect.
     private var revisionInDoubt: Int64?
     /// The store's revision of this instance's share at the last read.
     private var revision: Int64 = 0
@@ -135,9 +135,8 @@ public struct QuotaShares: Sendable {
         }
         let raised = min(target, stored + max(total - taken, 0))
         if raised > stored, !isClose || stored == 0 { return .raise(to: raised) }
-        // An earlier write got no response, and could still arrive and change the share. Writes are compare-and-swap on
-        // the share's revision. So write the current share again: that raises the revision, and makes the late write
-        // fail.
+        // If an earlier write got no response, it could still arrive and change the share. Writes are compare-and-swap
+        // on the share's revision. So write the current share again, which makes the late write fail.
         return revisionInDoubt == nil ? nil : .raise(to: stored)
     }
 

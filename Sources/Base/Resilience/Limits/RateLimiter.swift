@@ -45,8 +45,8 @@ public struct RateLimiter: Sendable {
 
     /// Gives back permits that were reserved in advance and will not be used.
     ///
-    /// The permits can be reused only at their reserved time, `due`, because using them earlier could exceed the rate.
-    /// A call that would otherwise have to wait beyond that time gets them. If there is no such call, they are lost.
+    /// A later call can take over these permits if that shortens its wait. They still become usable only at `due`,
+    /// because using them earlier could exceed the rate. If no call takes them over, they are lost.
     ///
     /// - Parameter due: when the permits were to be used: the time passed to `acquire`, plus the wait that it returned.
     public mutating func giveBack(_ permits: Int = 1, due: MonotonicTime, at now: MonotonicTime) {
@@ -59,7 +59,7 @@ public struct RateLimiter: Sendable {
     }
 
     /// Changes the settings. Permits that were granted stay granted. Available permits carry over up to the new burst,
-    /// even to another algorithm.
+    /// even to another algorithm. A sliding window that is kept counts its recent calls against the new limit instead.
     ///
     /// Waiting calls have reserved future permits, and still run at their scheduled times. The limiter may forget these
     /// reservations and grant the same permits to new calls, so the rate can be exceeded briefly:

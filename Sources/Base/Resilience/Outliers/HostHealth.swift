@@ -2,11 +2,11 @@ import ApusPrimitives
 
 struct HostHealth: Sendable {
     enum Phase: Sendable {
-        /// Receives calls. → `ejected` after consecutive failures, or if its success rate is far below other hosts'.
+        /// The host receives calls. It is ejected after consecutive failures, or if it fails far more than other hosts.
         case healthy
-        /// Receives no calls. → `returning` at the given time.
+        /// The host receives no calls until the given time, when it becomes `returning`.
         case ejected(until: MonotonicTime)
-        /// Receives one trial call (probe) at a time. → `healthy` on a success; → `ejected` on a failure.
+        /// The host receives one trial call (probe) at a time. A success makes it healthy, and a failure ejects it.
         case returning(probe: Probe?)
     }
 

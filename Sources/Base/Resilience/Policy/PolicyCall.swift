@@ -85,7 +85,7 @@ struct PolicyCall: Sendable {
         @usableFromInline let isHedged: Bool
     }
 
-    /// Returns the time limit for one concurrent call of a hedged attempt. That call starts at `now`, in its own task.
+    /// Returns the time limit for one of the parallel requests that hedging sends. The request starts at `now`.
     func hedgedCutOff(at now: MonotonicTime) -> CutOff {
         CutOff(after: attemptTimeout, within: expires, isEnforced: false, from: now)
     }

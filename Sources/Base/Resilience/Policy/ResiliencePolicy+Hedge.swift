@@ -8,7 +8,7 @@ extension ResiliencePolicy {
         _ call: inout PolicyCall, _ safety: RetrySafety, _ outcome: @Sendable (any Error) -> CircuitBreaker.Outcome,
         _ body: @Sendable (Attempt) async throws -> Value
     ) async throws -> Value {
-        // Copy `call` here instead of taking it by value, so that calls without hedging need no memory for the copy.
+        // `call` is `inout` only as an optimization: passing it by value would enlarge the caller's async frame.
         let call = call
         do {
             guard let hedge = call.hedge, safety != .never else { return try await single(call, 1, outcome, body) }

@@ -26,7 +26,8 @@ extension ConcurrencyLimit {
             let target: Double = estimate * min(targetLatency.seconds / max(median.seconds, 1e-9), 3)
             set(estimate + configuration.smoothing * (target + estimate.squareRoot() - estimate))
         } else if isBusy {
-            // Without a `baseline` to compare with, the latency says nothing, so only dropped requests move the limit.
+            // Adjust the limit only if there is evidence: a `baseline` to compare the latency with, or dropped
+            // requests.
             if baseline != nil || window.dropShare > 0 { move(towards: median) }
             if baseline == nil || isProbeDue(at: now) { beginProbe() }
         } else {
@@ -87,8 +88,8 @@ extension ConcurrencyLimit {
         // Requests may still be queueing in two cases. If the latency fell, halving the limit may have removed only
         // part of the queue. If the latency rose despite the lower limit, the queue was still growing.
         let mayQueue = median.seconds < last.seconds * Self.improvement || exceeds(median, last)
-        // Halve the limit again to drain the queue further. Skip that if `median` is far below `targetLatency`: such a
-        // latency is acceptable in any case, so a more exact measurement would not change the limit.
+        // If requests may still be queueing, continue the probe with half the limit. That is unnecessary if the latency
+        // is already well within `targetLatency`, because the normal limit will then not be lowered.
         if mayQueue, probe.limit > configuration.minimumLimit, median * configuration.tolerance >= targetLatency {
             probes += 1
             let next = max(probe.limit / 2, configuration.minimumLimit)

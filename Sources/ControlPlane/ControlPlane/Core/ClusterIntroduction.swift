@@ -62,8 +62,8 @@ final class ClusterHost: Sendable {
         guard let member = member.withLock({ $0 }) else { return }
         member.node.readLocally { [self] result in
             guard case .success(let machine) = result else { return }
-            // The reply must describe the current members: a member that has lost its data relies on it to notice that.
-            // So wait until this node has replayed its own log after starting.
+            // Wait until this node has replayed its log, so that the list of members is up to date. The asking member
+            // uses the list to find out whether it has run before, and must therefore have data.
             guard member.observer.view.appliedIndex >= member.recovered else {
                 member.observer.watches.eventLoop.scheduleTask(in: Self.pollInterval) { self.introduce(reply) }
                 return

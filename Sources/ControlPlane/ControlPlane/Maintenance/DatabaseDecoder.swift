@@ -70,8 +70,8 @@ struct DatabaseDecoder {
             // Drop the tombstones that remain from before the compaction.
             history: history.filter { !$0.isDeletion || $0.kv.modRevision.rawValue >= compacted }, leases: leases,
             compacted: Revision(finished), minimumLeaseTTLSeconds: Self.minimumLeaseTTLSeconds)
-        // Complete a compaction that etcd had scheduled but not finished. This also raises the store's revision to at
-        // least `scheduled`, because etcd may already have deleted the records of that revision.
+        // Complete a compaction that etcd had scheduled but not finished. The store derives its revision from the
+        // newest record, which that compaction may have deleted. So also raise the revision to at least `scheduled`.
         if scheduled > finished { try machine.store.compact(advancingTo: Revision(scheduled)) }
         machine.auth = auth
         machine.alarms = alarms

@@ -69,8 +69,8 @@ final class StreamOutbox<Element: Sendable>: Sendable {
         self.whenRoom = whenRoom
     }
 
-    /// Returns how many more bytes may be added before the queue holds `limitBytes`, or `share` if that is lower. If
-    /// there is no room, `whenRoom` is called later, after the queue has drained.
+    /// Returns how many more bytes fit in the queue. Its limit is the smaller of `limitBytes` and `share`. If there is
+    /// no room, `whenRoom` is called later, after the queue has drained.
     func room(_ share: Int = .max) -> Int {
         state.withLock { state in
             let room = min(share, limitBytes) - state.bytes - state.takenBytes

@@ -14,7 +14,7 @@ import NIOCore
 /// the store's history, or are cancelled if the events they need were compacted. No event is skipped silently.
 // Safe: the mutable state is confined to the event loop.
 final class WatchHub: @unchecked Sendable {
-    /// The most unsent response bytes that one stream may buffer.
+    /// The highest buffer limit that a stream can get, in bytes. A single large response may exceed it.
     static let streamBytes = 1 << 20
     /// The lowest buffer limit that a stream can get, however many streams are open.
     private static let leastStreamBytes = 16 << 10

@@ -13,7 +13,8 @@ extension Driver {
         takeSnapshot { _ in }
     }
 
-    /// Large snapshots are taken less often, but are postponed by at most this much log, which a restart must replay.
+    /// The cap on the snapshot interval that `takeSnapshotIfDue` computes. It bounds the log that a restart must
+    /// replay.
     private static let maximumBytesBetweenSnapshots = 256 << 20
     private static let ticksAfterFailedSnapshot: UInt64 = 100
 

@@ -43,7 +43,7 @@ struct LogState: Equatable {
             guard let first = new.first?.index else { return }
             guard first <= lastIndex.next else { throw Gap(lastIndex: lastIndex, next: first) }
             if first <= baseIndex {
-                // The new entries overwrite a part of the log that was compacted, so the log now begins with them.
+                // The new entries begin before the first one that is held here, so they replace all entries.
                 baseIndex = first.previous
                 baseTerm = .zero
                 entries = []

@@ -29,8 +29,8 @@ enum SegmentRecord {
         let recordBytes = buffer.count
         buffer.withUnsafeMutableBytes { bytes in
             let content = UnsafeRawBufferPointer(rebasing: bytes[headerBytes...])
-            // The header stores how many of the record's sectors are all zeros. If recovery finds more, the write was
-            // torn. The header itself is still blank here, so set one of its bytes to keep its sector out of the count.
+            // Recovery recognizes a torn write by extra all-zero sectors, so the header records how many there should
+            // be. The header itself is still blank here. Set one of its bytes, so that its sector is not counted.
             bytes[0] = UInt8.max
             let zeroSectors = DiskSectors.zeros(in: UnsafeRawBufferPointer(bytes), at: offset)
             bytes.store(UInt32(recordBytes), at: 0)

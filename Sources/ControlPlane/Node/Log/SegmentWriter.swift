@@ -79,8 +79,8 @@ struct SegmentWriter {
         let (file, offset) = (current.file, current.offset)
         try file.write(record.writer.bytes, at: offset)
         let end = offset + record.count
-        // The file is prefilled with zeros, which must be synced before a record overwrites them. If they are nearly
-        // used up, write more now, so that they share this record's sync.
+        // Records are written over synced zeros, so that recovery can recognize a torn write. If few zeros are left,
+        // write more now: the sync below then covers both the record and the new zeros.
         let isNear = current.zeroEnd - end < Self.zeros.count / 2
         let zeroEnd = isNear ? try writeZeros(upTo: current.zeroEnd + Self.zeros.count) : current.zeroEnd
         try file.sync()
@@ -177,8 +177,8 @@ struct SegmentWriter {
         spares += recycled
     }
 
-    /// Lets `drop` remove all earlier segments. Call it after writing a record that replaces the whole log with a
-    /// snapshot. `highestIndex` is the index of the last entry that the record holds beside the snapshot, or zero.
+    /// Marks all earlier segments as obsolete, so that `drop` can remove them. Call it after writing a record that
+    /// resets the log to a snapshot. If that record also has new entries, `highestIndex` is the index of the last one.
     mutating func forgetOlder(keeping highestIndex: LogIndex) {
         for index in old.indices { old[index].highestIndex = .zero }
         current.highestIndex = highestIndex

@@ -2,7 +2,7 @@ import ApusPrimitives
 
 /// The header before each command in the log, which lets a resent proposal take effect only once.
 enum Envelope {
-    /// The header's size in bytes: the kind (1), and the three fields of `Header`. The last is stored as a difference.
+    /// The header's size in bytes: kind (1), session (8), sequence (8), and the distance back to `firstWaiting` (4).
     static let headerBytes = 1 + 8 + 8 + 4
 
     enum Kind: UInt8 {

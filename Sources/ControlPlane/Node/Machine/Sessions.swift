@@ -32,7 +32,7 @@ struct Sessions: Hashable, Sendable {
     /// Opens the session `id`. `applied` is the last index that the proposer had applied when it made the request.
     mutating func open(_ id: UInt64, knowing applied: LogIndex, at index: LogIndex) {
         // A delayed duplicate of this request must not reopen an evicted session, or its commands could be applied
-        // twice. So ignore any request that was made before the last use of an evicted session (`forgottenThrough`).
+        // twice. Evicted IDs are not remembered, so ignore every request that is old enough to be such a duplicate.
         guard table[id] == nil, applied >= forgottenThrough else { return }
         if table.count >= Self.limit, let oldest = table.min(by: { Self.before($0, $1) }) {
             table[oldest.key] = nil

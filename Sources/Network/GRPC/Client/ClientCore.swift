@@ -168,8 +168,8 @@ final class ClientCore: Sendable {
             for (id, waiting) in state.waiting.sorted(by: { $0.key < $1.key }) {
                 switch state.balancer.pick(for: key(of: waiting.head), at: now) {
                 case .endpoint(let index, let lease):
-                    // End the balancer's in-flight count for this call right away. If the waiting call were cancelled
-                    // before it starts, nothing else would end it.
+                    // `pick` has counted this call as in flight. Undo that now, because the call might be cancelled
+                    // before it starts, and would then stay counted forever.
                     if let lease { state.balancer.ended(lease, .ignored, at: now) }
                     guard let handle = state.handles[index] else { continue }
                     state.waiting[id] = nil

@@ -3,8 +3,7 @@ import NIOCore
 import NIOPosix
 import NIOSSL
 
-/// The connection to one endpoint, reopened on demand: idle → connecting → ready → idle, with backoff after a failure.
-// Safe: only its event loop touches its state.
+/// The connection to one endpoint. It is reopened on demand, with a backoff after a failure.
 final class Subchannel: @unchecked Sendable {
     private enum State {
         case idle

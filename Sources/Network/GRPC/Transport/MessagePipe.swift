@@ -37,8 +37,8 @@ final class MessagePipe: Sendable {
         var incomingEnd: Result<Void, GRPCError>?
         var reader: (id: UInt64, continuation: CheckedContinuation<ByteBuffer?, any Error>)?
         var credit = 0
-        /// The received bytes of an incomplete message that have not yet been credited to the sender's HTTP/2 window.
-        /// Holding them back slows the sender down until the reader has taken all complete messages.
+        /// The HTTP/2 flow-control credit, in bytes, that is being withheld for an incomplete message. It is granted
+        /// once the reader has taken all complete messages, so a slow reader slows the sender down.
         var heldOfPartial = 0
 
         var outgoing: [Outgoing] = []

@@ -124,8 +124,8 @@ final class Admission: Sendable {
         if let retry = connection?.retry, retry.client == client, retry.time > start {
             try await time.sleep(until: min(retry.time, halfway))
         }
-        // The queue serves clients round-robin. All critical requests share one turn, as client 0. So they do not wait
-        // behind their client's other requests, and a flood of them cannot starve other clients.
+        // The queue serves clients round-robin. All critical requests are queued as if from one extra client, number 0.
+        // So they skip their own client's backlog, but a flood of them cannot starve other clients.
         if terms.priority >= .normal,
             let permit = try await permit(of: terms.priority == .critical ? 0 : client, until: deadline, on: time)
         {
@@ -155,7 +155,7 @@ final class Admission: Sendable {
         var retryAfter: Duration = rejection.retryAfter
         if rejection.isFlood, connection?.hasEnded == false, delayed.withLock({ $0 < Self.maxDelayed }) {
             // So many requests are being rejected that clients are probably ignoring `Retry-After`. Slow them down by
-            // holding back this 503, which they cannot avoid by reconnecting.
+            // sending this 503 late. That works even if they reconnect for every request.
             delayed.withLock { $0 += 1 }
             defer { delayed.withLock { $0 -= 1 } }
             try await time.sleep(until: min(now + retryAfter, halfway))

@@ -8,7 +8,7 @@ import DequeModule
 struct AdmissionQueue<Request: AnyObject> {
     struct Rejection {
         let retryAfter: Duration
-        /// Whether rejections are so frequent that their retries cannot be spread out within `maxRetryAfter`.
+        /// Whether so many requests are being rejected that `retryAfter` has reached its upper limit.
         let isFlood: Bool
     }
 

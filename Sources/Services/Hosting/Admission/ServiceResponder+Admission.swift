@@ -46,7 +46,7 @@ extension ServiceResponder {
     /// Waits until a request that bypasses Hummingbird's request loop is admitted, and then calls `reply` with nil. If
     /// the request is rejected, `reply` gets the error instead.
     ///
-    /// Taking `reply` as a callback keeps its large async frames from being allocated while the request is queued.
+    /// `reply` runs only after the wait, so a queued request holds no memory for it.
     @inline(never)
     func whenAdmitted(
         _ request: DirectRequest, on channel: any Channel, _ control: ConnectionControl,
@@ -82,7 +82,7 @@ extension ServiceResponder {
     private static func isRead(_ head: HTTPRequest) -> Bool { [.get, .head, .options].contains(head.method) }
 
     /// Returns the key that identifies a client for fair queuing. The headers are not verified, so one client can pose
-    /// as many. At worst, that makes the queue behave as first come, first served.
+    /// as many, and get more than its fair share.
     private static func client(of head: HTTPRequest, at address: SocketAddress?) -> Int {
         let fields: HTTPFields = head.headerFields
         return (fields[.authorization] ?? fields[RequestRules.forwardedFor] ?? address?.ipAddress).hashValue

@@ -10,9 +10,9 @@ import NIOPosix
 
 /// Creates Hummingbird `Request` values for direct requests, which bypass Hummingbird's per-connection request loop.
 ///
-/// This works around a trap: `consumeWithInboundCloseHandler` requires that the request was initialized with a body
-/// made by that loop. So `init` runs the loop once on a dummy channel, and keeps the body as `template`. Each request
-/// is initialized with `template`, which satisfies the check, and then gets its real body.
+/// Hummingbird's `consumeWithInboundCloseHandler` crashes unless the request was initialized with a body made by that
+/// loop. As a workaround, `init` runs the loop once on a dummy channel, and keeps the resulting body as `template`.
+/// Each request is initialized with `template`, and then gets its real body.
 struct DirectRequestFactory: Sendable {
     private let template: RequestBody
 

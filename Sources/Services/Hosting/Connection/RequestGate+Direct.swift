@@ -109,7 +109,7 @@ extension RequestGate {
 
     func stopIdleWorker() { idleWorker.take()?.resume(returning: nil) }
 
-    /// Sends a handler's reply. `worker` resumes the task that ran the handler; it is nil if that task has ended.
+    /// Sends a handler's reply. `worker` is the handler's task, now idle and reusable; nil if that task has ended.
     private func completed(_ reply: DirectReply, by worker: IdleWorker?, _ context: ChannelHandlerContext) {
         if case .waiting(let alarm) = direct { alarm.cancel() }
         if worker == nil { control.directTask = nil }

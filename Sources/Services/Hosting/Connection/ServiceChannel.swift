@@ -52,7 +52,7 @@ final class ServiceChannel: ServerChildChannel {
     private let connections: OpenConnections
     private let logger: Logger
 
-    /// Whether handlers may start on the event loop. If the bypass is restricted by route, they run on the global pool.
+    /// Whether `HostSettings.requestsOnEventLoop` applies to requests that bypass Hummingbird's request loop.
     var startsOnEventLoop: Bool { directRoutes == nil }
 
     init(

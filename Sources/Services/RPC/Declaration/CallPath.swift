@@ -52,10 +52,10 @@ extension RPCSignature {
 }
 
 extension RPCService {
-    /// A copy of this service that outside clients cannot call through a gateway that denies `/internal`.
+    /// A copy of this service that is protected like the paths under `/internal`, which gateways hide.
     ///
-    /// A gateway sends its rules for allowed paths along with each request. The copy checks each call against those
-    /// rules as if its path were "/internal/Service/Method".
+    /// A gateway sends its path rules along with each request. The copy checks a call against those rules as if its
+    /// path were "/internal/Service/Method". A gateway route for a method's own REST path still exposes that method.
     package var internalOnly: RPCService {
         replacingBodies { method, body in
             let paths = [CallPath(method: "POST", path: "/internal/\(method.service)/\(method.method)", isREST: false)]

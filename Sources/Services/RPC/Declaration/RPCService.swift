@@ -87,8 +87,7 @@ public struct RPCService: Sendable {
 }
 
 extension RPCMethod {
-    /// Runs `handler` if the access `check` allows the call. It is not inlined, so that RPCs without an access check do
-    /// not allocate memory for its local variables.
+    /// Runs `handler` if the access `check` allows the call. It is not inlined, to keep the caller's async frame small.
     @inline(never)
     fileprivate func respond(
         _ payload: any RPCPayload, checkedBy check: CallPath.Check, _ handler: (Input) async throws -> Output

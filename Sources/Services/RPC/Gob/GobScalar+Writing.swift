@@ -1,7 +1,7 @@
 import Foundation
 
-/// Writes scalars to a gob stream. The stream has already declared each field's type, passed here as `kind`. `write`
-/// throws if the value has another type, as can happen with a hand-written `encode(to:)`.
+/// Writes scalars in the gob format. Each value must have the `kind` that the schema declares for it, or writing
+/// throws. A mismatch can come from a hand-written `encode(to:)`.
 extension GobScalar {
     func misfit(_ writer: GobWriter, _ kind: GobPlan.Kind) -> EncodingError {
         writer.error(self, "\(Self.self) where the type decodes \(kind)")

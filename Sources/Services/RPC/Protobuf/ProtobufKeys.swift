@@ -13,8 +13,9 @@ final class ProtobufKeys: Sendable {
     /// The address of the `Table` for the first suitable key type that was used, or 0 before that. It is never freed.
     private let table = Atomic<UInt>(0)
 
-    /// Returns a table that maps the one-byte value of a `Key` to an index in `fields`. Returns nil if `Key` is not a
-    /// one-byte enum, or the table was built for another key type. The caller must then look up fields by name.
+    /// Returns a lookup table from the byte that represents a `Key` to an index in `fields`. Only one key type gets
+    /// such a table, and it must be a one-byte enum. For other types this returns nil, and the caller must search by
+    /// name.
     func fieldIndices<Key: CodingKey>(
         of type: Key.Type, _ fields: UnsafeBufferPointer<ProtobufField>
     ) -> UnsafeMutablePointer<Int16>? {

@@ -23,8 +23,8 @@ final class SchemaRecorder {
     }
 
     @TaskLocal private static var hasMetClass: Locked<Bool>?
-    /// Whether schemas list the cases of enums that are not `CaseIterable`. It must be false for protobuf, where
-    /// listing the cases would change the field's published type.
+    /// Whether schemas list the cases of enums that are not `CaseIterable`. It must be false for protobuf, which
+    /// already encodes such an enum as its raw value and must stay compatible.
     @TaskLocal static var findsAllCases: Bool = false
 
     /// Returns whether `type` and everything that it decodes are value types; false if that cannot be determined.
@@ -51,7 +51,8 @@ final class SchemaRecorder {
         } catch let error as TypeSchema.Unknown {
             throw TypeSchema.Unknown(place: "\(recorder.name).\(error.place)", reason: error.reason)
         } catch {
-            // Decoding stopped before it had seen all fields. To be safe, assume that an unseen field is a class.
+            // Decoding stopped early, so this type is not known to be free of class references. Assume that it has
+            // some.
             Self.hasMetClass?.withLock { $0 = true }
             let example = (type as? any SchemaExample.Type)?.schemaExample
             guard example != nil || recorder.schema == .array(.json) && !needsValue else {

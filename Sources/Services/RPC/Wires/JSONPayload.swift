@@ -5,7 +5,7 @@ struct JSONPayload: RPCPayload {
     /// The field name that errors report if the input is a single value, such as the path parameter "id".
     var name: String?
     var isStrict: Bool = true
-    /// The query parameters that were given without a value. Those whose type cannot be empty are treated as absent.
+    /// The query parameters without a value, as in `?limit=`. If one fails to decode, it is treated as absent.
     var emptyMembers: Set<String> = []
     /// The size that is checked against the method's limit. It is 0 for REST, because the host limits the HTTP body.
     var byteCount: Int = 0

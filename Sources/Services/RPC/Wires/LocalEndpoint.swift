@@ -80,8 +80,9 @@ package final class LocalEndpoint: Sendable {
 }
 
 private final class LocalMethods: Sendable {
-    /// A method that can be called without encoding: its input and output are pure value types, which are safe to
-    /// share. The payload passed to `body` carries the input in and the output back, so the returned buffer is unused.
+    /// A method whose input and output are pure value types, so that they can be passed in memory without encoding.
+    /// `body` has the signature of an ordinary handler, but stores its output in the payload and returns an empty
+    /// buffer.
     private struct Direct {
         let input: ObjectIdentifier
         let output: ObjectIdentifier
@@ -157,8 +158,7 @@ private final class LocalValues<Input, Output>: RPCPayload, @unchecked Sendable 
         hasOutput ? decodeOutput() : unsafeBitCast(input, to: type)
     }
 
-    /// Returns the output. It is not inlined, so that its generic type lookup does not slow down the path for the
-    /// input.
+    /// Returns the output. It is not inlined, so that `decode` stays fast when it returns the input.
     @inline(never)
     private func decodeOutput<Value>() -> Value {
         unsafeBitCast(output!, to: Value.self)

@@ -12,7 +12,7 @@ final class MeshHTTPClients: Sendable {
     private let clients = Locked<[String: HTTPClient]>([:])
 
     deinit {
-        // No call is in flight at this point, because every call retains the client that owns this object.
+        // No request is in flight at this point, because every running call keeps this object alive.
         for client in clients.withLock({ Array($0.values) }) {
             client.shutdown { _ in withExtendedLifetime(client) {} }
         }

@@ -62,12 +62,12 @@ struct MirroredApplication: Sendable {
         return true
     }
 
-    /// Returns the next transaction to run, or nil if there is nothing to do. Local changes are given versions first.
-    /// Once there are none left, newer settings from other sites are stored.
+    /// Returns the next transaction to run, or nil if there is nothing to do. If settings were changed at this site,
+    /// the transaction assigns new versions to them. Otherwise it stores the newer settings from other sites.
     ///
     /// - Parameters:
     ///   - others: the other sites' latest settings, by full key.
-    ///   - wasWatched: whether the store has been watched without interruption since the last merge.
+    ///   - wasWatched: whether the store has been watched without interruption.
     func next(
         site: String, others: [Bytes: SharedSetting], at now: SharedClock.Reading, wasWatched: Bool
     ) throws -> TxnRequest? {
@@ -90,8 +90,8 @@ struct MirroredApplication: Sendable {
     ///
     /// Most writers record the time of their write, and that time is used. Otherwise it has to be guessed:
     /// - If the store was watched without interruption, the change has only just happened, and gets `now`.
-    /// - If not, the store may have been restored from a backup in the meantime. The change then gets the lowest
-    ///   possible timestamp, so that an old value cannot overwrite newer ones.
+    /// - If not, the store may have been restored from a backup in the meantime. The change is then dated just after
+    ///   the setting's previous version, so that an old value cannot overwrite newer ones.
     private func stamp(ofChangeTo entry: Bytes, at now: SharedClock.Reading, wasWatched: Bool) -> Int64 {
         let own = release(values.entries[entry]?.value, at: entry).map { $0.serial &* 1000 } ?? written[entry.text] ?? 0
         let time =
@@ -137,11 +137,10 @@ struct MirroredApplication: Sendable {
         return request
     }
 
-    /// Returns the value to store locally for a setting from another site. Values other than config files are
-    /// unchanged.
+    /// Returns the value to store locally for a setting from another site. Only config files need adjusting.
     ///
-    /// A config file gets a higher `serial` and `version` than the local file that it replaces. Otherwise the services
-    /// here would conclude that the store had lost data, and would write their cached copy back.
+    /// Services here cache each config file, and overwrite a stored file that looks older than their copy. So the
+    /// incoming file gets higher version numbers than the local file that it replaces.
     private func localized(_ setting: SharedSetting, at entry: Bytes, _ now: SharedClock.Reading) throws -> Bytes? {
         guard var incoming = release(setting.value, at: entry) else { return setting.value }
         let old = release(values.entries[entry]?.value, at: entry)

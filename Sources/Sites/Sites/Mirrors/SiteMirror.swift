@@ -10,8 +10,8 @@ public struct SiteMirror: Sendable {
 
     /// - Parameters:
     ///   - namespaces: The applications whose settings (overrides and published files, in all environments) are shared.
-    ///     Despite the name, each entry is an application. Write "payments/orders" for the application "orders" of the
-    ///     team "payments". Write just "orders" if the application belongs to the team named "default".
+    ///     Write "payments/orders" for the application "orders" of the team "payments". Write just "orders" if the
+    ///     application belongs to the team named "default".
     ///   - registry: Whether to copy the service instances of each other site to `instancePrefix(of:)` in this store.
     public init(settings namespaces: [String] = [], registry: Bool = true) {
         (self.namespaces, self.registry) = (namespaces, registry)

@@ -46,9 +46,8 @@ extension DrillReport {
     /// Updates the report from `survey`. `sinceOrder` is the time from the drill command to the start of that survey.
     fileprivate mutating func take(_ survey: SiteSurvey, sinceOrder: Duration, elapsed: Duration) {
         guard let status = survey[site]?.status else {
-            // The site is unreachable, so its unreplicated keys count as lost. Take them from the last report that
-            // another site received from it, if that report was made after the drill began. Otherwise keep the keys
-            // that the previous survey found.
+            // The site is unreachable, so its unreplicated keys count as lost. Other sites remember its last status
+            // report. Use that report if it is newer than the drill, and otherwise the result of the previous survey.
             let kept = survey[site]?.lastReport.flatMap { $0.ageMilliseconds < sinceOrder.milliseconds ? $0 : nil }
             lost = kept?.report.uncopied ?? uncopied
             return waitingFor = ["\(site) no longer responds"]
@@ -64,8 +63,8 @@ extension DrillReport {
             if !status.report.isReady {
                 copying.append("\(site) is not ready, so its report may omit unreplicated keys")
             }
-            // The site has replicated everything so far. But some sites have not noticed the drain yet and may still
-            // send it writes, so it is too early to record replication as finished.
+            // Replication does not count as finished until all sites have noticed the drain, because until then they
+            // may send more writes to the site.
             if copying.isEmpty, !disagreeing.isEmpty { return waitingFor = disagreeing }
         case nil:
             // `site` is returning to service, and must fetch the changes that it missed. If no other site is alive,
@@ -94,8 +93,8 @@ extension SiteSurvey {
             ? "\(left) of \(sites.count) sites would be left, which is not a majority" : nil
     }
 
-    /// Lists the sites that have not yet noticed the effect of `drill` on `site`. It takes a majority to declare a site
-    /// down, so without one, a failed site is expected to appear as `unknown`.
+    /// Lists the sites that have not yet noticed the effect of `drill` on `site`. If no majority of sites is alive,
+    /// nobody can be declared down, so a failed site is expected to appear as `unknown`.
     fileprivate func disagreeing(with drill: SiteDrill?, at site: String) -> [String] {
         let hasQuorum = alive.count > sites.count / 2
         let expected: SiteCondition =

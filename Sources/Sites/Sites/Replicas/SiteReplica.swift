@@ -91,8 +91,9 @@ public final class SiteReplica: Service {
     /// Returns a service that replicates the `CRDTStore`, and pauses while no site changes any data. Run this service
     /// instead of running the store itself.
     ///
-    /// An update in this process resumes replication immediately. If other processes update the store too, add this
-    /// replica's `State.progress` to the site's health report (`SiteReport`), which resumes it for their updates.
+    /// An update in this process resumes replication immediately. Updates by other processes are noticed only through
+    /// the site's health report. If there are such processes, include this replica's `State.progress` in the
+    /// `SiteReport`.
     public func replication() -> any Service {
         sleepsWhenIdle.withLock { $0 = true }
         return ClosureService(replicate)

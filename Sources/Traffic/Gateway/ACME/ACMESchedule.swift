@@ -20,8 +20,8 @@ struct ACMESchedule: Codable, Sendable {
     /// The earliest time for the next renewal. If the local clock is ahead, every new certificate looks due for
     /// renewal, and without this delay the gateway would exhaust the authority's rate limits.
     private var renewAfter: Int64 = 0
-    /// The earliest time to order a certificate because the stored one is missing. This keeps a gateway that loses its
-    /// certificate repeatedly within the authority's rate limits.
+    /// The earliest time to replace a missing certificate. Without this delay, a gateway that keeps losing its
+    /// certificate would exhaust the authority's rate limits.
     private var replaceAfter: Int64 = 0
 
     /// Whether the certificate is missing, is in the last third of its lifetime, or is dated over a day in the future.

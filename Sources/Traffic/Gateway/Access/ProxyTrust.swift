@@ -46,10 +46,10 @@ struct ProxyTrust {
             request.head, peer: peer, proxies: own.isEmpty ? proxies : own, readsURL: request.isFromTrustedProxy)
     }
 
-    /// Returns a warning if an `allow` list of IP addresses may not work as intended.
+    /// Returns a warning if an `allow` list of IP addresses will be applied to a proxy instead of its clients.
     ///
-    /// With `trustForwarded` on and no `trustedProxies`, any peer can forge a client address in `X-Forwarded-For`. So
-    /// `allow` checks the connection's address instead. Behind a proxy, it then sees the proxy and not the client.
+    /// That happens with `trustForwarded` on and no `trustedProxies`. Anyone could then forge `X-Forwarded-For`, so the
+    /// list is checked against the connection's address.
     func warnings(for policies: [AccessPolicy]) -> [String] {
         guard isEnabled, proxies.isEmpty, policies.contains(where: { $0.addresses.allow != nil }) else { return [] }
         return [

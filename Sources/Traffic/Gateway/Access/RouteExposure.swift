@@ -3,7 +3,8 @@ import ApusHTTP
 import ApusPatterns
 import ApusTraffic
 
-/// Builds the header that passes the gateway's path restrictions on to a service. There is one for each routing rule.
+/// Builds the header that passes the gateway's path restrictions on to a service. Each routing rule has its own
+/// builder.
 ///
 /// The gateway's access rules name REST paths. But a service's RPC methods can also be called without their REST path,
 /// for example over gRPC. Only the service knows which path belongs to which method, so it must check such calls
@@ -41,7 +42,7 @@ final class RouteExposure {
         let target = traffic.pathAtService(rule.match.path)
         own = table.guards[rule.route]
         isCatchAll = target?.isSpecific != true
-        /// Returns the header entries for `path`: as the client sends it, and as rewritten by this route, if it is.
+        /// Returns a header entry for `path`. If this route rewrites the path, also returns one for the result.
         func spellings(_ path: TextMatch) -> [GatewayRulesHeader.Rule] {
             var spellings = [GatewayRulesHeader.Rule(path)]
             if traffic.pathRewrite != nil, let target, path.bytes.count > rule.match.path.bytes.count,
@@ -61,8 +62,8 @@ final class RouteExposure {
             let isRewritten = route.pathRewrite != nil
             let isSameService: Bool = route.clusters.contains(where: traffic.clusters.contains)
             let protectsSpecificPath: Bool = !isOpen && path.isSpecific
-            // A route that rewrites paths for a different service is normally irrelevant here. To be safe, keep it if
-            // it protects a specific path, because this service might serve the same path.
+            // Leave out routes that rewrite paths for other services. Routes that protect a specific path are listed
+            // anyway, in case the service that gets this header serves that path too.
             if isRewritten, !isSameService, !protectsSpecificPath { continue }
             var conditions = RequestMatch(path: .any)
             conditions.conditions = other.match.conditions.filter { $0.subject != .method && $0.subject != .path }

@@ -13,8 +13,8 @@ extension ClientHandler: Downstream {
         let isTunnel = request.isTunnel
         guard isTunnel || !isBareTunnel else { return abort() }
         let framing = isTunnel ? .close : head.framing(forHTTP10: request.head.isHTTP10)
-        // Reuse the connection only if no unread body bytes could be mistaken for the next request. After a service's
-        // response, the whole request must have been read. After the gateway's own, a short rest can be discarded.
+        // Reuse the connection only if no unread body bytes could be mistaken for the next request. Normally the whole
+        // request must have been read. If the gateway replies itself, it can also discard a short remainder.
         let isInStep = isOwn ? !state.takesRequests && restIsShort : request.isComplete
         if !isInStep || framing == .close || request.endsConnection || request.head.method == .connect {
             state.closeAfterResponse()

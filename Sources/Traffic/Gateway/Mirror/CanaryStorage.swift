@@ -73,9 +73,8 @@ final class CanaryStorage: Sendable {
                 if own.supersedes(stored) { try await write(JSONCoding.encode(own)) }
             } catch {
                 failure = "\(canary.id): \(error)"
-                // A canary gets no traffic until its state has been read once, since that state may say that it was
-                // stopped. So note that this read failed. Ignore "permission denied": this gateway cannot have stored
-                // any state there.
+                // A failed read leaves it unknown whether the canary was stopped, so it must not be marked as loaded.
+                // "Permission denied" is harmless, because then this gateway never stored any state in the first place.
                 if !hasRead, (error as? CoordinationError)?.code.rawValue != "permission denied" { isRead = false }
             }
         }

@@ -16,8 +16,8 @@ final class Forwarding {
     var timeout: TimeAmount?
     var limits: RouteLimits.Resolved
     var retries = RetryPlan()
-    /// Whether the route's service is missing from configuration files that do define other services of its namespace.
-    /// If it has no endpoints either, requests get 500 ("does not exist") instead of 503 ("unavailable").
+    /// Whether the configuration should define the route's service, but does not. If that service has no endpoints
+    /// either, requests get 500 ("does not exist") instead of 503 ("unavailable").
     var isUndefined: Bool = false
     var cors: CORSPolicy?
     var partitionKey: PartitionKeySource?

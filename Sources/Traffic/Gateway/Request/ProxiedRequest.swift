@@ -21,8 +21,8 @@ final class Request {
     var forwarded: ForwardedClient?
     /// The request ID; nil until a header template that contains the ID is first expanded.
     var id: String?
-    /// The access checks of other routes that this request must also pass, because a service might interpret its path
-    /// as one of theirs. They run before this route's own filters.
+    /// The access checks of other routes that could also match this request, if the service reads the path differently
+    /// from the gateway. The request must pass these checks before this route's own filters run.
     var otherGuards: [any RequestFilter] = []
     /// Builds the header that passes the gateway's path restrictions on to the service; nil in a sidecar.
     var exposure: RouteExposure?
@@ -44,8 +44,8 @@ final class Request {
     var downstream: (any Downstream)?
     var exchange: Exchange?
     var observers: [any ExchangeObserver] = []
-    /// The number of entries at the end of `observers` to skip. Observers see a response from last to first, so when
-    /// one replaces the response, it and all later entries are skipped. A tunnel skips them all.
+    /// How many `observers`, counted from the end, get no further response events. When an observer replaces the
+    /// response, only those that have not seen the original get the replacement. In a tunnel, none gets any data.
     var passedObservers = 0
     var replacement: LocalReply?
     /// The status of the response; 0 until the response has begun.
@@ -137,8 +137,8 @@ final class Request {
         if let editFault { return reject(editFault) }
         switch verdict {
         case .reply(let response):
-            // Before this route's first filter has run, a 401 can only come from another route's check (`otherGuards`).
-            // Send a 403 instead, so that the client is not asked to log in for a route that it did not request.
+            // An ambiguous path must also pass the checks of other routes, which run first (`nextFilter == 0`). If one
+            // of those asks for a login, send 403 instead, because the client did not request that route.
             respond(response.status == 401 && nextFilter == 0 ? .forbiddenReading : response)
         case .later: downstream.dueChanged(due)
         case .pass:

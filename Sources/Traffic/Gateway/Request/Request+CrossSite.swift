@@ -28,7 +28,7 @@ extension Request {
         case .inbound: checksHost = true
         case .upstream(let service): checksHost = authority?.hasPrefix(service) != true || isDirect
         case .proxy:
-            // A request with an absolute URL, or inside a CONNECT, cannot come from a web page, so it needs no check.
+            // Skip the check for proxy-style requests (absolute URL or CONNECT), which a page's script cannot create.
             guard head.authority == nil, peer.destination == nil else { return nil }
             checksHost = isDirect
         case .inboundTCP, .redirected: return nil

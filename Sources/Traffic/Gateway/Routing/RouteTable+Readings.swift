@@ -29,8 +29,8 @@ extension RouteTable {
         func checkStrictly(_ view: RequestView, needsRoute: Bool = true) {
             if case .rule(let other) = rules.match(view) { addChecks(other) } else if needsRoute { isUnrouted = true }
         }
-        // Adds the access checks of a protected route that matches this path, as it is or in lower case. Only routes
-        // that rank above the matched route count, so that a protected catch-all does not block public routes.
+        // If this form of the request, or its lower-case form, matches a protected route, adds that route's checks.
+        // Routes that rank below the request's own route are ignored, or a protected catch-all would block everything.
         func checkLeniently(_ view: RequestView) {
             if case .rule(let other)? = guardedRules?.match(view), other < index { addChecks(other) }
             guard guardedRules != nil, view.path.contains(where: { ASCII.lowercase($0) != $0 }) else { return }
@@ -62,8 +62,8 @@ extension RouteTable {
                 paths($0)
             }
         }
-        // Some servers read `/a;v=1` as `/a`. Normally that shorter path must have a route too. Waive this if the
-        // matched rule itself contains a `;`, unless the request also overrides its HTTP method.
+        // A request is rejected if one of its readings has no route. But some servers read `/a;v=1` as `/a`, which
+        // would make a rule with a `;` unusable. So allow that case, as long as no header overrides the method.
         if isUnrouted, own.match.path.bytes.contains(UInt8(ascii: ";")), overrides.isEmpty { isUnrouted = false }
         guard !isUnrouted, !others.contains(where: { guards[$0].rejectsAll }) else {
             return .reply(.forbiddenReading, route: own.route)
@@ -88,12 +88,12 @@ extension RouteTable {
         return paths.compactMap { path in
             guard case .rule(let index) = view.withPath(path, guardedRules.match) else { return nil }
             let (other, route) = (rules.rules[index].match.path, traffic[rules.rules[index].route])
-            // Skip a rule that covers the rewrite's whole target. If `/public/*` is rewritten to `/api/*`, a rule for
-            // `/api/admin` must still apply, but a rule for `/api/*` would lock the entire public route.
+            // Ignore protected routes that match everything the rewrite can produce. If `/public/*` is rewritten to
+            // `/api/*`, the checks for `/api/admin` must apply, but those for `/api/*` would defeat the public route.
             let isGeneral =
                 rewriteTarget.withUnsafeBytes(other.matches) || Array("/".utf8).withUnsafeBytes(other.matches)
             let isSameService = route.clusters.contains(where: traffic[own.route].clusters.contains)
-            // `other` protects the rewritten path only if it forwards that path, unchanged, to the same service.
+            // The protected route is relevant only if it sends the same path, unchanged, to the same service.
             return !isGeneral && route.pathRewrite == nil && isSameService ? index : nil
         }
     }

@@ -44,8 +44,8 @@ final class RouteTable: Sendable {
         defaultCORS = settings.cors
     }
 
-    /// Returns what a routing condition on `header` must test when the peer is not a trusted proxy, and so could have
-    /// forged the header. For example, it tests the connection's real scheme instead of `X-Forwarded-Proto`.
+    /// Returns the value that routing uses in place of `header` when the peer could have forged that header. For
+    /// example, `X-Forwarded-Proto` is replaced by the connection's real scheme.
     private static func asForwarded(_ header: String) -> RequestCondition.Subject {
         switch FieldKind(header) {
         case .forwardedProto: .scheme

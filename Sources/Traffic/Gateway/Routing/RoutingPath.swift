@@ -50,8 +50,8 @@ struct RoutingPath {
         Self.merged(Self.matchable(reading)) == Self.merged(Self.withSlashes(bytes))
     }
 
-    /// Returns the form of `path` that a rewrite or redirect should start from. This is `path` itself, unless it
-    /// matches the route only when normalized. For example, the route `/a/b` gets `/a/b` for the request `/a//b`.
+    /// Returns the form of `path` that a rewrite or redirect should start from. Normally this is `path` itself. If only
+    /// the normalized path matches the route, that is returned: `/a//b` becomes `/a/b`.
     static func source(forRewriting path: String, matchedBy match: TextMatch) -> String {
         guard let routed = Array(path.utf8).withUnsafeBytes({ try? RoutingPath($0) }),
             !routed.literal.contains(where: { $0.withUnsafeBytes(match.matches) })

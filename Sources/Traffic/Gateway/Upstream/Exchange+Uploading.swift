@@ -25,8 +25,8 @@ extension Exchange {
         restartInstanceTimeouts(at: now)
     }
 
-    /// Restarts the timeout of whichever side of an upload is waiting for the other: the client's if the instance is
-    /// not reading, and otherwise the instance's.
+    /// Keeps the innocent side of a stalled upload from timing out. If the instance is not reading, this restarts the
+    /// client's timeout. Otherwise it restarts the instance's timeouts.
     ///
     /// - Returns: true if an upload is in progress and has not timed out.
     func excusesWaitingSide(at now: NIODeadline) -> Bool {

@@ -170,7 +170,7 @@ final class Exchange {
         replay = nil
         (bodyDue, attemptDue) = (.distantFuture, .distantFuture)
         let isStream = head.status == 101 || request.isStream
-        // The response has begun, so from now on the timeout limits each pause in it. Raw TCP keeps its idle timeout.
+        // From now on, limit how long the response may pause. A raw TCP connection keeps its idle timeout instead.
         let limit = request.peer.isTCP ? timeout : isStream ? forwarding.limits.streamIdle : forwarding.limits.stall
         expectProgress(within: limit, at: now)
         if !request.responseBegan(head, isOwn: false), head.body != .none { responseEnded(nil, keep: nil) }

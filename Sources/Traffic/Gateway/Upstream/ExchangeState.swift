@@ -125,8 +125,8 @@ struct ExchangeState: Hashable {
             phase = .finished
             return .truncate
         case (.connecting, _):
-            // If this was a failed attempt to replace a closed connection, do not count it against `maxAttempts`. With
-            // `resendsForFree`, it was never counted in the first place.
+            // Reconnecting after the instance closed a connection must not use up an attempt if it fails, so take that
+            // attempt back. With `resendsForFree`, that has already been done.
             if isReconnecting, !resendsForFree, attempts > 1 { attempts -= 1 }
             isReconnecting = false
             guard attempts < maxAttempts, retriesConnects else { return noInstanceAvailable() }

@@ -109,8 +109,8 @@ final class DirectSocket: ChannelOutboundHandler, BatchWriter {
     ///
     /// - Returns: whether there is something to `deliver`.
     func receive() -> Bool {
-        // Do not overwrite input that has not been delivered yet. One epoll call can report a descriptor number twice,
-        // if it still watches a closed socket that had the same number.
+        // Do not overwrite input that has not been delivered yet. That could happen because epoll can report one
+        // descriptor number twice: for this socket, and for an earlier socket that had the same number.
         guard !awaitsDelivery, channel.isActive, reader?.takesInput == true else { return false }
         let size = mayHaveMoreInput ? min(2 * input.capacity, Self.inputBytes.upperBound) : input.capacity
         input.moveWriterIndex(to: 0)

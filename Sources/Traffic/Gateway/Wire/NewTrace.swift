@@ -1,10 +1,10 @@
 import ApusObservability
 import ApusPrimitives
 
-/// The IDs of the span that the gateway creates for a request. With telemetry on, it sends them to the service.
+/// The IDs of the span that the gateway creates for a request.
 ///
-/// Even with telemetry off, a request without a trace gets these IDs, so that an error response can be matched to its
-/// log line.
+/// With telemetry on, the IDs are sent to the service. With telemetry off, they only give a request without a trace an
+/// ID that appears in both its error response and its log line.
 struct NewTrace {
     private let high, low, span: UInt64
     /// The parent span's ID; 0 for none.

@@ -10,7 +10,7 @@ final class WriteBatch {
     /// The buffer's size, shared by all `DirectSocket`s. Bytes that do not fit are written through NIO's channels.
     static let capacity: Int = 256 << 10
 
-    /// The number of sockets with pending output from which the event loop counts as busy. After writing, a busy loop
+    /// The event loop counts as busy if at least this many sockets have pending output. After writing, a busy loop
     /// reads new input through `ReadBatch` right away, which is cheaper than returning to NIO for it.
     static let busyWriters: Int = 4
     /// The number of reads after which a busy batch stops, so that the event loop can serve timers and other sockets.

@@ -4,13 +4,13 @@ import ApusSQL
 extension SagaStore {
     struct Gating: Sendable {
         var gate: (any SagaGate)?
-        /// Maps the IDs of recently rejected sagas to their partition keys, so that the keys are not read again.
+        /// The partition keys of the sagas that `gate` has recently rejected, by saga ID. This saves reading them
+        /// again.
         var skipped: [String: String?] = [:]
     }
 
-    /// The minimum wait between searches for due sagas during a resharding. The database then holds copies of other
-    /// partitions' sagas, which must not run here. Without a minimum, the coordinator would wake up each time one
-    /// became due.
+    /// The minimum wait between searches for due sagas during a resharding. A resharding copies in sagas that must not
+    /// run here yet, and their due times would otherwise cause many useless wake-ups.
     static let movingIntervalMilliseconds: Int64 = 50
 
     var gate: (any SagaGate)? { gating.withLock { $0.gate } }

@@ -71,8 +71,8 @@ package struct RunRequest: Sendable, Codable {
 
 /// The record of an operator's action on a run.
 ///
-/// The record is stored as a row of the run's signal table, under a key that begins with `keyPrefix`, and no step takes
-/// it for a signal. It is therefore purged or moved together with its run, and saving the run never overwrites it.
+/// The record is stored in the run's signal table, so that it is purged or moved together with the run, and is not
+/// overwritten when the run is saved. Its key begins with `keyPrefix`, which sets it apart from real signals.
 package struct RunIntervention: Hashable, Sendable, Codable {
     static let keyPrefix: String = "apus.intervention/"
     /// The maximum number of records for each run. Beyond it, the oldest is deleted.

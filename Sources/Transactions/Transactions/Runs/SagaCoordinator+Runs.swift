@@ -101,8 +101,8 @@ extension SagaCoordinator: RunEngine {
         case .cancel:
             if let obstacle = definition?.obstacle(for: record) { throw record.needsOtherVersion(obstacle) }
             if definition == nil {
-                // Without a definition, `record.apply` above throws if any step needs undoing. It did not throw, so
-                // there is nothing to undo and the saga can end now.
+                // This program does not define the saga. Cancelling is then allowed only if no step needs undoing,
+                // which was checked above. So the saga can end now.
                 record.phase = .compensated
                 record.endedAt = clock.wall()
             }
@@ -139,7 +139,7 @@ extension SagaCoordinator: RunEngine {
         return all.sorted { $0.record.at < $1.record.at }
     }
 
-    /// Returns whether `row` is only a copy: a resharding is in progress, and this database may not run the saga.
+    /// Returns whether `row` is a resharding's temporary copy of a saga that this database does not own.
     private func isCopy(_ row: SQLRow) throws -> Bool {
         guard let gate = store.gate, gate.isMoving else { return false }
         let pass: (any SagaPass)? = gate.enter(try gate.key(of: row))

@@ -79,8 +79,8 @@ extension SagaRecord {
             // begun and that this program version does not define, since it has no code to compensate it.
             steps[index].isUncertain = steps[index].phase != .pending || plans[steps[index].name] != nil
             steps[index].end(.failed, at: now)
-            // Keep the error of a stuck saga's step. If that error reports repeated crashes, the coordinator reads it
-            // later to learn that it must reset the saga's crash count.
+            // Do not overwrite the error of a stuck saga's step. If the saga got stuck by crashing the process, that
+            // error lets the coordinator recognize this later, and forgive the earlier crashes.
             if !wasStuck || steps[index].error == nil { steps[index].error = Self.cancellation }
         }
         phase = .compensating

@@ -43,7 +43,8 @@ struct TwoPhaseDoubts {
     ///
     /// - Parameters:
     ///   - run: the number under which the branch's coordinator is registered in the log.
-    ///   - isOwn: whether this coordinator created the branch and had given it up before `view` was read from the log.
+    ///   - isOwn: whether the branch is from a transaction that this coordinator is no longer working on. That must
+    ///     already have been true when `view` was read, or `view` could lack a decision.
     mutating func step(
         for branch: String, of run: Int64, isOwn: Bool, view: TwoPhaseLog.View, takeOverAfter: Duration,
         at now: MonotonicTime

@@ -93,14 +93,17 @@ struct TwoPhaseLog: Sendable {
         }
     }
 
-    /// Returns a batch of the commit decisions for the database called `name`, whose unique ID is `identity`. Also
-    /// returns a batch of those made while `name` referred to a different database, which recovery can only report.
+    /// Returns a batch of the commit decisions for the database `name`, whose unique ID is `identity`.
+    ///
+    /// If `name` once referred to a different database, a batch of that database's decisions is appended. Recovery
+    /// cannot carry those out, and only reports them.
     func decisions(in name: String, identity: String?) async throws -> [Decision] {
         try await database.read { connection in
             let (named, identity): (SQLQuery, String) = (
                 "database_name = \(name) AND database_identity", identity ?? ""
             )
-            // Decisions for a different database are never deleted. Sort them, so that each pass reports the same ones.
+            // Rows with another identity are never deleted, and the query has a limit. Sort them, so that each pass
+            // reports the same rows.
             let others = try Self.decisions(where: "\(named) <> \(identity) ORDER BY branch", in: connection)
             return try Self.decisions(where: "\(named) = \(identity)", in: connection) + others
         }

@@ -2,7 +2,7 @@ package import ApusSQL
 
 /// Decides which workflow runs a worker may execute, given that a resharding can move runs to another database.
 package protocol WorkflowGate: Sendable {
-    /// Returns a permit that keeps the run in this database until it is ended; nil if the run is elsewhere or moving.
+    /// Returns a permit that keeps the run from being moved while it is held; nil if the run is elsewhere or moving.
     func enter(_ id: String) -> (any SagaPass)?
     /// Calls `body`, which executes the run `id`. The gate can wrap the call, for example to set task-local values.
     func execute(_ id: String, _ body: () async -> Void) async

@@ -195,9 +195,10 @@ struct WorkflowStore: Sendable {
             """)
     }
 
-    /// Marks the run as stuck, with no scheduled retry. The run becomes due again when a worker starts.
+    /// Marks the run as stuck. It is not retried until a worker restarts or an operator intervenes.
     ///
-    /// The claim may already be released. Nothing happens if the run has since been claimed again or has ended.
+    /// This works even after the claim was released. Nothing happens if the run has since been claimed again or has
+    /// ended.
     func markStuck(_ claim: WorkflowClaim, because reason: String) async throws {
         try await database.execute(
             """
