@@ -32,8 +32,8 @@ extension HostSettings {
         return settings
     }
 
-    /// The default of `maxConcurrentRequests` in an `App`. A lower value is taken as a deliberate limit, and then also
-    /// applies to in-process calls. Otherwise those calls are not queued, since they continue work that has begun.
+    /// The default of `maxConcurrentRequests` in an `App`. In-process calls continue work that has already begun, so
+    /// they bypass the queue for this limit. They stop doing so if the application configures a smaller limit.
     package static let applicationConcurrency: Int = 1_024
     static let waitingRequests: ClosedRange<Int> = 0...1_000_000
     static let connections = 1...1_000_000

@@ -14,7 +14,8 @@ public struct ServiceClientSettings: Sendable {
 
     /// The maximum size of a response, in bytes. A longer one fails the call.
     public var maxResponseBytes = 4 * 1024 * 1024
-    /// Whether `RPCWire.frames` calls to a host in this process skip the socket and run as function calls.
+    /// Whether to skip the socket and use a function call if the host is in this process. It applies to
+    /// `RPCWire.frames`.
     public var callsInProcess = true
     /// Whether `RPCWire.frames` calls go to an instance in this process while it is healthy. It applies only with
     /// `callsInProcess`, with `Balancing.leastRequest`, and while all instances of the service have the same weight.

@@ -67,7 +67,8 @@ public final class SiteEndpoint: Service {
 
     /// Serves until graceful shutdown or cancellation.
     ///
-    /// - Throws: `SiteError`: `.invalidRequest` if the `SiteMap` lacks this site or its link `index`; `.cannotListen`.
+    /// - Throws: `SiteError`, with `.cannotListen`, or with `.invalidRequest` if the `SiteMap` has no address for this
+    ///   endpoint.
     public func run() async throws {
         let links = try network.map.site(named: endpoint.site).links
         guard links.indices.contains(endpoint.index) else {

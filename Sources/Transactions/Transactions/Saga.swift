@@ -55,11 +55,11 @@ public struct SagaCheckpoints: Hashable, Sendable {
     /// Saves the progress before each attempt of a step begins.
     public static let everyStep = SagaCheckpoints(name: "everyStep")
 
-    /// Saves only before steps that cannot be undone, so that several steps can run between two saves.
+    /// Saves less often, so that several steps can run between two saves.
     ///
-    /// A step cannot be undone if it has no compensation or is a TCC confirm. The saga also saves after a failure or a
-    /// wait, after a step that calls `SagaContext.atCommit`, at its end, and when it is slow
-    /// (`SagaCoordinator.Settings.maxUnsavedTime`).
+    /// The saga saves before a step that cannot be undone: one without a compensation, or the confirm of a
+    /// try-confirm-cancel. It also saves after a failure or a wait, after a step that calls `SagaContext.atCommit`, at
+    /// its end, and when it is slow (`SagaCoordinator.Settings.maxUnsavedTime`).
     ///
     /// After a crash, it is unknown which steps ran since the last save. So the saga repeats them all. If it then
     /// fails, it compensates every step that may have run.

@@ -24,7 +24,7 @@ extension QuotaShares {
             policy: name, retryAfter: retryAfter)
     }
 
-    /// Returns reserved permits that will not be used, as `RateLimiter.giveBack` does.
+    /// Gives back reserved permits that will not be used, as `RateLimiter.giveBack` does.
     public mutating func giveBack(_ permits: Int = 1, due: MonotonicTime, at now: MonotonicTime) {
         limiter?.giveBack(permits, due: due, at: now)
     }

@@ -134,7 +134,7 @@ struct HostHealth: Sendable {
         permit.period == period && probe != nil && permit.probe == probe?.id
     }
 
-    /// Returns whether no trial call is outstanding. One that has run for `maxEjection` is presumed lost.
+    /// Returns true if there is no `probe`, or if it has run so long that its outcome is presumed lost.
     private func isLost(_ probe: Probe?, at now: MonotonicTime, _ settings: OutlierConfiguration) -> Bool {
         probe.map { now - $0.started >= settings.maxEjection } ?? true
     }

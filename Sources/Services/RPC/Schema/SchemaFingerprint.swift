@@ -11,7 +11,8 @@ struct SchemaFingerprint: Equatable, Sendable {
         let output: ObjectIdentifier
     }
 
-    /// The fixed hash of all protoc-generated messages. Their field numbers are stable, so they never count as changed.
+    /// The constant that stands in for the hash of any protoc-generated message. Such messages have stable field
+    /// numbers, so there is no mismatch to detect.
     static let generated: UInt64 = 0
     private static let known: Locked<[Types: SchemaFingerprint]> = Locked([:])
 

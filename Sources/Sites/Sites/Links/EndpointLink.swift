@@ -5,7 +5,8 @@ import ApusSiteHealth
 
 /// Carries calls to one site endpoint, and reconnects if the connection is lost. Probes use separate connections.
 final class EndpointLink: Sendable {
-    /// A connection is presumed dead, and replaced, if a call fails after this long without any response on it.
+    /// If a call fails after waiting this long, and the connection was silent all that time, the connection is
+    /// replaced.
     private static let suspectAfter = Duration.seconds(2)
 
     private let dialer: LinkDialer

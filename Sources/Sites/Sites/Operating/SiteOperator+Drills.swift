@@ -46,8 +46,9 @@ extension DrillReport {
     /// Updates the report from `survey`. `sinceOrder` is the time from the drill command to the start of that survey.
     fileprivate mutating func take(_ survey: SiteSurvey, sinceOrder: Duration, elapsed: Duration) {
         guard let status = survey[site]?.status else {
-            // The site is unreachable, so its unreplicated keys count as lost. Other sites remember its last status
-            // report. Use that report if it is newer than the drill, and otherwise the result of the previous survey.
+            // The site is unreachable, so its unreplicated keys count as lost. Take the list of those keys from the
+            // site's last report to another site, if it was sent after the drill began. Otherwise keep the previous
+            // list.
             let kept = survey[site]?.lastReport.flatMap { $0.ageMilliseconds < sinceOrder.milliseconds ? $0 : nil }
             lost = kept?.report.uncopied ?? uncopied
             return waitingFor = ["\(site) no longer responds"]

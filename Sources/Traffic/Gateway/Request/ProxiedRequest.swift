@@ -33,7 +33,7 @@ final class Request {
     /// Whether an external authorization service was asked about the request, whatever its response.
     var isAuthorizedExternally: Bool = false
     var routingKey: Bytes?
-    /// Extra time that the filters may take before the request times out, such as for external authorization.
+    /// The extension of the request's time limit for filters that have to wait, such as external authorization.
     var injectedDelay = TimeAmount.zero
     private(set) var cors: CORSPolicy?
     private(set) var forwarding: Forwarding?

@@ -102,8 +102,8 @@ struct TwoPhaseLog: Sendable {
             let (named, identity): (SQLQuery, String) = (
                 "database_name = \(name) AND database_identity", identity ?? ""
             )
-            // Rows with another identity are never deleted, and the query has a limit. Sort them, so that each pass
-            // reports the same rows.
+            // The decisions of a replaced database stay forever, and may be more than fit in one batch. Sort them, so
+            // that the same ones are returned every time.
             let others = try Self.decisions(where: "\(named) <> \(identity) ORDER BY branch", in: connection)
             return try Self.decisions(where: "\(named) = \(identity)", in: connection) + others
         }

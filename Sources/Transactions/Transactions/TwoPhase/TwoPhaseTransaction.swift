@@ -31,7 +31,7 @@ public final class TwoPhaseTransaction: Sendable {
         (self.id, self.participants) = (id, participants)
     }
 
-    /// Does all of this transaction's work in one database, and prepares it. Calls for different databases may overlap.
+    /// Runs and prepares one database's part of the transaction. Calls for different databases may overlap.
     ///
     /// - Parameter body: the work in this database. It follows the rules for the body of `SQLDatabase.transaction`.
     /// - Throws: what `body` throws; `SQLError`, with the database's name; `misuse` for a name that is unknown or was
