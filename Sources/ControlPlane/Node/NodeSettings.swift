@@ -20,8 +20,8 @@ public struct NodeSettings: Sendable {
     public var maximumWaitingBytes = 64 << 20
     /// The maximum size of a command, in bytes. A larger command is rejected with `.invalidRequest`.
     public var maximumCommandBytes = 1 << 20
-    /// The minimum number of bytes of log entries that the node applies between snapshots. For a large state, the node
-    /// waits longer: for a quarter of the last snapshot's size, up to 256 MiB.
+    /// The minimum number of bytes of log entries that the node applies between snapshots. If the last snapshot was
+    /// large, the threshold rises to a quarter of its size, up to 256 MiB.
     public var snapshotAfterBytes = 64 << 20
     /// How long the node applies commands without a break, before it lets the event loop process messages and ticks.
     public var applySlice = Duration.milliseconds(5)

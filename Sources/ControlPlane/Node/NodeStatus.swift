@@ -14,7 +14,7 @@ public struct NodeStatus: Sendable {
     public let leader: Member?
     /// The last index applied to the state machine.
     public let appliedIndex: LogIndex
-    /// The number of pending proposals, reads and requests to the leader.
+    /// The number of pending requests: proposals, reads, and messages for the leader.
     public let waiting: Int
     /// The number of sessions in the table that deduplicates proposals. A node opens a new session after each start.
     public let sessions: Int

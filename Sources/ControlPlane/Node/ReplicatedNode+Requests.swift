@@ -76,7 +76,8 @@ extension ReplicatedNode {
     /// written or applied, so it works even while the disk hangs.
     ///
     /// - Parameter body: called once with this node's state, which may be stale, or with `.notLeader` if this node is
-    ///   not the leader. It runs on the node's event loop. Immediate rejections are reported on the caller's thread.
+    ///   not the leader. It runs on the node's event loop, or on the caller's thread if the request cannot even be
+    ///   queued.
     public func confirmLeadership(then body: @escaping @Sendable (Result<Machine, NodeError>) -> Void) {
         submit(MachineReader(mode: .quorum, isConfirmation: true, then: body))
     }
@@ -110,8 +111,9 @@ extension ReplicatedNode {
         try await submitRead(nil, body)
     }
 
-    /// Passes this node's state machine, which may be stale by any amount, to `body`. `body` must not block or retain
-    /// the machine. It runs on the node's event loop, or on the caller's thread if the read is rejected immediately.
+    /// Passes this node's state machine, which may be stale by any amount, to `body`. `body` must neither retain the
+    /// machine nor block. It is called on the node's event loop, or on the caller's thread if the read cannot be
+    /// queued.
     public func readLocally(then body: @escaping @Sendable (Result<Machine, NodeError>) -> Void) {
         submit(MachineReader(mode: nil, then: body))
     }

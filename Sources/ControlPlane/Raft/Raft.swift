@@ -91,7 +91,7 @@ public struct Raft: Sendable {
         log = RaftLog(after: state.snapshot)
         log.append(state.entries)
         writes = WriteQueue(durableIndex: log.lastIndex)
-        // The stored commit index may lag behind. It must be at least `applied`, as only committed entries are applied.
+        // The stored commit index may lag behind. Every applied entry was committed, so take `applied` into account.
         let known = max(state.hardState.commitIndex, applied)
         commitIndex = max(log.compactedIndex, min(known, log.lastIndex))
         writtenCommit = state.hardState.commitIndex

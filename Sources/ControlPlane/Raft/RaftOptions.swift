@@ -11,10 +11,10 @@ public struct RaftOptions: Hashable, Sendable {
     public var checkQuorum = true
     /// The safety margin of the leader's read lease, in ticks; at least 1.
     ///
-    /// A heartbeat that a majority confirms rules out a new leader for `electionTicks`, counted from when it was sent.
-    /// The leader serves reads alone for that time, minus this margin. One tick of margin is needed because time is
-    /// counted in whole ticks. Each further tick tolerates a relative clock drift of about `1 / electionTicks`. A
-    /// margin of `electionTicks` or more disables the lease, so lease reads become quorum reads.
+    /// Once a majority has confirmed a heartbeat, no new leader can be elected for `electionTicks` after it was sent.
+    /// For that time, minus this margin, the leader serves reads without asking the followers. One tick of margin is
+    /// needed because time is counted in whole ticks. Each further tick tolerates a relative clock drift of about
+    /// `1 / electionTicks`. A margin of `electionTicks` or more disables the lease, so lease reads become quorum reads.
     public var leaseMarginTicks = 3
     /// The maximum bytes of entries in one append. A larger entry is sent alone.
     public var maximumMessageBytes = 1 << 20
@@ -28,11 +28,11 @@ public struct RaftOptions: Hashable, Sendable {
     public var maximumUnappliedBytes = 16 << 20
     /// The maximum bytes of entries in memory. At this limit, a leader rejects proposals until the log is compacted.
     public var maximumLogBytes = 512 << 20
-    /// The number of entries kept before a snapshot's index, so that slow followers can catch up from the log.
+    /// How many of the entries that a snapshot covers are kept, so that slow followers can catch up from the log.
     public var trailingEntries = 5_000
     /// The bytes of applied entries to keep in memory, so that slow followers can catch up without a snapshot. Older
-    /// entries are dropped once the log in memory reaches twice this size. A leader postpones that for entries that it
-    /// still has to send.
+    /// entries are dropped once the log in memory reaches twice this size. A leader does not drop entries this way
+    /// while it still has to send them.
     public var trailingBytes = 4 << 20
     /// The maximum number of linearizable reads that wait for confirmation.
     public var maximumPendingReads = 65_536

@@ -30,7 +30,7 @@ public struct Status: Hashable, Sendable {
             case probing
             /// The logs match, so the leader sends appends without waiting for earlier ones to be acknowledged.
             case replicating
-            /// The peer needs compacted entries, and is receiving a snapshot.
+            /// The entries that the peer needs are no longer in the log, so it is receiving a snapshot.
             case snapshot(index: LogIndex, offset: UInt64)
         }
 

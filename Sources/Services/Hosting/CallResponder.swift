@@ -79,17 +79,15 @@ final class CallResponder: MethodMiddleware {
                 "detail": "\(problem.detail ?? "")",
             ])
         ended(in: span, status: problem.status, problem.detail, since: start)
-        // Pass a `GRPCError` on unchanged, to keep its details. But an error from a downstream call may say "not
-        // started, safe to retry". Our own caller must not see that, because this handler did run. In that case, return
-        // the converted `problem`, which is sent without that information.
+        // Pass a `GRPCError` on unchanged, to keep its details, unless it says "not started, safe to retry". That can
+        // only be true of a downstream call, because this handler did run. `problem` is sent without that claim.
         return error is GRPCError && !problem.isBeforeWork ? error : problem
     }
 
     @inline(never)
     private func ended(in span: TraceContext, status: Int, _ detail: String?, since start: MonotonicTime) {
         let took = TimeSource.continuous.now() - start
-        // Record the span if the call was sampled, failed or slow. Being slow is normal for a stream, and does not
-        // count.
+        // Record the span if the call was sampled, if it failed, or if it was slow and is not a stream.
         let isKept =
             (method.streaming == .none || span.isSampled || status >= 500)
             && span.end(after: took, hasFailed: status >= 500) {
@@ -129,7 +127,7 @@ final class CallResponder: MethodMiddleware {
         let isHurried = left.map { $0 < min(ServiceResponder.minFairTimeout, timeout) } ?? false
         // The call needs extra deadline handling in two cases:
         // - The caller has no deadline, or one later than `timeout`. Then `timeout` must be enforced here.
-        // - The caller's deadline is unfairly short (`isHurried`). Then `policy` must not count a miss as overload.
+        // - The caller's deadline is too short to be met (`isHurried`). Then missing it must not count as overload.
         let needsDeadline = isHurried || left.map { $0 > timeout } ?? true
         return try await policy.run { _ in
             metrics.inFlight.increment()

@@ -19,8 +19,8 @@ struct HostRegistration: Service {
     func run() async throws {
         let partition: PartitionAnnouncement? = host.settings.partition
         defer { partition?.set(.stopped, of: host.name) }
-        // The host of a partition normally lets its registry entry expire. With a shared registry, which outlives the
-        // host, the entry would be renewed forever. So remove it on exit, even if this task is cancelled.
+        // A partition's registry entry is normally left to expire. But a shared registry client outlives this host, and
+        // would keep renewing the entry. So remove it on exit, even if this task is cancelled.
         let entry = ServiceInstance(service: host.name, id: host.id, host: "", port: 0)
         defer {
             if partition != nil, host.settings.sharedRegistry != nil { Task { try? await registry.deregister(entry) } }
@@ -46,7 +46,7 @@ struct HostRegistration: Service {
             try await registry.deregister(instance)
         } else {
             // Another host will take over this partition, so clients must stop calling this one. Mark the entry as
-            // draining instead of deleting it: clients ignore deletions when many entries vanish together.
+            // draining, which clients always honour. They may ignore a deletion if they suspect a registry outage.
             var draining: ServiceInstance = labelled(instance)
             draining.isDraining = true
             try await registry.register(draining)

@@ -4,8 +4,9 @@ public import ApusResilience
 extension HostSettings {
     /// The initial configuration of `ServiceHost.policy`, which decides whether a request is served or rejected.
     ///
-    /// The policy lowers its concurrency limit once the latency is twice that of an idle host, but never below
-    /// `minConcurrentRequests`. A smaller rise in latency can come from a mere mix of fast and slow requests.
+    /// The policy lowers its concurrency limit once the latency is twice that of an idle host. It tolerates less,
+    /// because a mere mix of fast and slow requests can cause that. The limit never falls below
+    /// `minConcurrentRequests`.
     ///
     /// If `maxWaitingRequests` is set, the host's queues limit the concurrency, and the policy only limits the rate.
     public var admission: ResiliencePolicy.Configuration {
@@ -32,8 +33,8 @@ extension HostSettings {
         return settings
     }
 
-    /// The default of `maxConcurrentRequests` in an `App`. In-process calls continue work that has already begun, so
-    /// they bypass the queue for this limit. They stop doing so if the application configures a smaller limit.
+    /// The default of `maxConcurrentRequests` in an `App`. If an application sets a smaller limit, in-process calls are
+    /// queued under it too. Otherwise they are exempt, because they are part of a request that is already running.
     package static let applicationConcurrency: Int = 1_024
     static let waitingRequests: ClosedRange<Int> = 0...1_000_000
     static let connections = 1...1_000_000

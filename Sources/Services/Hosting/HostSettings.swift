@@ -38,9 +38,9 @@ public struct HostSettings: Sendable {
     public var advertisedHost: String?
     /// The data centre or rack of this instance, which is stored in the service registry.
     public var zone: String?
-    /// The partition of a partitioned service that this host serves. It is published in the host's registry entry.
-    /// No other process can take over the partition until this host has stopped. To keep that handover short, setting
-    /// this caps `deregistrationDelay` at 50 ms.
+    /// The partition of a partitioned service that this host serves. It is published in the host's registry entry. No
+    /// other process can take over the partition until this host has stopped. So that this happens quickly, a host with
+    /// a partition shortens `deregistrationDelay` to at most 50 ms.
     public var partition: PartitionAnnouncement?
     /// Extra domain names allowed in the `Host` header of a plaintext loopback request. Unknown names get 403, which
     /// prevents DNS rebinding. `*` stands for any text, as in `*.shop.example`. See docs/guides/network/security.md.
@@ -61,8 +61,8 @@ public struct HostSettings: Sendable {
     public var maxHeaderBytes = 16 * 1024
     /// The maximum size of a request target. A longer one is rejected with 414.
     public var maxTargetBytes = 8 * 1024
-    /// The maximum number of concurrent requests, 1 to 100,000; further ones get 503 with Retry-After. The host lowers
-    /// the actual limit when latency rises, and rejects the requests with the lowest priority first.
+    /// The maximum number of concurrent requests, 1 to 100,000; further ones get 503 with Retry-After. When latency
+    /// rises, the host admits fewer than this, and rejects the requests with the lowest priority first.
     public var maxConcurrentRequests = 256
     /// The lowest value to which the host lowers its concurrency limit, from 1 to `maxConcurrentRequests`. Set the two
     /// to the same value for a fixed limit.
@@ -70,9 +70,9 @@ public struct HostSettings: Sendable {
     /// The capacity of each request queue, 0 to 1,000,000; 0 turns queueing off. A request waits in a queue while the
     /// concurrency limit is reached, for as long as its deadline allows. Each queue serves clients round-robin.
     ///
-    /// With queueing on, reads, writes, uploads and each method of `rpcPort` get their own queue and their own
-    /// concurrency limit. The limit for uploads is a quarter of `maxConcurrentRequests`. The others start at
-    /// `maxConcurrentRequests`, and latency lowers them only if it exceeds 250 ms.
+    /// There are separate queues for reads, for writes, for uploads and for each method of `rpcPort`, each with its own
+    /// concurrency limit. That limit is `maxConcurrentRequests`, or a quarter of it for uploads. Latency below 250 ms
+    /// never lowers it.
     public var maxWaitingRequests: Int = 0
     /// The rate limit, above which requests get 429 with Retry-After; nil for no limit.
     public var rateLimit: RateLimiter.Configuration?
@@ -94,8 +94,8 @@ public struct HostSettings: Sendable {
     public var leaseTTLSeconds: Int64 = 10
     /// The log level that `ServiceHost.runService` sets for the process.
     public var logLevel = Logger.Level.info
-    /// Whether the service's requests are long polls, which are slow by design. If so, being slow is not enough for a
-    /// request's trace span to be recorded.
+    /// Whether the service's requests are long polls, which are slow by design. Slow requests are normally always
+    /// traced; this turns that off.
     public var hasLongPolls = false
 
     /// The namespace of the service's settings in the config center.

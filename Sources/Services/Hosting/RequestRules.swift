@@ -36,8 +36,8 @@ package struct RequestRules: RouterMiddleware, RPCMiddleware {
             if count.withLock({ $0 }) <= limit { return chunk } else { throw Problem.payloadTooLarge(limit: limit) }
         }
         if length == nil, request.method == .get {
-            // Read the body now instead of wrapping it in `counting`. Hummingbird detects a disconnect through the
-            // original request body, and a GET handler that streams its response may rely on that.
+            // Read the body now instead of wrapping it in `counting`. Wrapping would break Hummingbird's detection of a
+            // disconnect, on which a GET handler that streams its response may rely.
             _ = try await request.collectBody(upTo: limit)
         } else if length == nil {
             request.body = RequestBody(asyncSequence: request.body.map(counting))
@@ -54,8 +54,8 @@ package struct RequestRules: RouterMiddleware, RPCMiddleware {
 
     private func run<T>(for peer: SocketAddress?, _ fields: [String], _ body: () async throws -> T) async throws -> T {
         // Each proxy appends the address that it got the request from to `X-Forwarded-For` (`fields`). A client can
-        // forge the start of that list. So keep only the entries that our own proxies added, the last `trustedProxies`.
-        // The first of them is the client's address.
+        // forge the start of that list. So keep only the last entries, one for each of our own proxies. The first of
+        // those is the client's address.
         let hops: [Substring] = fields.flatMap { $0.split { $0 == "," || $0 == " " } }.suffix(settings.trustedProxies)
         let hop: String = hops.count == settings.trustedProxies ? String(hops.first ?? "") : ""
         let host: String = HostPort(hop)?.host ?? peer?.ipAddress ?? ""

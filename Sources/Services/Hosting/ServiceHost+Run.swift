@@ -219,7 +219,7 @@ extension HealthReport {
     }
 }
 
-/// A host that could not start.
+/// The error that is thrown when a host cannot start.
 public struct HostError: Error, CustomStringConvertible {
     /// The reason, and what the operator can change.
     public let message: String

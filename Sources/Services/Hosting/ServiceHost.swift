@@ -11,8 +11,8 @@ public import ServiceLifecycle
 
 /// Runs HTTP routes as a service.
 ///
-/// Adds settings, JSON logs with trace ids, metrics, health checks, registration, deadlines, request limits, one error
-/// format and a graceful shutdown. docs/start/first-service.md has an example.
+/// The host provides settings, JSON logs with trace ids, metrics, health checks, registration, deadlines, request
+/// limits, one error format and a graceful shutdown. docs/start/first-service.md has an example.
 ///
 /// `run` serves until graceful shutdown. Cancelling it is like killing the process: connections are closed, and the
 /// registration expires with its lease.

@@ -86,7 +86,7 @@ final class ServiceResponder: Sendable {
             deadline: arrival.deadline, isHurried: arrival.isHurried, isDirect: arrival.isDirect,
             admissionError: arrival.admissionError)
         var result = await TraceContext.$current.withValue(arrival.trace) {
-            // Do not rebind an unchanged `priority`: each task-local binding must be copied into the handler's task.
+            // Skip binding `priority` if it is unchanged. Each task-local binding costs a copy in the handler's task.
             guard priority != RequestPriority.current else { return await self.dispatch(request, context, terms) }
             return await RequestPriority.$current.withValue(priority) { await self.dispatch(request, context, terms) }
         }
@@ -193,8 +193,8 @@ final class ServiceResponder: Sendable {
     private func handled(_ request: Request, _ context: ServiceContext, _ terms: Terms) async throws -> Response {
         let (control, deadline) = (terms.control, terms.deadline)
         if terms.isDirect {
-            // This request already has a task apart from the connection's, so the current task is safe to cancel.
-            // Register it first, so that a deadline that expires right away finds a task to cancel.
+            // This request does not run in the connection's task, so the current task is safe to cancel. Call
+            // `beginHandler` first, so that a deadline that expires right away finds a task to cancel.
             control.beginHandler(until: deadline)
             defer { control.endHandler() }
             return try await deadline.runInCurrentTask(on: time) {

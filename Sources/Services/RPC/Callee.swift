@@ -6,7 +6,8 @@ import Logging
 
 /// A client's resilience policy and metrics for one service.
 final class Callee: Sendable {
-    /// An edge of the service call graph: a timer for either the successful or the failed calls from `caller`.
+    /// The latency metric for the calls from one `caller`, which is an edge of the call graph. Failed calls get their
+    /// own.
     private struct Edge {
         let caller: String?
         let hasFailed: Bool

@@ -31,8 +31,10 @@ struct ClientPolicies {
         return callees.values.filter { !$0.isDedicated } + (others.map { [$0] } ?? [])
     }
 
-    /// Creates a dedicated policy for `service` with `configuration`, and returns nil. If the service already has one,
-    /// returns that policy unchanged, for the caller to reconfigure after releasing the client's lock.
+    /// Gives `service` a policy of its own.
+    ///
+    /// - Returns: nil if the policy is new. If the service already had one, the caller must apply `configuration` to
+    ///   the result, after releasing the client's lock.
     mutating func dedicate(
         _ configuration: ResiliencePolicy.Configuration, to service: String, on time: TimeSource, _ logger: Logger
     ) -> Callee? {

@@ -12,7 +12,7 @@ import NIOPosix
 
 enum Attempt {
     final class Failure: Error {
-        /// The instance's error response, if any. `result` returns it, or throws `problem` if there is no response.
+        /// The instance's error response; nil if it did not respond.
         let response: ServiceResponse?
         let problem: Problem
         let reason: String

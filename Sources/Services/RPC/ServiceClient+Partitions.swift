@@ -82,8 +82,8 @@ extension ServiceClient {
         return try call.partition != nil && hasOwner(call)
     }
 
-    /// Returns the partition that owns a hash slot, or nil if unknown. If the registry names this process's partition
-    /// but the local settings do not list the slot, the registry is out of date, and the result is nil.
+    /// Returns the partition that owns a hash slot, or nil if unknown. The local settings know best which slots this
+    /// process owns. So if the registry wrongly assigns it another slot, the result is nil.
     private func partition(ofSlot slot: Int, in service: String) -> Int? {
         if let own = settings.partition, own.label.slots.contains(slot) { return own.number }
         let number: Int? = directory.partitions(of: service)?.partition(ofSlot: slot)

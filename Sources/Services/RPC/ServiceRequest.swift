@@ -67,7 +67,7 @@ public struct ServiceRequest: Sendable {
             }
     }
 
-    /// The `path`, with the characters that a URL cannot contain percent-encoded. If the HTTP client found such a
+    /// The `path`, after percent-encoding the characters that are not allowed in a URL. If the HTTP client found such a
     /// character, it would encode the whole path itself. That would turn an existing escape such as `%20` into `%2520`.
     package var target: String {
         var target = ""

@@ -13,8 +13,8 @@ public struct ServiceResponse: Sendable {
 
     /// The header that marks a 503 as safe to retry, because the instance has not started the request.
     ///
-    /// The mark is not part of the error body, because a service may forward that body to its own caller. That service
-    /// has started its request, so its response must not carry the mark.
+    /// A header is used because, unlike an error body, it is not passed on by a service whose own call has failed. For
+    /// that service's caller, a retry would not be safe.
     public static let unprocessedHeader = Problem.unprocessedHeader
 
     /// The header that names the downstream service that caused a 5xx. If A calls B, and B fails because C did, B's

@@ -90,8 +90,8 @@ struct LinkProber: Sendable {
                 return wasSilent
             }
             if endsSilence || pulse.hasChange != false { network.activity.wake() }
-            // Probes have their own connections. If it took a new one to get through after an outage, the RPC
-            // connection in `link` is probably stalled too, by TCP's retransmission backoff. So replace it.
+            // If the probe got through only on a new connection, old connections are probably stalled by TCP's
+            // retransmission backoff. So replace the one that `link` uses for calls.
             if endsSilence, connection.responses == 1 { link.renew() }
         } catch {
             let isCurrent = state.withLock { state in

@@ -23,8 +23,8 @@ public final class SiteEndpoint: Service {
     struct State {
         var report: (value: SiteReport, asked: MonotonicTime)?
         var drill: StoredDrill?
-        /// How often an operator has started or ended a failover drill through this endpoint. A read of the stored
-        /// drill is discarded as outdated if this count changed during the read.
+        /// The number of times that an operator has started or ended a failover drill through this endpoint. A read of
+        /// the stored drill is discarded as outdated if this count changed during the read.
         var drillChanges = 0
         var knowsDrill = false
         var lastReady: MonotonicTime?
@@ -140,8 +140,8 @@ public final class SiteEndpoint: Service {
         logger.notice(drill.map { "started the drill '\($0.rawValue)'" } ?? "ended the drill")
     }
 
-    /// The store key of the current drill, an operator's simulated failure or drain of this site. The key includes the
-    /// site's name, so that restoring another site's backup here does not start that site's drill.
+    /// The store key of the current drill (a failure or drain of this site that an operator simulates). The key
+    /// includes the site's name, so that restoring another site's backup here does not start that site's drill.
     private var drillKey: Bytes { Bytes("apus/sites/drills/\(endpoint.site)") }
 
     private var watchedPrefixes: [Bytes] {
@@ -150,7 +150,8 @@ public final class SiteEndpoint: Service {
         return prefixes + (settings?.prefixes ?? [])
     }
 
-    /// Watches the keys under `prefix`. A changed key or a broken watch resumes paused replication at all sites.
+    /// Watches the keys under `prefix`, and wakes up idle replication at all sites when a key changes. A broken watch
+    /// does so too, because it may have missed a change.
     private func watch(_ prefix: Bytes) async {
         try? await PrefixFollower(store: store, prefix: prefix, time: network.time).run { [self] update in
             if case .changed(let events, _) = update, events.isEmpty { return }

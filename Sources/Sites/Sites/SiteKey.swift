@@ -7,11 +7,10 @@ import Foundation
 /// The secret that all sites share. Any holder is trusted as a site and as an operator.
 public struct SiteKey: Sendable, Equatable {
     private static let byteCount = 32
-    /// The bytes that mark a key as made for TLS links (`apus+tls` in Base64). Older keys lack them. The other 208 bits
-    /// of a key are random.
+    /// The first bytes of every new key. In Base64, they read `apus+tls`. Keys from releases without TLS lack them. The
+    /// other 208 bits of a key are random.
     ///
-    /// With a marked key, a site uses only TLS. To reach a site whose release predates TLS links, set `legacyHandshake:
-    /// true` in the site file.
+    /// A site whose key has this prefix uses only TLS, unless its site file sets `legacyHandshake: true`.
     private static let prefix: [UInt8] = [0x6A, 0x9B, 0xAC, 0xFA, 0xD9, 0x6C]
 
     let secret: SymmetricKey
@@ -38,7 +37,7 @@ public struct SiteKey: Sendable, Equatable {
         secret = SymmetricKey(data: bytes)
     }
 
-    /// Whether the key may come from an older release that connected sites without TLS. Newer keys begin with `prefix`.
+    /// Whether the key lacks `prefix`, so that it may come from a release that had no TLS between sites.
     var predatesTLS: Bool { !secret.withUnsafeBytes { $0.starts(with: Self.prefix) } }
 
     /// The pre-shared key for TLS. The older, non-TLS protocol between sites uses `secret` too, so TLS gets a separate

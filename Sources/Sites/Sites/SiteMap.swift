@@ -12,7 +12,7 @@ public struct SiteMap: Sendable, Equatable {
     private static let maxKeys: Int = 2
 
     public var sites: [Site]
-    /// The key that the endpoints of this process accept, and that its callers try first.
+    /// The primary key. This process accepts it on incoming connections, and tries it first on outgoing ones.
     public var key: SiteKey
     /// The key that callers try when an endpoint rejects `key`. It allows replacing the key without downtime. First set
     /// the new key as `secondaryKey` at every site. Then swap `key` and `secondaryKey` at each site.

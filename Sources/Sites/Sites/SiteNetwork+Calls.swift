@@ -10,9 +10,9 @@ extension SiteNetwork {
     /// The call fails over to the site's next endpoint if it was not sent, or if the method is safe or idempotent. The
     /// input is limited to 4 MiB and the output to 64 MiB. Both are encoded as JSON unless they are `[UInt8]`.
     ///
-    /// - Throws: The handler's `Problem`; 503 if no endpoint responded or either site is in a failure drill, with
-    ///   `isBeforeWork` if the call certainly did not start; 504 at the deadline; 501 for a method that is not exposed;
-    ///   404 for an unknown site; `CancellationError`.
+    /// - Throws: The handler's `Problem`; 503 if no endpoint responded, or during a failure drill here or at `site`
+    ///   (with `isBeforeWork` if the call certainly did not start); 504 at the deadline; 501 for a method that is not
+    ///   exposed; 404 for an unknown site; `CancellationError`.
     public func call<Input, Output>(
         _ method: RPCMethod<Input, Output>, _ input: Input, at site: String
     ) async throws -> Output {
@@ -34,8 +34,8 @@ extension SiteNetwork {
             let lastHash: Locked<Int?> = Locked(nil)
             return CRDTPeer(site) { [self] method, cursor in
                 let page: [UInt8] = try await call(method, cursor, at: site)
-                // Background replication pauses when no activity is recorded. A peer with no new changes returns the
-                // same page as last time, so only a different page counts as activity.
+                // Replication should pause while nothing changes. An idle peer returns the same page of changes as last
+                // time, so only a different page counts as activity.
                 let hash: Int = page.withUnsafeBytes { bytes in
                     var hasher: Hasher = Hasher()
                     hasher.combine(bytes: bytes)

@@ -11,7 +11,7 @@ public struct SiteSettings: Sendable {
     public var interval = Duration.milliseconds(500)
     /// The maximum number of settings or instances in one response to another site; at least 1.
     public var pageEntries = 256
-    /// The size in bytes at which a page of changes for another site ends. The page's last entry may exceed the limit.
+    /// A response to another site gets no further entries once it has reached this size, in bytes.
     public var pageBytes = 128 * 1024
     /// The host to listen on instead of the one in `Site.links`, such as `0.0.0.0` behind NAT or in a container.
     public var listenHost: String?

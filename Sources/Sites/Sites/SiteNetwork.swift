@@ -18,8 +18,8 @@ public final class SiteNetwork: Service {
     struct State {
         var health: SiteHealth
         var drill: SiteDrill?
-        /// The send time of the query that returned the current value of `drill`. Responses to older queries are
-        /// ignored. It is `.distantFuture` while this process hosts an endpoint, and so needs no queries.
+        /// When the query that fetched `drill` was sent. Responses to older queries are ignored. A process that hosts
+        /// an endpoint knows the drill firsthand, and sets this to `.distantFuture` to ignore all responses.
         var drillAsked = MonotonicTime(nanoseconds: .min)
         /// The error of each endpoint whose last probe failed.
         var failures: [DoorID: String] = [:]

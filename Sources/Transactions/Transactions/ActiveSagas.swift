@@ -19,8 +19,8 @@ struct ActiveSagas: Sendable {
     /// A counter that goes up each time the coordinator starts or stops, so it is odd while the coordinator runs.
     /// Comparing it with an earlier value shows whether the coordinator has stopped in between.
     private var session = 0
-    /// The number of slots reserved by `SagaCoordinator.withCapacity` calls that are about to start a saga. A new call
-    /// waits until free slots outnumber reservations. Sagas that start in other ways ignore reservations.
+    /// The number of concurrency slots that `SagaCoordinator.withCapacity` has reserved for sagas that are about to
+    /// start. Only `withCapacity` respects these reservations; sagas that start in other ways ignore them.
     private var reservations = 0
     private var waiters = Deque<Waiter<Void>>()
 

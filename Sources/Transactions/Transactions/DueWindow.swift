@@ -3,8 +3,8 @@
 /// Each saga that ends leaves a dead entry in the index of due times. PostgreSQL cannot remove these entries while
 /// another session holds a snapshot. A search of all times has to scan them, which is slow.
 ///
-/// So most searches cover only the due times from shortly before the oldest one that the previous search found. That
-/// can miss a saga whose transaction was slow to commit, so one search per second covers all times.
+/// So most searches skip old entries: they start shortly before the oldest due saga that the previous search found.
+/// That can miss a saga whose transaction was slow to commit, so one search per second covers all times.
 struct DueWindow: Sendable {
     static let all: ClosedRange<Int64> = Int64.min...(SagaStore.never - 1)
     /// The interval between searches of all due times, and also the margin added to each end of a narrowed range.
@@ -13,8 +13,8 @@ struct DueWindow: Sendable {
     private var completeAt: Int64?
     private var oldestDue: Int64 = 0
 
-    /// Returns the range of due times in which to search for sagas, in milliseconds since 1970. Once a second, the
-    /// range is unlimited. Otherwise it starts shortly before the oldest due time that was last found.
+    /// Returns the range of due times to search, in milliseconds since 1970. One search per second covers all times.
+    /// The others start shortly before the oldest due time that was last found, which is faster.
     func times(at now: Int64) -> ClosedRange<Int64> {
         guard let completeAt, (0..<Self.spanMilliseconds).contains(now - completeAt) else { return Self.all }
         return (min(oldestDue, now) - Self.spanMilliseconds)...(now + Self.spanMilliseconds)

@@ -15,8 +15,8 @@ package protocol PartSimulator: AnyObject, Sendable {
 package enum PartRole: Sendable {
     /// The handler of a call or an event. A simulation may lose or duplicate the delivery, but never fails the handler.
     case handler
-    /// A job, a compensation, or a saga step during which the simulation must not cancel the saga.
+    /// Work that the simulation never interrupts by cancelling a saga: a job, a compensation, or certain saga steps.
     case work
-    /// A saga step. The saga can be cancelled before the step, and also during it if the step has a compensation.
+    /// A saga step. The simulation may cancel the saga before the step, or during a step that has a compensation.
     case cancellableStep(hasCompensation: Bool)
 }

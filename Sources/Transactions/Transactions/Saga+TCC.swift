@@ -44,7 +44,7 @@ extension SagaStep {
         return step
     }
 
-    /// The separate saga step that runs the confirm of this try-confirm-cancel branch; nil for any other step.
+    /// The extra step that confirms this step; nil unless this is a try-confirm-cancel step.
     var confirmation: SagaStep? {
         guard let confirm else { return nil }
         var step = SagaStep(

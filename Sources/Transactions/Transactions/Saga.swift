@@ -2,8 +2,8 @@ public import ApusResilience
 
 /// A transaction over several services: a sequence of steps, each with a compensation.
 ///
-/// Either all steps complete, or all steps that took effect, or may have, are compensated in reverse order. Other
-/// transactions can see the intermediate states. See Garcia-Molina and Salem, "Sagas", SIGMOD 1987.
+/// If a step fails, every step that may have taken effect is compensated, in reverse order. Other transactions can see
+/// the intermediate states. See Garcia-Molina and Salem, "Sagas", SIGMOD 1987.
 public struct Saga<State: Codable & Sendable>: Sendable {
     /// The name is stored with each saga, so do not change it while stored sagas use it.
     public let name: String
@@ -13,7 +13,7 @@ public struct Saga<State: Codable & Sendable>: Sendable {
     let stages: [[SagaStep<State>]]
     /// The stored form of each step before it has run. Every new saga starts with a copy of this array.
     let records: [SagaStepRecord]
-    /// Whether the steps only read the state. If true, the state is encoded only once, and any change to it is lost.
+    /// Set this to true if the steps only read the state. It is then encoded only once, and any change to it is lost.
     public var hasFixedState = false
     /// A custom encoder for a new saga's state, for use with `hasFixedState`. Its JSON must decode as `State`.
     public var encodeFixedState: (@Sendable (State) -> [UInt8])?
@@ -57,12 +57,12 @@ public struct SagaCheckpoints: Hashable, Sendable {
 
     /// Saves less often, so that several steps can run between two saves.
     ///
-    /// The saga saves before a step that cannot be undone: one without a compensation, or the confirm of a
-    /// try-confirm-cancel. It also saves after a failure or a wait, after a step that calls `SagaContext.atCommit`, at
-    /// its end, and when it is slow (`SagaCoordinator.Settings.maxUnsavedTime`).
+    /// Progress is saved before a step that cannot be undone, such as a confirm step or a step without a compensation.
+    /// It is also saved after a failure or a wait, after a step that calls `SagaContext.atCommit`, at the saga's end,
+    /// and when the saga is slow (`SagaCoordinator.Settings.maxUnsavedTime`).
     ///
-    /// After a crash, it is unknown which steps ran since the last save. So the saga repeats them all. If it then
-    /// fails, it compensates every step that may have run.
+    /// After a crash, it is unknown which steps ran since the last save. So the saga continues from that save. If it
+    /// then fails, it compensates every step that may have run.
     public static let decisions = SagaCheckpoints(name: "decisions")
 }
 
@@ -87,9 +87,9 @@ public struct SagaStep<State: Codable & Sendable>: Sendable {
     /// Whether the step is known never to change the state.
     package var onlyReadsState: Bool = false
     var role: SagaStepRole?
-    /// The name and code of this step's confirm operation; nil unless the step is the try of a TCC branch.
+    /// The name and closure of the confirm operation; nil unless this is a try-confirm-cancel step.
     var confirm: (name: String, body: Body)?
-    /// The name of the TCC branch that this step confirms; nil unless the step is a confirm.
+    /// The name of the try-confirm-cancel step that this step confirms; nil unless this is a confirm step.
     var branch: String?
     /// Throws if the JSON is not a valid payload for the step's signal. Nil unless the step waits for a signal.
     var checkSignal: (@Sendable ([UInt8]) throws -> Void)?

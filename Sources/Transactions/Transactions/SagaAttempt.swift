@@ -5,8 +5,8 @@ import Logging
 
 /// One attempt at a step or at its compensation.
 ///
-/// Large values enlarge the frames that async calls allocate. To keep those frames small, this type is a class, and its
-/// synchronous methods are not inlined.
+/// An async function allocates a frame for its local values. To keep the callers' frames small, this type is a class
+/// instead of a large struct, and its synchronous methods are not inlined.
 final class SagaAttempt: Sendable {
     let work: SagaMachine.Work
     let context: SagaContext
@@ -39,8 +39,8 @@ final class SagaAttempt: Sendable {
             fencingToken: saga.fencingToken)
         context.writes = SagaWrite.Collector(list: execution.writes, ticket: work.ticket)
         if role == .timer || role == .signal {
-            // Read the time before looking up the signal. In the other order, a signal that arrives between the two
-            // reads could be missed, and the step would time out although the signal came in time.
+            // Read the time now, before the signal is looked up later on. In the other order, a signal could arrive
+            // after the lookup but before the deadline, and the step would still time out.
             context.waiting = .init(since: step.startedAt ?? 0, now: coordinator.clock.now())
             context.waiting.lead = coordinator.clock.lead
         }
@@ -75,9 +75,9 @@ final class SagaAttempt: Sendable {
         }
     }
 
-    /// Runs the attempt, and returns its outcome. A step timeout is an outcome too.
+    /// Runs the attempt, and returns its outcome. A step timeout is returned as an outcome, not thrown.
     ///
-    /// - Parameter task: the calling task, if a timeout may cancel it. With nil, the step runs in a new task.
+    /// - Parameter task: the calling task, which a timeout then cancels. With nil, the step runs in a new task.
     /// - Throws: `CancellationError` if the whole saga is being stopped.
     func run(in task: DeadlineTask? = nil) async throws -> SagaMachine.Outcome {
         try await TelemetryRecorder.isOn ? runInSpan(in: task) : runMeasured(in: task)
@@ -145,8 +145,9 @@ final class SagaAttempt: Sendable {
             switch outcome {
             case .waits, .unreadable, .failed(_, .retry), .notSent: return outcome
             case .succeeded, .aborted, .failed:
-                // The step has ended without a signal, so it timed out. Reject any later signal. If a signal slipped in
-                // just before that, discard the outcome and run the step again to receive it.
+                // The step timed out without a signal, so `close` rejects any later one. `close` returns false if a
+                // signal has just arrived. In that case, discard the timeout and run the step again to receive the
+                // signal.
                 let isClosed = try await coordinator.store.close(signal: step, for: context.sagaID)
                 return isClosed ? outcome : .waits(reason: "the signal has just come", pause: .zero)
             }

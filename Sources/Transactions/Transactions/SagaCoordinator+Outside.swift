@@ -25,8 +25,8 @@ extension SagaCoordinator {
         return isNew
     }
 
-    /// Calls `observer` when this coordinator marks a step as overdue. A step is overdue if its compensation, cancel or
-    /// confirm is still unfinished after `Settings.overdueAfter`.
+    /// Calls `observer` when this coordinator marks a step as overdue. A step is overdue if its compensation (or its
+    /// confirm or cancel operation) is still unfinished after `Settings.overdueAfter`.
     ///
     /// The observer is called at most once per step, after the mark is saved. It must not block.
     public func onOverdue(_ observer: @escaping @Sendable (SagaStatus, SagaStepStatus) -> Void) {

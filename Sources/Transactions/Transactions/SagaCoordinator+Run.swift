@@ -17,8 +17,8 @@ extension SagaCoordinator {
         monitor.markStarted()
         defer { metrics.stopped() }
         await withGracefulShutdownHandler {
-            // An application can pause this coordinator by cancelling `run`, and resume it by calling `run` again. If a
-            // shutdown has begun in between, still run the loop once, to finish the remaining sagas.
+            // Run the loop at least once after a pause, even during a shutdown, to finish the remaining sagas. An
+            // application pauses this coordinator by cancelling `run`, and resumes it by calling `run` again.
             var wasPaused: Bool = active.withLock { $0.isStopping && $0.hasRun }
             while exchange(&wasPaused, with: false) || !isStopping, !Task.isCancelled {
                 do {
@@ -45,8 +45,8 @@ extension SagaCoordinator {
 
     var isStopping: Bool { active.withLock { $0.isStopping } }
 
-    /// The time at which a graceful shutdown stops trying to finish sagas; nil if no shutdown has begun. Until then the
-    /// coordinator also claims other due sagas, so the period is only a third of the timeout.
+    /// The time at which a graceful shutdown stops trying to run sagas to their end; nil if no shutdown has begun. It
+    /// is after a third of `shutdownTimeout`, which leaves the remaining time for running steps to finish.
     private var finishingEnd: MonotonicTime? {
         active.withLock { $0.stoppingSince }.map { $0 + settings.shutdownTimeout / 3 }
     }
@@ -75,7 +75,8 @@ extension SagaCoordinator {
             }
             var nextPoll = time.now()
             var nextSave = nextPoll + settings.pollInterval
-            // A child task's error does not cancel this loop, so check `hasExpired` to learn that the claims were lost.
+            // The child task that renews the claims sets `hasExpired` if it fails. Its error would not cancel this
+            // loop.
             while !mustLeave, !Task.isCancelled, !hasExpired.withLock({ $0 }) {
                 execute(active.withLock { $0.takeReady() }, in: &group)
                 if active.withLock({ exchange(&$0.needsPoll, with: false) }) || time.now() >= nextPoll {
@@ -94,7 +95,7 @@ extension SagaCoordinator {
         }
     }
 
-    /// Claims and starts the due sagas for which there are free slots. Returns when to query again.
+    /// Claims and starts the due sagas for which there are free slots. Returns the time of the next query.
     private func startDue(in group: inout ThrowingDiscardingTaskGroup<any Error>) async -> MonotonicTime {
         let now = clock.now()
         let later = time.now() + store.database.ownPollInterval(settings.pollInterval)
@@ -119,7 +120,7 @@ extension SagaCoordinator {
                 return active.room > 0
             }
             execute(found.sagas, in: &group)
-            // With a backlog, query again now if a slot is free. Otherwise the next saga to finish triggers the query.
+            // With a backlog, query again as soon as a slot is free: either now, or when the next saga finishes.
             if hasBacklog { return hasRoom ? time.now() : later }
             return min(later, nextDue ?? later)
         } catch {

@@ -82,7 +82,7 @@ extension SagaCoordinator {
         case queued(id: String, hasTrace: Bool)
     }
 
-    /// Creates a saga and returns the result of `commit`: nil if it inserted the row, or else the reason why not.
+    /// Creates a saga. The closure `commit` inserts its row, or else returns a reason, which this method passes on.
     func create<State, Reason>(
         _ saga: Saga<State>, id: String, state: State, commit: (SagaStore.NewRow) async throws -> Reason?
     ) async throws -> Reason? {

@@ -24,16 +24,16 @@ public final class SagaCoordinator: Service {
         public var claimTTL: Duration = .seconds(10)
         /// How often to query the database for due sagas, in addition to the queries that `wake` triggers.
         public var pollInterval: Duration = .seconds(1)
-        /// The time limit of a graceful shutdown. For the first third of it, the coordinator tries to finish its sagas,
-        /// in case the next version of the program cannot resume them. After that, running steps may finish, but no new
-        /// ones begin.
+        /// The time limit of a graceful shutdown. For the first third of it, the coordinator tries to run its sagas to
+        /// their end, in case the next version of the program cannot resume them. In the remaining time, running steps
+        /// may finish, but no new ones begin.
         public var shutdownTimeout: Duration = .seconds(10)
         /// How long ended sagas stay visible.
         public var retention: Duration = .seconds(7 * 86_400)
         /// The maximum number of ended sagas that one transaction deletes; at least 1.
         public var purgeBatch = 500
-        /// Limits how often failed steps are retried; nil is unlimited. Each kind of step and of compensation has a
-        /// budget of its own, which all sagas of that type share.
+        /// Limits how often failed steps are retried; nil is unlimited. Each step of a saga definition has its own
+        /// budget, as does its compensation. All sagas of that definition share these budgets.
         ///
         /// The default allows 10 retries a second, plus two for each successful attempt. So a service that is down gets
         /// only 10 retries a second for a step, however many sagas wait.
@@ -42,8 +42,8 @@ public final class SagaCoordinator: Service {
         /// listed for an operator. The retries continue. It also applies to the confirm and cancel of
         /// try-confirm-cancel.
         public var overdueAfter: Duration = .seconds(60)
-        /// How long a saga's progress may stay unsaved before the next poll saves it. A saga can choose not to save
-        /// after every step (`Saga.checkpoints`). Without this limit, its stored status would lag while a step is slow.
+        /// How long a saga's progress may stay unsaved before the coordinator saves it in the background. This keeps
+        /// the stored status current for slow sagas that do not save after every step (see `Saga.checkpoints`).
         public var maxUnsavedTime: Duration = .milliseconds(500)
 
         public init() {}

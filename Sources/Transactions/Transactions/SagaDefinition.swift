@@ -34,8 +34,8 @@ final class SagaDefinition: Sendable {
     let actions: [String: Operation]
     let compensations: [String: Operation]
     let skipping: SagaMachine.Skipping
-    /// Decodes a state that the steps never change, so that they can share one copy. Returns nil if the saga's state
-    /// can change, or if decoding fails.
+    /// For a saga with `hasFixedState`, decodes the one copy of the state that all steps share. Returns nil for other
+    /// sagas, or if decoding fails.
     let fixedState: @Sendable ([UInt8]) -> (any Sendable)?
     private let checkState: @Sendable ([UInt8]) throws -> Void
 
@@ -90,16 +90,16 @@ final class SagaDefinition: Sendable {
             try checkState(record.state)
             return nil
         } catch {
-            // Leave the saga to a program version that can decode its state. But take it anyway if the state is not
-            // even JSON, which no version can decode, or if no remaining step needs the state.
+            // Leave the saga to a program version that can decode its state. There is no point in that (so return nil)
+            // if the state is not even JSON, or if no remaining step needs the state.
             guard SagaState.isJSON(record.state), !record.neededSteps.isEmpty else { return nil }
             return SagaState.unreadableState(record.state, of: name, error: error)
         }
     }
 
-    /// Returns whether the saga can be rolled back at `step` even if no step aborts. That can happen in two ways. The
-    /// step may give up, if it has a deadline or an attempt limit. Or an operator may cancel the saga, unless it has
-    /// reached a step that must complete (`isPointOfNoReturn`).
+    /// Returns whether the saga can be rolled back at `step` even if no step throws `SagaAbort`. That is so if the step
+    /// has a deadline or an attempt limit. It is also so if an operator can still cancel the saga, which is possible
+    /// until the saga reaches its point of no return.
     private static func canCompensate<State>(
         at step: SagaStep<State>, of saga: Saga<State>, plans: [String: SagaMachine.Plan]
     ) -> Bool {
@@ -121,9 +121,9 @@ final class SagaDefinition: Sendable {
     {
         { attempt in
             var state: State = try attempt.state()
-            // Save only this step's own changes if a parallel step or another program version may have written the
-            // state too. `before` is the basis for finding those changes. It is encoded anew, because the stored JSON
-            // may list a `Set` in another order, which would look like a change.
+            // A parallel step or another program version may have written parts of the state. In that case, keep a
+            // `before` copy, so that just this step's changes can be saved. Encode the copy anew, because the stored
+            // JSON may list a `Set` in another order, which would look like a change.
             let before = merges || !attempt.hasOwnState ? try SagaState.encode(state) : nil
             try await body(&state, attempt.context)
             let changed = try SagaState.encode(state)

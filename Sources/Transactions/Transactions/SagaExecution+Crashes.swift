@@ -14,15 +14,15 @@ extension SagaExecution {
     func readCrashes() async -> CrashLog.History {
         let (log, steps): (CrashLog, [SagaStepRecord]) = (coordinator.store.crashes, saga.record.steps)
         if steps.contains(where: \.isUnderWay) { return await log.history(of: saga.crashName) }
-        // If a step's error says that the saga was stopped for repeated crashes, an operator must have resumed it
-        // since. Give it a fresh start.
+        // This saga was once stopped for repeated crashes if a step's error says so. It is running now, so an operator
+        // has resumed it. Reset its crash count.
         if steps.contains(where: { $0.error.map(CrashLog.isParkingReason) == true }) {
             await log.forget(saga.crashName)
         }
         return CrashLog.History()
     }
 
-    /// Returns a scope that records a crash of the process as caused by this step. It also covers `atCommit` writes.
+    /// Returns a `CrashScope` that blames this step if the process crashes in the step or in its `atCommit` writes.
     func crashScope(step: String, isCompensation: Bool) -> CrashScope? {
         coordinator.store.crashes.recorder { [saga] in
             (saga.crashName, "the \(isCompensation ? "compensation of" : "step") \(step)")

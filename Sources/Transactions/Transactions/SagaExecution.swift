@@ -178,8 +178,8 @@ final class SagaExecution {
         let now = checkTime()
         switch report {
         case .finished(let attempt, let outcome):
-            // The called service may respond that this same call has crashed it several times before. Do not retry such
-            // a call. Mark the saga as stuck instead, until an operator resumes it.
+            // The called service may respond that it has crashed on this same call several times before. Do not retry
+            // such a call. Mark the saga as stuck instead, until an operator resumes it.
             if case .failed(let reason, _) = outcome, CrashLog.isParkingReason(reason) {
                 return try step(.parked(reason: reason), at: now, in: &group)
             }

@@ -44,19 +44,19 @@ extension SagaMachine {
     }
 
     enum Event: Hashable, Sendable {
-        /// The coordinator has claimed the saga. `postponed` gives the extra wait, by step index, of each step whose
-        /// retry is due but rate-limited.
+        /// The coordinator has claimed the saga. If the retry budget delays the retries of some steps, `postponed` maps
+        /// their indices to their delays.
         case claimed(postponed: [Int: Duration] = [:])
         /// The saga keeps crashing this process or a service that it calls, and must be marked as stuck.
         case parked(reason: String)
-        /// The time that an `Action.wake` asked for has come.
+        /// The timer of an `Action.wake` has fired. `postponed` has the same meaning as in `claimed`.
         case woke(postponed: [Int: Duration] = [:])
         /// The `Action.save` with this revision has been committed.
         case saved(revision: Int)
         case finished(ticket: Int, Outcome)
         /// The coordinator is shutting down: begin no further attempt, and stop once the progress is saved.
         case stopRequested
-        /// Forces a save when the next attempt finishes. Otherwise, the save after a successful step may be skipped.
+        /// Forces a save when the next attempt finishes, even if the saga would normally skip that save.
         case saveRequested
         /// Another coordinator has taken over the saga.
         case claimLost
@@ -68,7 +68,7 @@ extension SagaMachine {
         case run(Work)
         /// Deliver `Event.woke` at this time. It is used when a step will become due while other steps still run.
         case wake(at: Int64)
-        /// Report that the compensation or confirm of the step at `index` has been retried for too long.
+        /// Report that undoing or confirming the step at `index` has been retried for too long.
         case alert(index: Int)
         /// End this execution. It is always the last action.
         case leave(Departure)
@@ -87,7 +87,7 @@ extension SagaMachine {
         case claimLost
     }
 
-    /// Determines which saves can be skipped after a successful step. Only a saga whose state never changes skips any.
+    /// Which saves can be skipped after a successful step. Skipping requires a saga with a fixed state.
     enum Skipping: Sendable {
         case nothing
         /// Skips the save after a step while its parallel steps are still running. The last of them to finish saves.

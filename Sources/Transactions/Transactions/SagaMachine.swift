@@ -5,7 +5,7 @@ import ApusResilience
 ///
 /// It guarantees the following, in whatever order the events arrive:
 /// - A step is recorded in the database before it starts, so that it can be compensated after a crash.
-/// - Only one group of parallel steps runs its actions at a time, and no compensation runs while an action does.
+/// - Only one group of parallel steps runs at a time, and compensations never overlap with forward steps.
 /// - A late, duplicate or outdated event changes nothing.
 struct SagaMachine: Sendable {
     private enum Stage: Hashable, Sendable {
@@ -44,8 +44,8 @@ struct SagaMachine: Sendable {
         self.plans = plans
     }
 
-    /// The record to store. A step must be on record before it starts, so that a crash cannot hide it. To avoid a save
-    /// for each step, this copy lists several upcoming steps as "may have run". `record` itself stays exact.
+    /// The version of `record` to write to the database. A step must be stored before it starts, so that a crash cannot
+    /// hide it. To avoid a save for each step, this version marks several upcoming steps as "may have run".
     var recordToSave: SagaRecord { record.marking(first: markedSteps) }
 
     /// - Parameter now: milliseconds since 1970.
@@ -147,7 +147,7 @@ struct SagaMachine: Sendable {
     }
 
     /// Decides which steps run next, and saves the record before they begin.
-    /// - Parameter maySkip: allows skipping the save if all of those steps are already saved as "may have run".
+    /// - Parameter maySkip: allows skipping the save if an earlier save has already recorded those steps in advance.
     private mutating func advance(retrying: [Int] = [], maySkip: Bool = false, at now: Int64) -> [Action] {
         for index in record.steps.indices where record.steps[index].role == .try && !isRunning(index) {
             if record.phase == .running, isTooLate(now, for: index) {
@@ -237,8 +237,9 @@ struct SagaMachine: Sendable {
         case .aborted(let reason, _) where record.steps[index].mustEnd:
             backOff(work, because: reason, decision: .retry, at: now, using: &random)
         case .aborted(let reason, let isFinal):
-            // If the abort is not final, a delayed duplicate of the step's request could still take effect, so the step
-            // must be compensated too. Only the try of a try-confirm-cancel is not final by default.
+            // After a final abort, the step can no longer take effect. After any other abort, a delayed duplicate of
+            // its request still could, so the step must be compensated. By default, an abort is final except in a
+            // `.try` step.
             let isCertain: Bool = isFinal ?? (record.steps[index].role != .try)
             if !isCertain { record.steps[index].isUncertain = true }
             fail(index, because: reason, at: now)

@@ -48,7 +48,7 @@ private enum CompactSteps {
     static let usualStepBytes = 32
     static let malformed = SQLError(.typeMismatch, "the steps of a saga are in no known format")
 
-    // A step's flags are stored as one number: its index in `phases`, plus 8 times its index in `roles`, plus a bit
+    // A step's flags are stored as one number: the index of its phase, plus 8 times the index of its role, plus a bit
     // each for `hasCompensation`, `isUncertain` and `isParallel`.
     private static let phases: [SagaStepPhase] = [
         .pending, .running, .succeeded, .failed, .compensating, .compensated, .skipped,

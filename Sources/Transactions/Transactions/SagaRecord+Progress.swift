@@ -6,8 +6,8 @@ extension SagaRecord {
             return stage(of: first).filter { steps[$0].phase != .succeeded }
         }
         guard phase == .compensating, let last = steps.lastIndex(where: \.needsCompensation) else { return [] }
-        // Undo the groups of parallel steps from last to first, because a step may depend on earlier ones. The
-        // reservations of a try-confirm-cancel (`.try`) need no such order, and are all undone concurrently.
+        // Undo the groups of parallel steps from last to first, because a step may depend on earlier ones.
+        // Try-confirm-cancel steps (`.try`) need no such order, and are all undone concurrently.
         let stage = stage(of: last)
         return steps.indices.filter { steps[$0].needsCompensation && (stage.contains($0) || steps[$0].role == .try) }
     }
@@ -94,7 +94,7 @@ extension SagaStepRecord {
     /// Whether the step is being compensated, cancelled or confirmed, and so is retried until it succeeds.
     var mustEnd: Bool { phase == .compensating || phase == .running && role == .confirm }
 
-    /// Whether the step is recorded as "may have run". A saga that saves rarely records its upcoming steps like this.
+    /// Whether the step was recorded in advance as "may have run", so that it could start without another save.
     ///
     /// Such a step is stored as failed, but without any attempts. Older releases handle that correctly too: they run
     /// every step that has not succeeded, and compensate it if the saga fails.

@@ -49,7 +49,7 @@ public struct SagaStarter<State: Codable & Sendable, Input: Sendable, Reason: Se
     let saga: Saga<State>
     let batch: SQLBatch<Call, Reason?>
 
-    /// Passes `input` to the `body` of `batchedStart`. If the body accepts it, creates a saga in the same transaction.
+    /// In one transaction, calls the closure given to `batchedStart` with `input`, and creates a saga if it accepts.
     ///
     /// - Returns: nil if the saga was created, or the body's `Reason` for rejecting the input.
     /// - Throws: the errors of `SagaCoordinator.enqueue`, or the error that the body throws for this input.

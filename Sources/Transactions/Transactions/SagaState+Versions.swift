@@ -4,10 +4,11 @@ import ApusSQL
 /// Several program versions can share a saga, so its stored JSON may have fields that this version does not know.
 /// These functions keep such fields when the state is saved again.
 extension SagaState {
-    /// Returns the JSON to save: `after`, plus the fields of `stored` that were lost by decoding it as `State`.
-    /// Decoding can also round a number, so unchanged numbers are copied from `stored` too.
+    /// Returns the JSON to save for a changed state, keeping any stored fields that `State` does not know. Decoding can
+    /// also round a number, so unchanged numbers are kept as they were stored.
     ///
     /// - Parameters:
+    ///   - stored: the JSON in the database.
     ///   - before: `stored`, decoded as `State` and encoded again.
     ///   - after: the decoded `State`, encoded after the application has changed it.
     static func preserving<State: Codable>(_ stored: [UInt8], before: [UInt8], after: [UInt8], as type: State.Type)
@@ -15,9 +16,9 @@ extension SagaState {
     {
         if stored == before { return after }
         let merged: [UInt8] = applying(after, from: before, to: stored)
-        // Preserving old fields can change the decoded state. For example, a decoder may still accept a renamed
-        // property under its old key. So use `merged` only if it decodes to the same value as `after`. Comparing the
-        // sorted bytes is a rough check that tolerates the varying order of a `Set`.
+        // Keeping unknown fields can change the decoded state. For example, a decoder may still accept a renamed
+        // property under its old key. So use `merged` only if it decodes to the same value as `after`. A `Set` encodes
+        // in random order, so as a rough comparison, the bytes of each JSON text are sorted first.
         func value(of json: [UInt8]) -> [UInt8]? { try? encode(decode(json) as State).sorted() }
         return merged == after || value(of: merged) == value(of: after) ? merged : after
     }
@@ -30,14 +31,14 @@ extension SagaState {
 }
 
 extension SagaCoordinator {
-    /// Returns whether a request to start the saga `id` is a retry of a request that another program version handled.
+    /// Returns whether another program version has already started the saga `id` with the equivalent of `state`.
     ///
-    /// Call it only if the states of the two requests differ. They can still be the same request, because the versions
-    /// may have different fields in `State`.
+    /// This detects a retried start whose JSON differs from that of the first start only because the two versions have
+    /// different fields in `State`.
     ///
     /// - Parameters:
     ///   - json: `state`, encoded with sorted members and without escaped slashes.
-    ///   - isOriginal: returns whether a JSON text, formatted like `json`, equals the state of the first request.
+    ///   - isOriginal: returns whether a JSON text, formatted like `json`, equals the state of the first start.
     package func wasStartedByOtherVersion<State>(
         _ saga: Saga<State>, id: String, state: State, json: [UInt8], isOriginal: (String) -> Bool
     ) async throws -> Bool {
@@ -50,9 +51,9 @@ extension SagaCoordinator {
             let completed: String = SagaStore.text(SagaState.applying(json, from: known, to: record.state))
             if isOriginal(completed.replacing("\\/", with: "/")) { return true }
         }
-        // The first request may come from an older version with fewer fields, so try again without the new fields. That
-        // could confuse two different requests. So do it only if the saga's steps have changed too, which proves that
-        // another version started it.
+        // An older version with fewer fields may have started the saga, so compare again without the new fields. This
+        // could make two different states look equal. So require a different list of steps too, as proof of another
+        // version.
         guard record.steps.map(\.name) != saga.records.map(\.name) else { return false }
         let stored = JSONFragment(accepted: record.state[...])
         return isOriginal(JSONFragment(accepted: json[...]).restricted(toMembersOf: stored).source)
@@ -80,13 +81,13 @@ extension JSONFragment {
         return .object(sorted.map { (name: $0.key, value: $0.value) })
     }
 
-    /// Merges a change to an array. `self` is the stored array, which may have fields that this version does not know.
-    /// `before` is what this version read from it, and `after` is what it wants to save.
+    /// Returns the array `after`, with each unchanged element replaced by its original from `self`, the stored array.
+    /// The originals may have fields that this program version does not know, and that would otherwise be lost.
     ///
-    /// Returns `after`, with each unchanged element replaced by its stored original, which keeps its unknown fields.
+    /// `before` is the stored array as this version decoded it.
     private func changedArray(from before: JSONFragment, to after: JSONFragment) -> JSONFragment {
         var originals: [ArraySlice<UInt8>: ArraySlice<JSONFragment>] = [:]
-        // Match stored and decoded elements by position. Decoding can reorder a `Set`, so verify each match.
+        // Pair each stored element with its decoded form. Check each pair, because decoding may have reordered a `Set`.
         for (stored, known) in zip(elements, before.elements) where stored.includes(known) {
             originals[known.bytes, default: []].append(stored)
         }

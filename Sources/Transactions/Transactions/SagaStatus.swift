@@ -89,8 +89,8 @@ public struct SagaStepStatus: Hashable, Sendable, Codable {
     /// The time of the next attempt, while the step is waiting for one.
     public let retryAt: Date?
     public let role: SagaStepRole?
-    /// When undoing or confirming this step became overdue (see `SagaCoordinator.Settings.overdueAfter`). It is nil
-    /// before that, and again once the operation has ended.
+    /// The time at which undoing or confirming this step became overdue (see `SagaCoordinator.Settings.overdueAfter`).
+    /// It is nil before that, and again once the operation has ended.
     public let overdueSince: Date?
     /// The latest intervention of an operator.
     public let intervention: SagaIntervention?

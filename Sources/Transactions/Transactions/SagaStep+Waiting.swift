@@ -13,7 +13,7 @@ public struct SagaSignal<Payload: Codable & Sendable>: Sendable {
 }
 
 extension SagaStep {
-    /// Returns a durable timer that lasts `duration`, even if the clock is set back. The waiting saga occupies no task.
+    /// Returns a step that waits for `duration`, even across restarts or if the clock is set back. It uses no `Task`.
     public static func sleep(_ name: String, for duration: Duration) -> SagaStep {
         timer(name) { _, waiting in waiting.since + duration.milliseconds }
     }
@@ -49,8 +49,7 @@ extension SagaStep {
                 return try receive(&state, payload)
             }
             let end = timeout.map { waiting.since + $0.milliseconds } ?? .max
-            // An empty signal means that an earlier attempt has already timed out, so wait only if there is none at
-            // all.
+            // Wait only if `signal` is nil. An empty signal is a marker that an earlier attempt has already timed out.
             if waiting.signal == nil, waiting.now < end { throw pause("waiting for the signal", until: end, waiting) }
             guard let onTimeout else { throw SagaAbort("the signal did not come in time") }
             try onTimeout(&state)
@@ -65,9 +64,9 @@ extension SagaStep {
     {
         waiting(name, as: .timer) { state, waiting in
             let end = end(state, waiting)
-            // Normally `lead` is zero, and the saga sleeps until `end`. After the system clock was set back by `lead`,
-            // it may be corrected at any moment, which can make the timer due up to `lead` earlier. So poll during that
-            // last stretch.
+            // Normally `lead` is zero, and the saga sleeps until `end`. `lead` is how far the system clock has been set
+            // back. If someone corrects the system clock, the timer can become due up to `lead` earlier, so poll during
+            // that final period.
             let next = min(end, max(end - waiting.lead, waiting.now + recheckMilliseconds))
             if waiting.now < end { throw pause("waiting for the timer", until: next, waiting) }
         }

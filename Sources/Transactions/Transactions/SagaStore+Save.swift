@@ -92,8 +92,8 @@ extension SagaStore {
     func write(_ save: Save, isRepeated: Bool = false) async throws -> Bool {
         let call = Save.Call(save: save, isRepeated: isRepeated)
         do {
-            // Always go through the queue `saves`, so that older saves are written first. Only when this save's turn
-            // has come, and it turns out to need its own transaction, is it run separately.
+            // Always go through the queue `saves`, so that older saves are written first. If the queue reports that
+            // this save needs its own transaction, run it separately.
             do {
                 return try await saves(call, timer: save.timer).get()
             } catch let error as SQLError where error.code == .needsOwnTransaction {
@@ -105,7 +105,7 @@ extension SagaStore {
         }
     }
 
-    /// Saves a saga's progress that so far exists only in memory. Does nothing if a newer save has already begun.
+    /// Saves progress that a saga has so far kept only in memory. Does nothing if a newer save has already begun.
     func save(_ unsaved: SagaProgress.Unsaved) async throws {
         _ = try await write(
             Save(

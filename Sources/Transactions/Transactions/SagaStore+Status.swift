@@ -32,8 +32,8 @@ extension SagaStore {
         try await database.query("SELECT COUNT(*) FROM apus_sagas WHERE overdue_at_ms IS NOT NULL")[0].decode(at: 0)
     }
 
-    /// Counts the sagas in the `stuck` phase, plus those that have long been waiting for a process that can run them.
-    /// That means that their name is not in `known`, or that a process has tried and found that it cannot run them.
+    /// Counts the sagas in the `stuck` phase. Also counts sagas that have been due for a long time, if their name is
+    /// not in `known` or a process has found that it cannot run them.
     func countStuck(known: [String], at now: Int64) async throws -> Int {
         try await database.read { connection in
             try connection.queryValue(

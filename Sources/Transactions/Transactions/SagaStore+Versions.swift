@@ -16,8 +16,9 @@ extension SagaStore {
         """
     }
 
-    /// Returns why a long overdue saga is not being run: a process has marked it as skipped, or no saga of that name is
-    /// registered. Returns nil if neither applies, or if the saga is not overdue by `stuckAfterMilliseconds` yet.
+    /// Returns why a saga that is long past its due time is not running: it has a `SkipMark`, or no definition is
+    /// registered for it. Returns nil if neither applies, or if the saga is not overdue by `stuckAfterMilliseconds`
+    /// yet.
     ///
     /// - Parameter known: the names of the registered sagas; nil accepts every name.
     static func obstacle(of row: SQLRow, known: Set<String>?, at now: Int64) throws -> String? {
@@ -27,7 +28,7 @@ extension SagaStore {
         return known?.contains(name) == false ? "no saga \(name) is registered" : nil
     }
 
-    /// Returns why `definition` cannot continue the saga or decode one of its received signals; nil if it can do both.
+    /// Returns why `definition` does not fit the stored saga or the signals sent to it; nil if it fits.
     static func obstacle(for record: SagaRecord, of definition: SagaDefinition, in connection: any SQLConnection) throws
         -> String?
     {

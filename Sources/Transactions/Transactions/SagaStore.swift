@@ -120,14 +120,14 @@ final class SagaStore: Sendable {
     }
 
     /// Claims up to `limit` due sagas that have one of `names`, oldest first. It omits the IDs in `active`. It also
-    /// resumes sagas that became stuck only because another version of the program could not run them.
+    /// resumes stuck sagas that were only waiting for a program version that can run them.
     ///
     /// - Parameters:
-    ///   - definitions: the sagas that this program defines. A stored saga that does not match its definition is
-    ///     skipped, so that another version of the program can run it.
+    ///   - definitions: the sagas that this program defines. A stored saga that does not match its definition is left
+    ///     for other processes.
     ///   - hasBacklog: whether more sagas were due than could be run. If so, most calls search only a narrow range of
     ///     due times, which is faster (see `DueWindow`).
-    ///   - room: gets the number of due sagas, and returns how many of them to claim.
+    ///   - room: is called with the number of due sagas, and returns how many of them to claim.
     /// - Returns: the claimed sagas, and when the next one will be due (nil if none is waiting).
     func claim(
         _ names: [String], limit: Int, excluding active: Set<String>, at now: Int64, until expiry: Int64,
@@ -194,7 +194,7 @@ final class SagaStore: Sendable {
             guard let row = found.first, var record = try decoded(row, in: connection) else { continue }
             let wasStuck: Bool = record.phase == .stuck
             record.resumeIfStuck()
-            // `takeOver` may have resumed this saga earlier, and cleared its error. A rollback still needs that error.
+            // `takeOver` clears a saga's error when it resumes it. If the saga is rolling back, restore the cause.
             record.restoreRollbackCause()
             if let definition = definitions[record.name],
                 let obstacle = try Self.obstacle(for: record, of: definition, in: connection)
@@ -276,8 +276,8 @@ final class SagaStore: Sendable {
             return (claims, try connection.execute("UPDATE apus_sagas SET \(retry) WHERE \(isStuck)"))
         }
         if let taken { return taken }
-        // The database is one partition of a sharded store, and a partition has only one coordinator at a time. So all
-        // claims, whoever made them, are left over from a coordinator that is gone.
+        // This point is reached only for a partition of a sharded store. A partition has one coordinator at a time, so
+        // all existing claims are left over from a coordinator that is gone.
         return try await (releaseAdmitted(where: "owner IS NOT NULL", at: now), updateAdmitted(retry, where: isStuck))
     }
 

@@ -12,7 +12,7 @@ struct SagaTraces: Sendable {
 
     static var active: TraceContext? { TelemetryRecorder.isOn ? TraceContext.active : nil }
 
-    /// Stores the span in which the saga `id` was started. Returns false if `span` is nil, or one is already stored.
+    /// Stores the span that started the saga `id`. Returns false if `span` is nil or the saga already has a span.
     @discardableResult
     func remember(_ id: String, startedIn span: TraceContext?) -> Bool {
         guard let span else { return false }

@@ -10,13 +10,13 @@ public struct SagaWrites<Input: Sendable>: Sendable {
     let body: SagaWrite.Body
 
     /// - Parameter body: gets 1 to 256 inputs, each from a different saga. If it throws, it is called again with each
-    ///   half of the inputs, until the failing input is found. Only the step of that input fails.
+    ///   half of the inputs, until the failing input is found. Only the saga step that supplied that input fails.
     public init(_ body: @escaping @Sendable ([Input], any SQLConnection) throws -> Void) {
         self.init(timer: nil, body)
     }
 
-    /// - Parameter timer: marks `body` as user code, and measures it. User code gets smaller batches if it is slow, and
-    ///   is isolated so that a failure or a `SET LOCAL` cannot affect the other sagas in the commit.
+    /// - Parameter timer: non-nil if `body` is user code, whose duration it measures. Slow user code gets smaller
+    ///   batches. User code is also isolated, so that it cannot affect other sagas in the same transaction.
     package init(timer: SQLBodyTimer?, _ body: @escaping @Sendable ([Input], any SQLConnection) throws -> Void) {
         self.body = SagaWrite.Body(timer: timer) { erased, connection in
             var inputs: [Input] = []
@@ -32,8 +32,8 @@ extension SagaContext {
     ///
     /// Either the writes and the success are both stored, or neither is. Nothing is written if the attempt throws or
     /// times out, or if the coordinator has lost its claim. If `body` throws, the attempt fails with that error. The
-    /// step has already run by then, so the saga assumes that it may have taken effect. A step with writes is always
-    /// saved before the next one begins, even if `Saga.checkpoints` would skip that save.
+    /// saga then assumes that the step itself may have taken effect. A step with writes is always saved before the next
+    /// one begins, even if `Saga.checkpoints` would skip that save.
     ///
     /// Call it before the step returns, and only on a context that a coordinator has passed to a step.
     ///
@@ -43,8 +43,8 @@ extension SagaContext {
         atCommit(SagaWrite.single, SagaWrite.Single(run: body))
     }
 
-    /// Passes `input` to `writes` in the commit that stores the success of this attempt, in one batch with the inputs
-    /// of the other sagas in that commit. The rules of `atCommit(_:)` apply.
+    /// Like `atCommit(_:)`, but batched across sagas. `writes` is called once with `input` and with the inputs of the
+    /// other sagas that are saved in the same transaction.
     public func atCommit<Input>(_ writes: SagaWrites<Input>, _ input: Input) {
         guard let list = self.writes.list else {
             preconditionFailure("atCommit needs the context that a coordinator has passed to the step")
@@ -99,8 +99,8 @@ struct SagaWrite: Sendable {
     let ticket: Int
     private let crashScope: CrashScope? = CrashScope.current
 
-    /// Runs the writes of several step attempts in batches: first every attempt's first write, then every second write,
-    /// and so on. This keeps each attempt's own writes in order.
+    /// Runs the writes of several step attempts in batches: the first write of each attempt, then the second write of
+    /// each, and so on. This keeps each attempt's own writes in order.
     ///
     /// - Parameter shared: the savepoints of `connection` if other sagas share its transaction, and otherwise nil.
     static func run(_ attempts: [[SagaWrite]], in connection: any SQLConnection, shared: (any SQLSavepoints)?) throws {
@@ -132,7 +132,7 @@ struct SagaWrite: Sendable {
     }
 }
 
-/// The writes of a step have failed, and the save that they belonged to was rolled back.
+/// A step's `atCommit` writes have failed, so the transaction that was saving the saga was rolled back.
 struct SagaWriteError: Error {
     let cause: any Error
 }

@@ -1,8 +1,8 @@
 import ApusPrimitives
 import ApusSQL
 
-/// Waits for work in a table of sagas or workflows. The queries are written with `MIN` so that PostgreSQL uses an
-/// index.
+/// Waits for work in a table of sagas or workflows. The queries use `MIN` instead of `EXISTS`, so that PostgreSQL uses
+/// an index.
 extension SharedPolling {
     /// Calls `wake` after each poll that finds a due saga or workflow run in `table`, until the task is cancelled.
     ///
@@ -15,8 +15,8 @@ extension SharedPolling {
         }
     }
 
-    /// Waits until `table` is no longer idle: it has a run that is scheduled, executing or stuck, or one that ended
-    /// more than `retention` ago and can be purged.
+    /// Waits until `table` needs attention. That is when a run is scheduled, executing or stuck, or when an ended run
+    /// is older than `retention` and can be purged.
     func waitForMaintenance(of table: String, retention: Duration, by clock: SteadyClock) async {
         await wait { schema in
             let name: String = "\(schema).\(table)"

@@ -2,8 +2,8 @@ import ApusSQL
 
 /// A list of the processes that have skipped a saga or workflow run, because their program version cannot continue it.
 ///
-/// Processes poll the database for due runs. Each one leaves out the runs whose mark lists it. Otherwise it would fetch
-/// the same skipped runs at every poll, and they would crowd out the runs that it can execute.
+/// When a process polls the database for due runs, it leaves out those whose `SkipMark` lists it. Otherwise it would
+/// fetch the same skipped runs at every poll, and they would crowd out the runs that it can execute.
 ///
 /// The mark is stored as `skipped PROCESS,PROCESS REASON` in the `run` column of a saga, or the `awaits` column of a
 /// workflow. Those columns are otherwise null for an unclaimed run. Earlier releases ignore the mark.
@@ -13,7 +13,7 @@ package struct SkipMark: Sendable {
     private static let prefix: String = "skipped "
 
     let processes: [String]
-    /// The reason that was given by the most recent process to skip the run.
+    /// Why the latest process skipped the run.
     package let reason: String
 
     package init?(_ text: String?) {
@@ -34,7 +34,8 @@ package struct SkipMark: Sendable {
 
     /// Returns an SQL condition that is true unless `column` holds a `SkipMark` that lists `process`.
     static func omits(_ process: String, in column: SQLQuery) -> SQLQuery {
-        // The pattern is concatenated in SQL, because SQLite recompiles a statement whose LIKE pattern is a parameter.
+        // Build the pattern with `||`. If the whole LIKE pattern were a parameter, SQLite would recompile the
+        // statement.
         "(\(column) IS NULL OR \(column) NOT LIKE ('skipped %' || \(process) || '%'))"
     }
 }

@@ -35,7 +35,7 @@ final class SteadyClock: Sendable {
         state.withLock { state in
             let wall = wall()
             // `lead` is a correction that makes up for a wall clock that was set back. Drop it as soon as the wall
-            // clock alone has caught up with the last time that this method returned.
+            // clock alone has caught up with the latest value that this method has returned.
             if wall >= state.last, state.lead > Self.toleranceMilliseconds { state.lead = 0 }
             if wall + state.lead < state.last - Self.toleranceMilliseconds { state.lead = state.last - wall }
             state.last = wall + state.lead
@@ -52,9 +52,9 @@ final class SteadyClock: Sendable {
         try !connection.query("SELECT 1 FROM \(raw: table)").isEmpty
     }
 
-    /// Advances this clock to the time stored in the database, if that is later, and optionally stores its own time.
+    /// Advances this clock to the time stored in the database, if that is later, and may update the stored time.
     ///
-    /// - Parameter isNeeded: whether to store the time. Pass true while any saga or workflow waits for a due time.
+    /// - Parameter isNeeded: whether to update it. Pass true while any saga or workflow waits for a due time.
     func synchronize(in connection: any SQLConnection, isNeeded: Bool) throws {
         let stored: Int64 = try connection.queryValue("SELECT time_ms FROM \(raw: table)") ?? 0
         state.withLock { $0.last = max($0.last, stored) }

@@ -6,7 +6,7 @@ import ApusResilience
 /// Two kinds of attempt do not count: those interrupted by a restart, and those whose call could not be sent during a
 /// short outage. Times are in milliseconds since 1970.
 struct StepFailures: Hashable, Sendable, Codable {
-    /// How long an outage may last before the attempts of a step without a deadline count as failures.
+    /// For a step without a deadline: if an outage lasts longer than this, further attempts count as failures.
     private static let maxFreeOutage: Duration = .seconds(60)
     /// The minimum backoff, before jitter, while calls cannot be sent. Without it, a policy with no backoff would spin.
     private static let minOutageInterval: Duration = .milliseconds(500)
@@ -24,14 +24,14 @@ struct StepFailures: Hashable, Sendable, Codable {
         return true
     }
 
-    /// Excludes a retry's lateness from the measured length of the outage. A retry can be late because no process was
-    /// running, which says nothing about the called service.
+    /// If a retry starts late, keeps that delay from counting as part of the outage. The retry may be late because no
+    /// coordinator was running, which says nothing about the called service.
     mutating func beginRetry(due: Int64?, at now: Int64) {
         outageStart = outageStart.map { $0 + max(0, now - (due ?? now)) }
     }
 
-    /// Returns the backoff while the step's calls cannot be sent, and otherwise nil. The backoff grows with the length
-    /// of the outage up to the policy's `maxDelay`, and shrinks near the deadline so that more attempts fit before it.
+    /// Returns the backoff during an outage, or nil if there is no outage. The backoff grows with the length of the
+    /// outage up to the policy's `maxDelay`, and shrinks near the deadline so that more attempts fit before it.
     func outageDelay(
         policy: RetryPolicy, deadline: Int64?, at now: Int64, using random: inout some RandomNumberGenerator
     ) -> Duration? {

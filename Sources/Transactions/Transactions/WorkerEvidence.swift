@@ -11,7 +11,7 @@ struct WorkerEvidence: Sendable {
     /// If a saga or workflow run is overdue by more than this, the check concludes that no worker is running.
     let claimTTL: Duration
 
-    /// Returns a readiness check that passes if the tables exist, and this or another process executes the queued work.
+    /// Returns a readiness check with two conditions: the tables exist, and some process executes the queued work.
     func monitor(named name: String, migrations: [SQLMigration]) -> PartMonitor {
         let start = clock.wall()
         let hasSeenWorker = Locked(false)

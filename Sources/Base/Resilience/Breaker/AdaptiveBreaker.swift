@@ -1,6 +1,6 @@
 public import ApusPrimitives
 
-/// A breaker that rejects only a fraction of calls. The more calls the service fails, the larger that fraction is.
+/// A breaker that rejects only a fraction of calls. The fraction grows with the service's failure rate.
 ///
 /// This is the client-side throttling of Google's "Site Reliability Engineering" (2016), chapter 21, "Handling
 /// Overload". A call is rejected with the probability `max(0, (requests − k × accepts) / (requests + 1))` over a
@@ -100,8 +100,8 @@ public struct AdaptiveBreaker: Sendable {
             window.removeAll()
         case .failure:
             window.add(Counts(requests: 1), at: now)
-            // A success begins the recovery (`healthySince`), and a failure ends it. But ignore a call that started
-            // before that success: its failure does not show that the service is failing again.
+            // A failure interrupts the recovery, but only if the call started after the recovery began. An older call
+            // does not show that the service is failing again.
             if let since = healthySince, permit.started >= since { healthySince = nil }
         }
     }

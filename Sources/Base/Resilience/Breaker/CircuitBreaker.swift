@@ -13,7 +13,7 @@ public struct CircuitBreaker: Sendable {
         /// Calls are rejected until the given time, when the breaker becomes half-open.
         case open(until: MonotonicTime)
         /// A fixed number of trial calls (probes) are admitted. The breaker opens as soon as too many have failed or
-        /// been slow. It closes as soon as the remaining probes can no longer change a good result.
+        /// been slow. It closes as soon as enough have succeeded that the rest no longer matter.
         case halfOpen
         /// Calls are rejected until `forceClosed` or `reset`.
         case forcedOpen
@@ -81,7 +81,7 @@ public struct CircuitBreaker: Sendable {
         window = OutcomeWindow(configuration.window)
     }
 
-    /// Returns the counts in the window, which is empty unless the breaker is closed or forced closed.
+    /// Returns the recent calls' counts. They are zero unless the breaker is closed or forced closed.
     public func counts(at now: MonotonicTime) -> Counts { window.counts(at: now) }
 
     public func state(at now: MonotonicTime) -> State {
@@ -223,7 +223,7 @@ public struct CircuitBreaker: Sendable {
 
 extension CircuitBreaker.Configuration {
     /// Returns why the breaker must open, or nil if the failure and slow-call rates are both below their thresholds.
-    /// Each rate is a count from `counts` divided by `all`.
+    /// `all` is the number of calls by which both counts are divided.
     func verdict(on counts: CircuitBreaker.Counts, of all: Int) -> CircuitBreaker.Verdict? {
         if Double(counts.failures) / Double(all) >= failureRateThreshold {
             return CircuitBreaker.Verdict(counts: counts, threshold: failureRateThreshold)

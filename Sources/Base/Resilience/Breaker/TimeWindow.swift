@@ -80,7 +80,7 @@ struct TimeWindow<Count: AdditiveArithmetic & Sendable>: Sendable {
         return other
     }
 
-    /// Returns the buckets that expire when the current bucket advances from `newest` to `number`.
+    /// Returns the numbers of the buckets that expire when the window moves on from bucket `newest` to bucket `number`.
     private func expiring(from newest: Int64, to number: Int64) -> Range<Int64> {
         let oldest = newest - Int64(buckets.count) + 1
         return oldest..<oldest + min(number - newest, Int64(buckets.count))

@@ -17,7 +17,7 @@ extension Deadline {
         try await run(on: time, from: time.now(), body)
     }
 
-    /// Runs `body` with a deadline `limit` from now, as `run(on:_:)` does.
+    /// Runs `body` with a deadline that is `limit` from now, as `run(on:_:)` does.
     ///
     /// - Throws: `ResilienceError` with the code `.deadlineExceeded`, or the error of `body`.
     @inlinable

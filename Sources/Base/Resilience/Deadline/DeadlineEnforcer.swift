@@ -31,7 +31,7 @@ final class DeadlineEnforcer: Sendable {
         }
     }
 
-    /// Forgets the task that `begin` recorded, because a new task may reuse its address. Call this last in that task.
+    /// Call this as the last action of the task that called `begin`, because another task may reuse its address.
     @usableFromInline
     func end() {
         task.store(Self.ended, ordering: .releasing)

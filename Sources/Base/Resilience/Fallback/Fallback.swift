@@ -56,8 +56,8 @@ extension Locked where State == Fallback {
     /// Calls `body`, and passes its error to `fallback` if it throws.
     ///
     /// - Parameter answers: whether the fallback handles this error; other errors are rethrown.
-    /// - Throws: an error of `body` that the fallback does not handle. If `fallback` throws, a `ResilienceError` with
-    ///   the code `.fallbackFailed`, or its `CancellationError`.
+    /// - Throws: an error of `body` that the fallback does not handle. An error of `fallback` itself becomes a
+    ///   `ResilienceError` with the code `.fallbackFailed`, unless it is a `CancellationError`.
     public func run<Value>(
         answers: (any Error) -> Bool = Fallback.answers, _ body: () async throws -> Value,
         fallback: (_ error: any Error) async throws -> Value

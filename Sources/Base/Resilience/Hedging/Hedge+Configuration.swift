@@ -1,5 +1,5 @@
 extension Hedge {
-    /// The settings of a hedge. The initializer clamps a value that is out of range, and decoding rejects it.
+    /// The settings of a hedge. Values out of range are clamped by the initializer, but rejected when decoding.
     public struct Configuration: Hashable, Sendable {
         public let delay: Delay
         /// The maximum number of calls besides the first: 1 to 10. Each starts one delay after the previous one.

@@ -8,7 +8,7 @@ public import ApusPrimitives
 public struct Hedge: Sendable {
     /// When `latencies` holds this many samples, all of its counts are halved, so that old samples lose weight.
     private static let memory = 2_000
-    /// The cached latency quantile, which sets the hedging delay, is recomputed once in this many samples.
+    /// The number of samples after which the cached latency quantile is recomputed.
     private static let lookup = 32
     private static let oneCall = 1_000_000
 

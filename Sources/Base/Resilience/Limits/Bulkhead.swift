@@ -16,8 +16,8 @@ public final class Bulkhead: Sendable {
     public let name: String
     private let time: TimeSource
     private let state: Locked<State>
-    /// The free permits, which calls take without locking while no call waits. `state.running` counts these permits as
-    /// if they were taken, so the number of running calls is `state.running - pool.count`.
+    /// The free permits. While no call is waiting, they can be taken without a lock. `state.running` counts them as if
+    /// they were taken, so the number of running calls is `state.running - pool.count`.
     private let pool: PermitPool
 
     public init(
@@ -43,7 +43,7 @@ public final class Bulkhead: Sendable {
         pool.take()
     }
 
-    /// Takes a permit, waiting for one if necessary. Unless this throws, return the permit with `release`.
+    /// Takes a permit, waiting for one if necessary. Unless this throws, you must call `release` later.
     ///
     /// - Throws: a `ResilienceError` with the code `.bulkheadFull` if the queue is full or disabled, or after `maxWait`
     ///   or an earlier `Deadline.current`; `CancellationError` if the task is cancelled while it waits.

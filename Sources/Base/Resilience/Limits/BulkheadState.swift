@@ -67,8 +67,8 @@ struct BulkheadState<Waiter: Sendable>: Sendable {
         return passOn()
     }
 
-    /// Frees a permit, and returns the waiter that gets it next. Unlike `release`, it does not measure the time between
-    /// releases, so call it directly for a permit that was never used.
+    /// Frees a permit, and returns the waiter that gets it next. Unlike `release`, this does not count as a finished
+    /// call.
     mutating func passOn() -> Waiter? {
         running = max(running - 1, 0)
         return admitNext()

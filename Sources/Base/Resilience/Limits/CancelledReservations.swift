@@ -1,8 +1,7 @@
 import ApusPrimitives
 
-/// The rate-limit permits that cancelled calls have left unused. A call that must wait reserves permits for a future
-/// time. If it is cancelled, another call may take those permits when that shortens its own wait. This wastes no
-/// permits, and the total rate stays the same.
+/// Unused rate-limit permits, left behind by cancelled calls. A call that must wait reserves permits for a future time.
+/// If that call is cancelled, a later call may take over its permits to wait less. The total rate stays the same.
 struct CancelledReservations: Sendable {
     private struct Reservation: Sendable {
         let due: MonotonicTime

@@ -11,7 +11,7 @@ struct LimitRate: Sendable {
     let period: Int64
     let maxWait: Int64
     let capacity: Int128
-    /// The most that waiting calls can reserve in advance: the permits earned in `maxWait`, scaled like `capacity`.
+    /// The most permits that waiting calls can reserve in advance, multiplied by `period`.
     private let longestDebt: Int128
 
     init(_ configuration: RateLimiter.Configuration) {

@@ -13,7 +13,7 @@ public final class LoginGuard: Sendable {
         public let retryAfter: Duration
     }
 
-    /// The maximum number of login attempts that may wait for other attempts' results. Further ones are rejected.
+    /// The maximum number of login attempts that may be queued behind unfinished attempts. Further ones are rejected.
     private static let maxWaiting = 1_024
 
     private struct State {
@@ -53,10 +53,11 @@ public final class LoginGuard: Sendable {
         }
     }
 
-    /// Tries to start a login attempt. Returns nil if it has started, and throws if the account is blocked.
+    /// Tries to start a login attempt.
     ///
-    /// Attempts that are still being checked count as failures, so they can block the account temporarily. In that case
-    /// this method returns a signal. Wait for the signal, and then try again.
+    /// - Returns: nil if the attempt has started. If it must first wait for other attempts on the account to finish,
+    ///   the result is a signal. Wait for that signal, and then try again.
+    /// - Throws: `BlockedError` if the account is blocked.
     private func begin(_ account: String, _ limits: LoginThrottle.Limits) throws -> Signal<Void>? {
         try state.withLock { state -> Signal<Void>? in
             guard let backoff = state.throttle.begin(account, limits: limits, at: time.now()) else {

@@ -5,7 +5,7 @@ package import ApusPrimitives
 /// An attempt counts as failed from its start, so that concurrent attempts get no more guesses than sequential ones.
 /// This is a pure value whose owner passes in the time.
 public struct LoginThrottle: Sendable {
-    /// The number of failed logins that an account may have without delay, and the backoff from then on.
+    /// How many logins may fail before an account has to wait between attempts, and how long those waits are.
     public struct Limits: Hashable, Sendable {
         /// The number of attempts that may fail without any wait between them. The last of them starts the backoff.
         public var freeFailures = 5

@@ -2,7 +2,7 @@ import Synchronization
 
 /// A lock-free pool of a bulkhead's free permits.
 ///
-/// The pool cannot wake waiting calls. So while it is empty, and calls may be waiting, a permit must be returned
+/// The pool cannot wake waiting calls. Calls may be waiting whenever it is empty, so a permit must then be returned
 /// through the bulkhead's lock instead.
 struct PermitPool: ~Copyable, Sendable {
     private let free: Atomic<Int>

@@ -31,7 +31,7 @@ public struct QuotaShares: Sendable {
     public enum Write: Hashable, Sendable {
         /// Lower the share, provided that it has not changed since it was read.
         case lower(to: Int)
-        /// Raise the share, provided that no instance's share has changed since it was read.
+        /// Raise the share, provided that the shares of all instances are unchanged since the last read.
         case raise(to: Int)
     }
 
@@ -39,14 +39,14 @@ public struct QuotaShares: Sendable {
     public enum Standing: String, Hashable, Sendable {
         /// The instance has not started or has stopped, and the share is zero.
         case stopped
-        /// The instance awaits the store's first response, and its share is zero. It then becomes `granted`, or `alone`
-        /// if the request fails.
+        /// The share is zero until the store first responds. The next state is `granted`, or `alone` if the store
+        /// fails.
         case starting
         /// The store has reserved the share for this instance. If the grant expires, the state becomes `cautious`.
         case granted
-        /// The grant could not be renewed in time. The instance keeps its previous share, but at most an even split of
-        /// the limit. It takes no more yet, because other instances may still hold valid grants. It becomes `granted`
-        /// on renewal, or `alone` once those other grants must have expired too.
+        /// The grant could not be renewed in time. Other instances may still hold valid grants, so this one uses only
+        /// the smaller of its previous share and an even split. The next state is `granted` on renewal, or `alone` once
+        /// all grants must have expired.
         case cautious
         /// The store is unavailable, and the instances split the limit evenly until it is back.
         case alone
@@ -64,9 +64,9 @@ public struct QuotaShares: Sendable {
     private let lifetime: Duration
     /// The share that this instance may use until `expires`. It never exceeds the share recorded in the store.
     private var granted = 0
-    /// The revision that an unanswered write was based on; nil if no such write can still take effect.
+    /// The value of `revision` when a write to the store got no response; nil if no such write can still take effect.
     private var revisionInDoubt: Int64?
-    /// The store's revision of this instance's share at the last read.
+    /// The revision at which this instance's share was last written, as of the last read.
     private var revision: Int64 = 0
     private var expires: MonotonicTime?
     private(set) var isRunning = false
@@ -169,8 +169,8 @@ public struct QuotaShares: Sendable {
         apply(at: now)
     }
 
-    /// Records that the store is unavailable. An instance that has never had a grant becomes `alone` immediately, which
-    /// means that it uses an even split of the limit.
+    /// Records that the store is unavailable. An instance that has not been granted a share yet starts using an even
+    /// split of the limit immediately. Any other keeps its share until that expires.
     public mutating func away(at now: MonotonicTime) {
         if expires == nil { expires = now - lifetime }
         apply(at: now)

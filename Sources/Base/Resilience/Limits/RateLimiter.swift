@@ -3,8 +3,8 @@ public import ApusPrimitives
 /// Limits the rate of calls, by delaying or rejecting them.
 ///
 /// This is a pure value whose owner passes in the time. A caller reserves permits with `acquire` and proceeds after the
-/// returned wait. A finished call releases nothing, but a caller that stops waiting calls `giveBack`.
-/// `Locked<RateLimiter>.wait` and `run` do these steps. The arithmetic uses integers, so a limit does not drift.
+/// returned wait. A finished call releases nothing, but a caller that stops waiting calls `giveBack`. The methods
+/// `wait` and `run` of `Locked<RateLimiter>` do all of this. Rounding errors do not accumulate.
 public struct RateLimiter: Sendable {
     /// The name that identifies this limiter in the errors that it throws.
     public let name: String
@@ -59,7 +59,8 @@ public struct RateLimiter: Sendable {
     }
 
     /// Changes the settings. Permits that were granted stay granted. Available permits carry over up to the new burst,
-    /// even to another algorithm. A sliding window that is kept counts its recent calls against the new limit instead.
+    /// even to another algorithm. But if both algorithms are a sliding window, the recent calls are counted against the
+    /// new limit.
     ///
     /// Waiting calls have reserved future permits, and still run at their scheduled times. The limiter may forget these
     /// reservations and grant the same permits to new calls, so the rate can be exceeded briefly:

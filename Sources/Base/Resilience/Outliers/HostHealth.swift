@@ -25,7 +25,7 @@ struct HostHealth: Sendable {
     /// whenever the host is healthy at the end of an `OutlierConfiguration.interval`.
     private(set) var ejections = 0
     private(set) var consecutiveFailures = 0
-    /// When the host returned from an ejection and its traffic began to ramp up; nil once it gets its full share.
+    /// The time at which the host's traffic began to ramp up after an ejection; nil once it gets its full share.
     private(set) var backSince: MonotonicTime?
     /// The number of calls in the current interval.
     private(set) var calls = 0

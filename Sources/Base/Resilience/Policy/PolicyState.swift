@@ -139,7 +139,7 @@ struct PolicyState: Sendable {
         switch ending {
         case .succeeded:
             counts.succeeded += 1
-            // Load shedding reads high latency as overload. Backoff makes a retried call slow, so ignore its latency.
+            // Ignore the latency of a retried call. It includes the backoff, which would be mistaken for overload.
             return releaseLimitPermit(permit, attempts > 1 ? .ignored : .completed, at: now)
         case .failed:
             counts.failed += 1

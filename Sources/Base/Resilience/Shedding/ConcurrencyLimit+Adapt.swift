@@ -1,7 +1,7 @@
 import ApusPrimitives
 
 extension ConcurrencyLimit {
-    /// The lower bound of the factor by which high latency scales the concurrency limit down.
+    /// However high the latency is, it multiplies the concurrency limit by no less than this factor.
     private static let minGradient = 0.5
     /// The minimum time between periodic probes, as a multiple of `baseline` (the latency without queueing). A probe
     /// briefly halves the limit to measure `baseline`.
@@ -52,7 +52,7 @@ extension ConcurrencyLimit {
         set(estimate + configuration.smoothing * (target - estimate))
     }
 
-    /// Handles a lightly loaded window: its latency updates `baseline`, and only dropped requests lower the limit.
+    /// Handles a period of light load: its latency updates `baseline`, and only dropped requests lower the limit.
     private mutating func observe(_ median: Duration?, at now: MonotonicTime) {
         set(estimate * (1 - configuration.smoothing * window.dropShare / 2))
         guard let median, window.dropShare < 0.5 else { return }
@@ -61,8 +61,8 @@ extension ConcurrencyLimit {
     }
 
     private func isProbeDue(at now: MonotonicTime) -> Bool {
-        // If the limit has fallen to half of its peak, the callee may simply have become slower. That is
-        // indistinguishable from queueing until `baseline` is measured again.
+        // The limit falls when the latency exceeds `baseline`. If it has halved, `baseline` may simply be outdated,
+        // because the callee has become slower.
         if estimate * 2 <= highest { return true }
         // With the limit near its minimum, few requests can queue, so `latency` should be close to `baseline`. If it is
         // much higher, `baseline` may be too low. Measure it again, which costs little at such a low limit.
@@ -83,13 +83,13 @@ extension ConcurrencyLimit {
             self.probe = nil
             return settle(baseline, at: now)
         }
-        // If the lower limit reduced the latency, requests were queueing. So stop the initial doubling of the limit.
+        // If halving the limit reduced the latency, requests were queueing. So stop the initial doubling of the limit.
         if targetLatency > .zero, median.seconds < last.seconds * Self.improvement { isRising = false }
-        // Requests may still be queueing in two cases. If the latency fell, halving the limit may have removed only
-        // part of the queue. If the latency rose despite the lower limit, the queue was still growing.
+        // The queue has drained only if the latency has stopped changing. If the latency fell, part of the queue may
+        // remain. If it rose, the queue was still growing.
         let mayQueue = median.seconds < last.seconds * Self.improvement || exceeds(median, last)
-        // If requests may still be queueing, continue the probe with half the limit. That is unnecessary if the latency
-        // is already well within `targetLatency`, because the normal limit will then not be lowered.
+        // If requests may still be queueing, halve the probe's limit again. Do not bother if the latency is already
+        // well within `targetLatency`.
         if mayQueue, probe.limit > configuration.minimumLimit, median * configuration.tolerance >= targetLatency {
             probes += 1
             let next = max(probe.limit / 2, configuration.minimumLimit)

@@ -5,9 +5,9 @@ extension Locked where State == ConcurrencyLimit {
     ///
     /// A call that is cancelled after `Deadline.current` has passed is recorded as `.dropped`, a sign of overload.
     ///
-    /// - Parameter outcome: classifies all other errors. By default, a timeout or a downstream overload is `.dropped`.
-    ///   Any other error is `.ignored`: the limit adapts to latency, and quick failures would make the callee look
-    ///   fast.
+    /// - Parameter outcome: classifies the errors of `body`. By default, a timeout or a downstream overload is
+    ///   `.dropped`. Any other error is `.ignored`: the limit adapts to latency, and quick failures would make the
+    ///   callee look fast.
     /// - Throws: a `ResilienceError` with the code `.overloaded` at the limit, or the error of `body`.
     public func run<Value>(
         _ priority: RequestPriority = .current, on time: TimeSource = .continuous,

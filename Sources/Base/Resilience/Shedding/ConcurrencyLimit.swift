@@ -2,12 +2,13 @@ public import ApusPrimitives
 
 /// An adaptive limit on concurrent requests, which admits only as many as can run without long queueing.
 ///
-/// The limit doubles until requests first queue. After that, each adjustment moves it towards `limit × gradient +
-/// √limit`, where `gradient` is `tolerance × baseline ÷ current latency`, clamped to 0.5...1. The formula is that of
-/// Netflix's `Gradient2Limit` (2018).
+/// The limit doubles until requests first queue. After that, each adjustment moves the limit towards the value
+/// `limit × gradient + √limit`, where `gradient` is `tolerance × baseline ÷ current latency`, clamped to 0.5...1. The
+/// formula is that of Netflix's `Gradient2Limit` (2018).
 ///
 /// The baseline is the latency without queueing, and is measured while less than half of the limit is in use. Under
-/// more load, the limit is occasionally lowered for a short time to measure it, as in Envoy's adaptive concurrency.
+/// more load, the limit is occasionally lowered for a short time to measure the baseline, as in Envoy's adaptive
+/// concurrency.
 ///
 /// Call `acquire` before each request and `release` once after it, even if it failed. `Locked<ConcurrencyLimit>.run`
 /// does both.
@@ -95,7 +96,7 @@ public struct ConcurrencyLimit: Sendable {
         window = Window(started: .zero)
     }
 
-    /// The current limit, for the highest priority.
+    /// The current limit. Requests of lower priorities may use only a part of it.
     public var limit: Int {
         probe?.limit ?? Int(estimate)
     }
@@ -132,7 +133,7 @@ public struct ConcurrencyLimit: Sendable {
     @discardableResult
     public mutating func release(_ permit: Permit, _ outcome: Outcome, at now: MonotonicTime) -> Int? {
         inFlight = max(inFlight - 1, 0)
-        // A `probe` lowers the limit for a while to measure the latency. Requests admitted before it do not count.
+        // While a `probe` measures the latency under a lowered limit, ignore requests that were admitted before it.
         guard outcome != .ignored, probe == nil || permit.probe == probe?.number else { return nil }
         if outcome == .dropped {
             window.dropped += 1

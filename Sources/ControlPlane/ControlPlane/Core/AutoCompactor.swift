@@ -30,8 +30,8 @@ struct AutoCompactor: Service {
         }
     }
 
-    /// Keeps the history of the last `period`. Once per `interval`, it compacts at the revision that was current one
-    /// `period` ago. To know that revision, it samples the current revision ten times per `interval`.
+    /// Keeps the history of the last `period`, by periodically compacting everything older. To know which revision is
+    /// that old, it samples the current revision at regular times.
     private func keep(_ period: Duration) async {
         let interval = min(period, .seconds(3_600))
         let step = interval / 10

@@ -62,8 +62,8 @@ final class ClusterHost: Sendable {
         guard let member = member.withLock({ $0 }) else { return }
         member.node.readLocally { [self] result in
             guard case .success(let machine) = result else { return }
-            // Wait until this node has replayed its log, so that the list of members is up to date. The asking member
-            // uses the list to find out whether it has run before, and must therefore have data.
+            // Wait until this node has replayed its log, so that the list of members is up to date. A member that has
+            // lost its data must find itself in that list, so that it refuses to start.
             guard member.observer.view.appliedIndex >= member.recovered else {
                 member.observer.watches.eventLoop.scheduleTask(in: Self.pollInterval) { self.introduce(reply) }
                 return

@@ -134,7 +134,7 @@ extension ClusterPlan {
                 "member \(id) was removed from its cluster: to join it again, use `member add` and "
                     + "--initial-cluster-state existing")
         }
-        // A member publishes its client URLs at its first start. If it has none, it is new and rightly has no data.
+        // The cluster learns a member's client URLs when that member first starts. So a member without URLs is new.
         guard !own.clientURLs.isEmpty else { return }
         throw ControlPlaneError(
             .cannotJoin,

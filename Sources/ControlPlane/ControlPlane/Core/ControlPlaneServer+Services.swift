@@ -13,7 +13,7 @@ extension ControlPlaneServer {
         let reconciler = MembershipReconciler(member: member)
         // All ports share one memory budget for the requests and responses that they buffer.
         let memory = GRPCMemoryBudget(limitBytes: settings.maxHeldBytes)
-        // As in etcd, a member that has joined reports SERVING as long as it runs, with or without a leader.
+        // As in etcd, the health status is SERVING from joining the cluster until shutdown, with or without a leader.
         let health = GRPCHealth()
         let stopping = Signal<Void>()
         let quota = WriteQuota(member: member)
@@ -80,7 +80,7 @@ extension ControlPlaneServer {
     }
 }
 
-/// Sends the first server's address to `listening` once all servers listen. Admits gRPC clients once `joined` fires.
+/// Waits until all servers listen, and reports the first one's address. Admits gRPC clients once the cluster is joined.
 private struct Listening: Service {
     let servers: [GRPCServer]
     let listening: Signal<SocketAddress>

@@ -91,7 +91,7 @@ public struct ControlPlaneSettings: Sendable {
     /// Time between progress notifications for watches that request them, plus up to 10 % jitter.
     public var watchProgressInterval = Duration.seconds(600)
 
-    /// The TLS configuration for client connections, which https client URLs require.
+    /// The TLS configuration for client connections. It is required if a client URL uses https.
     public var clientTLS: TLSConfiguration?
     /// The TLS configuration for connections between members, which https peer URLs require.
     public var peerTLS: TLSConfiguration?

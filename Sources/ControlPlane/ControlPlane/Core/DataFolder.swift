@@ -216,8 +216,8 @@ extension ControlPlaneError {
                     : "`apus server` does not start with an empty store instead.")
                 + " To migrate them"
                 + (stays ? " to \(new), the new --data-dir" : "")
-                // The databases of etcd's members can differ in their last writes. The message asks the operator to
-                // migrate every member from the same database. Otherwise the members could start with different data.
+                // The databases of etcd's members can differ in their last writes, so all members must be migrated from
+                // one.
                 + (settings.initialCluster.count > 1 ? ", using the same database for all members" : "")
                 + ", with etcd stopped: \(command)")
     }

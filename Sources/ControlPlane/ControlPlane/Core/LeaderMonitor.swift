@@ -35,8 +35,8 @@ final class LeaderMonitor: Service {
                 let hasLeader: Bool = self.hasLeader
                 self.intervalsWithoutLeader.withLock { $0 = hasLeader ? 0 : $0 + 1 }
                 guard self.isLeaderLost else { continue }
-                // Each stream that requires a leader ends when the signal `lost` fires. A signal fires only once, so
-                // replace it with a new one. The next iteration can then end the streams that were opened meanwhile.
+                // Firing the signal ends every stream that requires a leader. A signal fires only once, so replace it
+                // with a new one for the streams that are opened later.
                 let lost: Signal<Void> = self.lost.withLock { exchange(&$0, with: Signal()) }
                 lost.send()
             }

@@ -17,8 +17,8 @@ struct MemberGate: GRPCServerMiddleware {
             throw EtcdError.notSupportedForLearner.status
         }
         guard !monitor.hasLeader, head.wantsLeader else { return }
-        // There is no leader, so reject unary calls. Reject streams only once the leader has been missing for three
-        // election timeouts: etcd's client never retries a watch that fails this way, even during a brief election.
+        // There is no leader, so reject unary calls. Give streams a grace period of three election timeouts, because
+        // etcd's client gives up a watch for good if it is rejected.
         if monitor.isLeaderLost || methods.isStream(head.path) != true { throw EtcdError.noLeader.status }
     }
 }

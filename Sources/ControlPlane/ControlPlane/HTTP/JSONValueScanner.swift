@@ -19,7 +19,7 @@ struct JSONValueScanner {
         self.bytes = bytes
     }
 
-    /// Returns the next value, or nil if only white space remains. Trailing text is checked by the next call.
+    /// Returns the next value, or nil if only white space remains. The text after that value is not examined yet.
     mutating func next() throws(SyntaxError) -> ArraySlice<UInt8>? {
         skipSpace()
         guard position < bytes.count else { return nil }

@@ -6,8 +6,9 @@ import NIOCore
 import SwiftProtobuf
 
 extension BinaryDecodingOptions {
-    /// Decoding options for deeply nested transactions. The store's limit on operations also limits the nesting, and
-    /// each level takes two protobuf messages. That exceeds swift-protobuf's default depth limit of 100.
+    /// Decoding options that allow the deepest valid transaction. Transactions can nest as deep as the limit on
+    /// operations, with two protobuf messages per level. swift-protobuf's default depth limit of 100 is too low for
+    /// that.
     static let transaction: BinaryDecodingOptions = {
         var options = BinaryDecodingOptions()
         options.messageDepthLimit = 2 * KVStore.maximumOperationsPerTransaction + 4

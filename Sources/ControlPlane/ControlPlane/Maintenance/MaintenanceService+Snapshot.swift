@@ -46,8 +46,8 @@ extension MaintenanceService {
         let machine: ControlMachine = try await EtcdError.asStatus {
             try await member.read(linearizable: false) { machine in machine }
         }
-        // The snapshot records the index of the last applied log entry. The node keeps applying entries between the
-        // read above and this one, so the recorded index may be newer than `machine`. It is never older.
+        // The snapshot records the index of the last applied log entry. The node has kept running since `machine` was
+        // read, so this index may be newer than `machine`, but never older.
         let status = try await member.node.status
         let database = MachineDatabase(
             machine: machine, index: status.appliedIndex.rawValue, term: status.raft.standing.term.rawValue)

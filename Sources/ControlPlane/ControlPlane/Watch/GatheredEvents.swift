@@ -11,8 +11,7 @@ struct GatheredEvents {
 
     var isEmpty: Bool { batch == nil }
 
-    /// The number of revisions that still fit in the response. The caller uses it as the number of events to read. That
-    /// cannot overfill the response, because each event adds at most one revision.
+    /// The number of revisions that still fit in the response. It is always safe to read this many more events.
     var room: Int { Self.maximumRevisions - revisions }
 
     func isFull(limitBytes: Int) -> Bool { room <= 0 || bytes >= limitBytes }

@@ -14,7 +14,7 @@ final class StreamOutbox<Element: Sendable>: Sendable {
         var end: Result<Void, any Error>?
         /// Whether earlier elements are still unsent. New ones must then be queued too, to keep their order.
         var isHeldBack = false
-        /// Whether `room` reported a full queue, so that `whenRoom` must be called once there is room again.
+        /// Whether a producer found the queue full, and must be notified through `whenRoom` when there is room again.
         var owesRoom = false
         var taker: CheckedContinuation<[Element], any Error>?
         var waiter: CheckedContinuation<Void, Never>?
@@ -69,7 +69,7 @@ final class StreamOutbox<Element: Sendable>: Sendable {
         self.whenRoom = whenRoom
     }
 
-    /// Returns how many more bytes fit in the queue. Its limit is the smaller of `limitBytes` and `share`. If there is
+    /// Returns how many more bytes fit in the queue. Pass `share` to apply a lower limit than `limitBytes`. If there is
     /// no room, `whenRoom` is called later, after the queue has drained.
     func room(_ share: Int = .max) -> Int {
         state.withLock { state in

@@ -262,8 +262,8 @@ final class WatchHub: @unchecked Sendable {
                 let bytes = sendResponse(next, on: stream)
                 guard WatchResponseBytes.isLarge(bytes, share: shareBytes) else { continue }
                 responseBytes.hold(bytes, for: stream)
-                // Normally the response's bytes are released when the client has read enough of the stream's buffer.
-                // That event never comes if the buffer did not fill up, so in that case release them now.
+                // The bytes are taken off the memory budget when a full buffer drains. If the buffer did not fill up,
+                // that will not happen, so take them off now.
                 if stream.recheckRoom(shareBytes) { responseBytes.release(stream) }
             }
         }

@@ -3,7 +3,7 @@
 /// Like etcd, this server puts up to 1,000 past revisions in one response, which can make the response very large. Once
 /// the unread large responses reach a total budget, new responses are made smaller.
 struct WatchResponseBytes {
-    /// The response size limit once `maximumHeld` is used up. A single revision that is larger is still sent whole.
+    /// The size limit of a response when the memory budget is exhausted. One revision is never split, even if larger.
     private static let usual = 256 << 10
     /// The approximate memory budget, in bytes, for the large responses that clients have not read yet.
     private static let maximumHeld = 128 << 20

@@ -81,7 +81,8 @@ final class WatchStream: @unchecked Sendable {
         return nextID
     }
 
-    /// Whether the stream buffers less than `share` bytes. If not, the hub is notified later when there is room.
+    /// Returns whether the stream buffers less than `share` bytes. A full buffer notifies the `WatchHub` once it
+    /// drains.
     func hasRoom(_ share: Int) -> Bool {
         if knownRoom > 0 { return true }
         deliver()

@@ -79,9 +79,8 @@ extension Driver {
                 metrics.applied(waiter, at: applyingAt)
                 finish(waiter) { machine.apply(command, at: index, term: term, for: $0) }
             case .duplicate:
-                // The command was sent twice, and the first copy has already taken effect. Normally its proposer got
-                // the result then. If the proposer still waits, the first copy arrived inside a snapshot, which has no
-                // results.
+                // The command was sent twice, and the first copy has already taken effect. Its proposer can still be
+                // waiting if this node skipped that copy by installing a snapshot. The result is then lost.
                 if isOwn, let waiter = outstanding.remove(header.sequence) {
                     finish(waiter) { $0.fail(answerLost()) }
                 }

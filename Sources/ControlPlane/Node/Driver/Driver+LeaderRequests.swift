@@ -119,9 +119,9 @@ extension Driver {
         sendRequests()
     }
 
-    /// Handles a leader change. Application requests that await the old leader's response fail, and unsent requests go
-    /// to the new leader. Membership changes and leadership transfers that were already sent keep waiting, because the
-    /// old leader can still respond to them.
+    /// Handles a leader change. It fails the application's requests that were sent to the old leader, and sends unsent
+    /// requests to the new one. Membership changes and leadership transfers keep waiting, because the old leader can
+    /// still respond to them.
     func redirectRequests() {
         endRequests("the leader changed before it responded") {
             $0.target != raft.standing.leader && $0.kind == .application

@@ -13,8 +13,7 @@ extension Driver {
         takeSnapshot { _ in }
     }
 
-    /// The cap on the snapshot interval that `takeSnapshotIfDue` computes. It bounds the log that a restart must
-    /// replay.
+    /// The cap on the bytes of log that `takeSnapshotIfDue` waits for. It bounds the log that a restart must replay.
     private static let maximumBytesBetweenSnapshots = 256 << 20
     private static let ticksAfterFailedSnapshot: UInt64 = 100
 

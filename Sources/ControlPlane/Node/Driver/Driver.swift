@@ -67,7 +67,7 @@ final class Driver {
     var applyingAt = NIODeadline.now()
 
     // MARK: Reads
-    /// Collects the local (possibly stale) reads of one batch of input. It is a property only to reuse its capacity.
+    /// A scratch array for the local (possibly stale) reads of one batch of input. It is kept to avoid allocations.
     var localReads: [ReadWaiter] = []
     var freshReads: [ReadWaiter] = []
     var rejectedReads: [ReadWaiter] = []

@@ -37,7 +37,7 @@ struct WaiterQueue {
 /// The proposals that `Raft` has accepted but that are not applied yet, indexed by their sequence numbers.
 struct OutstandingProposals {
     private var waiters: Deque<ProposalWaiter?> = []
-    /// The sequence number of the oldest incomplete proposal, which is the first element of `waiters`.
+    /// The sequence number of the oldest unfinished proposal, which is the first element of `waiters`.
     private(set) var firstSequence: UInt64 = 1
 
     var count: Int { waiters.count }

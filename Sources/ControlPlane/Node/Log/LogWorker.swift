@@ -13,15 +13,15 @@ final class LogWorker {
     private var segments: SegmentWriter?
     private var partial: SnapshotFileWriter?
     private var position: LogPosition
-    /// The latest hard state, which the next record stores.
+    /// The latest term, vote and commit index. They go into the next record that is written.
     private var hardState: HardState
     private var batch: [Write] = []
     private var batchBytes = 0
     private var completions: [LogCompletion] = []
     private var buffer = RecordBuffer()
     private var nextRoomCheck = DispatchTime.now()
-    /// The maximum total size of the writes that share one record. It is kept well below the segment size, because a
-    /// record that exceeds a segment needs a larger file, which cannot be allocated on a full disk.
+    /// The maximum total size of the writes that are combined into one log record. A record should fit in a
+    /// preallocated segment file, because a larger file could not be created on a full disk.
     private let maximumBatchBytes: Int
 
     init(

@@ -19,7 +19,7 @@ struct RecordBuffer {
     mutating func finish(alignment: Int) -> Int {
         let end = payloadEnd ?? count
         payloadEnd = end
-        // Records are written over zeros. Always end with 0xFF, so that a zero last byte reveals an incomplete write.
+        // The file is prefilled with zeros. Always end with 0xFF, so that a zero last byte reveals an incomplete write.
         while count == end || count % alignment != 0 { writer.write(UInt8.max) }
         return end - SegmentRecord.headerBytes
     }

@@ -8,7 +8,7 @@ import ApusStorage
 /// - The record's length (4 bytes) and the payload's length (4).
 /// - The number of the record's sectors that contain only zeros (4), which helps to recognize a torn write.
 /// - The checksum of the payload and padding (4), and the sequence number (8).
-/// - The checksum of the preceding fields, the segment's random salt and the record's file offset (4).
+/// - The header's checksum (4). It also covers the segment's random salt and the record's file offset.
 /// - A magic number whose last byte is not zero (4).
 enum SegmentRecord {
     static let headerBytes = 32
@@ -29,8 +29,8 @@ enum SegmentRecord {
         let recordBytes = buffer.count
         buffer.withUnsafeMutableBytes { bytes in
             let content = UnsafeRawBufferPointer(rebasing: bytes[headerBytes...])
-            // Recovery recognizes a torn write by extra all-zero sectors, so the header records how many there should
-            // be. The header itself is still blank here. Set one of its bytes, so that its sector is not counted.
+            // Count the record's all-zero sectors; finding more of them later reveals a torn write. The header is still
+            // blank here, so set one of its bytes to keep its sector from being counted.
             bytes[0] = UInt8.max
             let zeroSectors = DiskSectors.zeros(in: UnsafeRawBufferPointer(bytes), at: offset)
             bytes.store(UInt32(recordBytes), at: 0)

@@ -2,7 +2,7 @@ import ApusPrimitives
 
 /// The header before each command in the log, which lets a resent proposal take effect only once.
 enum Envelope {
-    /// The header's size in bytes: kind (1), session (8), sequence (8), and the distance back to `firstWaiting` (4).
+    /// The header's size in bytes: 1 for the `Kind`, and 8, 8 and 4 for the fields of `Header`.
     static let headerBytes = 1 + 8 + 8 + 4
 
     enum Kind: UInt8 {
@@ -14,6 +14,7 @@ enum Envelope {
         let session: UInt64
         let sequence: UInt64
         /// The lowest sequence number that the proposer still waits for. `Sessions` can forget all lower numbers.
+        /// It is encoded as its distance from `sequence`.
         let firstWaiting: UInt64
     }
 

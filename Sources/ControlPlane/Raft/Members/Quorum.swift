@@ -9,7 +9,7 @@ enum Quorum {
 
     static func majority(of count: Int) -> Int { count / 2 + 1 }
 
-    /// Returns the largest number that a majority of `values` equal or exceed. Sorts in place, without allocating.
+    /// Returns the highest value that a majority have reached, such as 5 for [3, 5, 9]. Sorts `values` in place.
     static func agreed(_ values: UnsafeMutableBufferPointer<UInt64>) -> UInt64 {
         guard !values.isEmpty else { return .max }
         // Insertion sort, because there are seldom more than seven values.

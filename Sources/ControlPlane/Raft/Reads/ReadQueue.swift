@@ -30,9 +30,9 @@ struct ReadQueue: Sendable {
     private(set) var round: UInt64 = 0
     /// The tick at which each unconfirmed round of heartbeats was sent, with at most one entry per tick.
     private var starts: Deque<(round: UInt64, tick: UInt64)> = []
-    /// The start of the read lease: the send tick of the latest heartbeat round that a majority has acknowledged.
+    /// The start of the read lease: when the latest heartbeat that a majority has acknowledged was sent.
     private(set) var confirmedTick: UInt64?
-    /// Set once this leader sends `timeoutNow` to transfer leadership. It holds no read lease for the rest of the term.
+    /// Whether this leader has asked another node to take over. If so, it has no read lease for the rest of the term.
     var isLeaseForfeited = false
 
     // Follower state.

@@ -66,8 +66,8 @@ extension Raft {
         commitIndex = max(commitIndex, min(index, log.lastIndex))
     }
 
-    /// Tells the leader how much of its log is on this node's disk. One message acknowledges all appends since the
-    /// previous one. Entries that are still being written are acknowledged later.
+    /// Tells the leader up to which index the log is on this node's disk. One message can acknowledge several appends.
+    /// Entries that are still being written are acknowledged later.
     mutating func acknowledge() {
         guard let leader else { return }
         let durable = min(matchedIndex, writes.durableIndex)

@@ -84,8 +84,7 @@ extension Raft {
         guard isVoteUnwritten || writtenCommit < durableCommit else { return nil }
         if isVoteUnwritten { voteSequence = sequence }
         isVoteUnwritten = false
-        // Storing the commit index only speeds up a restart, so it need not be written on every change. Clearing this
-        // flag keeps it from triggering another write until the next tick.
+        // Storing the commit index only speeds up a restart. So it triggers at most one write per tick.
         isCommitWriteDue = false
         writtenCommit = max(writtenCommit, durableCommit)
         return HardState(term: term, votedFor: votedFor, commitIndex: writtenCommit)

@@ -92,7 +92,8 @@ extension ClientConnection {
     func send(_ call: ClientStream, _ pipe: MessagePipe) {
         guard call.phase == .open, let stream = call.stream else { return }
         let outgoing: [MessagePipe.Outgoing] = pipe.takeOutgoing()
-        // Return early, or `pipe.sent` below would report room and wake the writers even if the send queue is full.
+        // With nothing to send, `isFull` would stay false, and the writers would be woken although the queue may be
+        // full.
         guard !outgoing.isEmpty else { return }
         var isFull = false
         for item in outgoing {
@@ -128,8 +129,8 @@ extension ClientConnection {
             return cancel(
                 call, GRPCError(GRPCCode(httpStatus: status), "not gRPC: HTTP status \(status), content type \(kind)"))
         }
-        // This is a trailers-only response. Leave `call.headers` nil, because a call that has received headers is never
-        // retried (gRPC proposal A6).
+        // If the stream ends here, these headers are really the trailers. Leave `call.headers` nil then, so that the
+        // call can still be retried (gRPC proposal A6).
         if endStream { return responseEnded(call, headers) }
         call.receivedHeaders(headers)
         if headers.contains(.grpcEncoding), !headers.has(.grpcEncoding, "identity") {

@@ -226,7 +226,7 @@ final class ClientCore: Sendable {
 
     var keepaliveInterval: Duration? { state.withLock { $0.keepaliveInterval } ?? settings.keepaliveInterval }
 
-    /// Doubles the keep-alive interval of new connections (gRPC proposal A8).
+    /// Doubles the keep-alive interval of new connections, after a server has complained (gRPC proposal A8).
     func tooManyPings() {
         state.withLock { state in
             state.keepaliveInterval = (state.keepaliveInterval ?? settings.keepaliveInterval).map { $0 * 2 }

@@ -51,8 +51,8 @@ final class ClientStream: @unchecked Sendable, MessagePort {
 
     var handle: ClientHandle { connection.handle }
 
-    /// Whether the server has sent the response headers of a streaming call. Streams can stay open for long, so this is
-    /// the moment at which the load balancer counts the call as answered.
+    /// Whether the server has sent the response headers of a streaming call. The load balancer counts that as a
+    /// success, instead of waiting for the end of a possibly long stream.
     private var hasRespondingServer: Bool { began != nil && headers != nil }
 
     func receivedHeaders(_ headers: HTTP2Headers) {

@@ -4,6 +4,7 @@ import NIOPosix
 import NIOSSL
 
 /// The connection to one endpoint. It is reopened on demand, with a backoff after a failure.
+// Safe: only its event loop touches its state.
 final class Subchannel: @unchecked Sendable {
     private enum State {
         case idle

@@ -24,7 +24,7 @@ public final class GRPCServer: Service {
 
     /// Creates a server. To let other protocols share its port, pass `otherwise`.
     ///
-    /// A plaintext connection counts as HTTP/2 if it starts with the HTTP/2 preface, and a TLS connection if ALPN
+    /// A plaintext connection counts as HTTP/2 if it starts with the HTTP/2 preface. A TLS connection counts if ALPN
     /// selects `h2`. On a shared port, ALPN prefers `http/1.1`. gRPC clients still get `h2`, as they offer only that.
     ///
     /// - Parameters:

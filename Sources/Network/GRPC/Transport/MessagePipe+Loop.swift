@@ -6,11 +6,11 @@ import NIOCore
 extension MessagePipe {
     /// Takes the complete messages from `decoder`, to which `count` bytes have just been added.
     ///
-    /// In HTTP/2, the peer can send more only as we give received bytes back to its flow-control window. To slow the
-    /// peer down, we hold bytes back until the queued messages are read. With an empty queue we hold nothing back,
-    /// because the peer may need that window to finish an incomplete message.
+    /// In HTTP/2, the peer can send more only when we grant it flow-control credit for the bytes received. To slow the
+    /// peer down, we delay that credit until the queued messages are read. With an empty queue we grant it all, because
+    /// the peer may need it to finish an incomplete message.
     ///
-    /// - Returns: the number of bytes to give back to the window now.
+    /// - Returns: the credit to grant now, in bytes.
     func feed(_ decoder: inout MessageDecoder, _ count: Int) throws(GRPCError) -> Int {
         var free = 0
         var kept =

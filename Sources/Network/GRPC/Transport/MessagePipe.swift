@@ -61,7 +61,7 @@ final class MessagePipe: Sendable {
 
     let state = Locked(State())
     let port: any MessagePort
-    /// The number of read bytes to collect before calling `postConsumed`, so that the event loop wakes less often.
+    /// How many bytes the reader must consume before the event loop is notified. This saves wake-ups.
     private let creditBytes: Int
 
     /// - Parameter window: the stream's flow-control window, in bytes.

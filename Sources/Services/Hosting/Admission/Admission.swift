@@ -124,8 +124,8 @@ final class Admission: Sendable {
         if let retry = connection?.retry, retry.client == client, retry.time > start {
             try await time.sleep(until: min(retry.time, halfway))
         }
-        // The queue serves clients round-robin. All critical requests are queued as if from one extra client, number 0.
-        // So they skip their own client's backlog, but a flood of them cannot starve other clients.
+        // The queue serves clients round-robin. Critical requests are queued together, under the special key 0. So they
+        // do not wait behind ordinary requests, but a flood of them cannot starve other clients either.
         if terms.priority >= .normal,
             let permit = try await permit(of: terms.priority == .critical ? 0 : client, until: deadline, on: time)
         {
@@ -139,7 +139,7 @@ final class Admission: Sendable {
         try await reject(client, on: connection, delayingUntil: halfway, on: time)
     }
 
-    /// Rejects a request with 503. It is not inlined, so that queued requests need no memory for its local variables.
+    /// Rejects a request with 503. It is not inlined, to keep the async frame of every queued request small.
     @inline(never)
     private func reject(
         _ client: Int, on connection: ConnectionControl?, delayingUntil halfway: MonotonicTime, on time: TimeSource
@@ -155,7 +155,7 @@ final class Admission: Sendable {
         var retryAfter: Duration = rejection.retryAfter
         if rejection.isFlood, connection?.hasEnded == false, delayed.withLock({ $0 < Self.maxDelayed }) {
             // So many requests are being rejected that clients are probably ignoring `Retry-After`. Slow them down by
-            // sending this 503 late. That works even if they reconnect for every request.
+            // making them wait for this 503.
             delayed.withLock { $0 += 1 }
             defer { delayed.withLock { $0 -= 1 } }
             try await time.sleep(until: min(now + retryAfter, halfway))

@@ -11,7 +11,7 @@ extension ServiceResponder {
 
     /// Whether `policy` has a rate limit, a bulkhead or load shedding.
     ///
-    /// If so, requests cannot take the fast path for RPC methods, which would queue them before applying these limits.
+    /// If so, the fast path for RPC methods is not used, because it queues a request before these limits can apply.
     var policyLimitsRequests: Bool {
         let parts: ResiliencePolicy.Configuration = policy.configuration
         return parts.rateLimit != nil || parts.bulkhead != nil || parts.loadShedding != nil
@@ -46,7 +46,7 @@ extension ServiceResponder {
     /// Waits until a request that bypasses Hummingbird's request loop is admitted, and then calls `reply` with nil. If
     /// the request is rejected, `reply` gets the error instead.
     ///
-    /// `reply` runs only after the wait, so a queued request holds no memory for it.
+    /// The callback keeps queued requests small: the memory that `reply` needs is allocated only after the wait.
     @inline(never)
     func whenAdmitted(
         _ request: DirectRequest, on channel: any Channel, _ control: ConnectionControl,

@@ -32,8 +32,8 @@ final class ConnectionControl: Sendable {
     /// Whether the client has disconnected or closed its sending side. A client that stops sending has usually left.
     var hasEnded: Bool { state.withLock { $0.isGone || $0.hasInputEnded } }
 
-    /// The client that was last rejected for overload on this connection, and the time before which it should not
-    /// retry. The client is identified by a hash, because several clients behind a proxy can share a connection.
+    /// The client that was last rejected for overload on this connection, and the earliest time for its retry. Several
+    /// clients behind a proxy can share a connection; `client` is a hash of the credentials or the address.
     var retry: (client: Int, time: MonotonicTime)? {
         get { state.withLock { $0.retry } }
         set { state.withLock { $0.retry = newValue } }

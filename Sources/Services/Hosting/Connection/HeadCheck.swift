@@ -27,9 +27,9 @@ enum HeadCheck {
                         }
                         count += 1
                     } else if let name = HTTPField.Name(bytes[field.name].text) {
-                        // From here on, the fields differ from the previous request's, so drop the rest of those.
-                        // Assigning to `fields[count]` would not do: `HTTPFields` ignores the assignment if only the
-                        // name's case differs.
+                        // `fields` still holds the previous request's headers, which stop matching here. So drop the
+                        // remaining old ones. Assigning to `fields[count]` would not do: `HTTPFields` ignores the
+                        // assignment if only the name's case differs.
                         if count < fields.count { fields.removeSubrange(count..<fields.count) }
                         fields.append(HTTPField(name: name, value: value.text))
                         count += 1
@@ -101,7 +101,7 @@ enum HeadCheck {
         }
     }
 
-    /// Accepts only known methods, because they become metric labels, which clients must not be able to invent.
+    /// Accepts only known methods. They become metric labels, so arbitrary ones would create unlimited series.
     private static func method(_ name: String) throws(Problem) -> HTTPRequest.Method {
         switch name {
         case "GET": return .get

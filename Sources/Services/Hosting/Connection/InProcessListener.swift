@@ -69,8 +69,8 @@ final class InProcessListener: Sendable {
             if case .success(let value) = result, case .enqueued = accepted.continuation.yield(value) { return }
             server.close(promise: nil)
         }
-        // `setup` finishes synchronously on this event loop, so the callback above has already run. If it could not
-        // queue the connection, it has closed `server`.
+        // `setup` finishes synchronously on this event loop, so the callback above has already run. A closed `server`
+        // means that the connection could not be queued.
         return server.isActive ? client : nil
     }
 }

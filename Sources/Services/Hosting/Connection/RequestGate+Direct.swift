@@ -13,10 +13,10 @@ extension RequestGate {
     /// A worker task (see `startWorker`) that waits for a request. Resume it with the next request, or nil to end it.
     typealias IdleWorker = UnsafeContinuation<DirectRequest?, Never>
 
-    /// Returns whether a request can bypass Hummingbird's request loop. Its whole body must already be buffered.
+    /// Returns whether a request can bypass Hummingbird's request loop.
     ///
-    /// The request loop is also needed for back-pressure when the channel is not writable, and for server-sent events,
-    /// whose handlers must notice a disconnect.
+    /// The request loop is needed if the body is not fully buffered, or if the channel is not writable. It is also
+    /// needed for server-sent events, whose handlers must notice a disconnect.
     func isDirect(
         _ head: RequestHead, _ request: HTTPRequest, bufferedBytes: Int, _ context: ChannelHandlerContext
     ) -> Bool {

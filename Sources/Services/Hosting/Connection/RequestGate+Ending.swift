@@ -44,10 +44,9 @@ extension RequestGate {
     }
 
     func close(context: ChannelHandlerContext, mode: CloseMode, promise: EventLoopPromise<Void>?) {
-        // Hummingbird's request loop closes the output when done. Close gracefully, as the client may still be reading.
+        // Hummingbird closes the output side after its last response. End the connection gracefully then.
         if mode == .output, exchange == nil { finish(context) }
-        // `finish` starts every graceful close. If it was not called, a response was aborted or the service is being
-        // cancelled, so close immediately.
+        // Without a graceful close in progress, this call means an aborted response or a cancellation. Close now.
         guard isFinishing else { return abort(context, promise: promise) }
         if mode != .output, lingeringSince == nil { expire(in: limits.lingerTimeout, context) }
         promise?.succeed()

@@ -35,7 +35,7 @@ extension RequestGate {
         guard var open = exchange else { return }
         switch part {
         case .head(let head):
-            // Close the connection after this response if part of the request is still unread, rather than wait for it.
+            // Do not reuse the connection if the request has not been read to its end, which `.paused` indicates.
             if isDraining || reading != .paused { open.isReusable = false }
             write(head, answering: &open)
             exchange = open

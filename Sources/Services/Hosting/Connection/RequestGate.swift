@@ -102,9 +102,8 @@ final class RequestGate: ChannelDuplexHandler {
     var isFinishing = false
     /// The time at which the final response was written. After it, the connection only waits for the client to close.
     var lingeringSince: NIODeadline?
-    /// Whether an abort sends a TCP reset instead of closing normally. Without a Content-Length, an HTTP/1.0 client
-    /// reads the body until the connection closes. After a normal close it would accept a truncated body as complete,
-    /// so this flag is set while such a body is being written.
+    /// Whether an abort sends a TCP reset instead of closing normally. It is set while an HTTP/1.0 body without a
+    /// Content-Length is being sent, because a normal close would make a truncated body look complete.
     var resetsOnClose: Bool = false
     /// Whether the pipeline has called `read` to ask for more input since bytes last arrived.
     var isReadWanted = false

@@ -22,8 +22,8 @@ final class ServiceChannel: ServerChildChannel {
             self.control = control
             parts = try NIOAsyncChannel(
                 wrappingChannelSynchronously: channel, configuration: .init(isOutboundHalfClosureEnabled: true))
-            // NIO traps if `parts` is freed before the channel closes, so retain `parts` until then. A server that is
-            // stopping can drop a connection that it has just accepted, which would otherwise free `parts` early.
+            // NIO traps if `parts` is freed before the channel closes, so retain `parts` until then. It could be freed
+            // early if a stopping server drops a connection that it has just accepted.
             channel.closeFuture.whenComplete { [parts] _ in withExtendedLifetime(parts) {} }
         }
     }
@@ -47,12 +47,12 @@ final class ServiceChannel: ServerChildChannel {
     let tls: TLSFront?
     /// Creates the requests that bypass Hummingbird's request loop. If this is nil, all requests go through that loop.
     let requestFactory: DirectRequestFactory?
-    /// The routes whose requests may bypass Hummingbird's request loop; nil if that is not restricted by route.
+    /// The routes whose requests may bypass Hummingbird's request loop; nil means all routes.
     let directRoutes: DirectRoutes?
     private let connections: OpenConnections
     private let logger: Logger
 
-    /// Whether `HostSettings.requestsOnEventLoop` applies to requests that bypass Hummingbird's request loop.
+    /// Whether handlers start on the event loop. `directRoutes` is set only when they must run on the global pool.
     var startsOnEventLoop: Bool { directRoutes == nil }
 
     init(

@@ -68,7 +68,8 @@ final class StreamChannel: Channel, ChannelCore, @unchecked Sendable {
             pipeline.fireChannelRead(HTTPRequestPart.end(nil))
         }
         pipeline.fireChannelReadComplete()
-        // Ask for more input. The pipeline calls `read0` only once the handler has consumed the buffered body.
+        // Ask for more input. When the handler has consumed the buffered body, this calls `read0`, which lets the
+        // client send more.
         pipeline.read()
     }
 

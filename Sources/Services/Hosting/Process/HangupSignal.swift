@@ -29,7 +29,7 @@ package enum HangupSignal {
 
     /// Calls the running `ReloadHandler`s at each SIGHUP while `body` runs.
     ///
-    /// - Parameter outlivesTerminal: if true, closing the terminal does not stop the process, as under `nohup`.
+    /// - Parameter outlivesTerminal: if true, the process keeps running when its terminal is closed.
     package static func handling(outlivesTerminal: Bool = false, logger: Logger, _ body: () async throws -> Void)
         async throws
     {

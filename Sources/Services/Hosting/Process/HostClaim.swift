@@ -54,8 +54,8 @@ final class HostClaim: Sendable {
         }
     }
 
-    /// Returns the settings to listen with. Only one host in the process can have the port in the environment variable
-    /// `PORT`. For the others, it is replaced by 0, which selects any free port.
+    /// Returns the settings to listen with. Only one host in the process can use the port that `PORT` names. The others
+    /// get port 0, which selects any free port.
     func resolvingPort(of settings: HostSettings) -> HostSettings {
         guard settings.processVariables.providesPort else { return settings }
         let isOwner: Bool = Self.entries.withLock { entries in

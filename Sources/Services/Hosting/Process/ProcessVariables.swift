@@ -1,6 +1,6 @@
 /// The environment variables that apply to a whole process, which may run several `ServiceHost`s.
 struct ProcessVariables: Sendable {
-    /// Whether `HostSettings.port` is the value of `PORT`.
+    /// Whether `HostSettings.port` was taken from the environment variable `PORT`.
     var providesPort: Bool = false
     /// The value of `APUS_INSTANCE`.
     var instance: String?

@@ -37,8 +37,8 @@ public final class ReloadHandler: Service {
         self.init(name, isWatched: false, action: action)
     }
 
-    /// - Parameter isWatched: whether the configuration is also reloaded without SIGHUP. This handler does not see
-    ///   those reloads, so it then records no gauge for the result of the last reload.
+    /// - Parameter isWatched: whether the configuration is also reloaded without SIGHUP. If true, the handler records
+    ///   no gauge for the result of the last reload, because it does not see every reload.
     package init(_ name: String, isWatched: Bool, action: @escaping @Sendable () async throws -> Void) {
         self.name = name
         self.isWatched = isWatched

@@ -1,5 +1,5 @@
-/// An HTTP path that identifies an RPC call: either the method's REST path or "/Service/Method". An access rule that
-/// matches either path applies to the call, whichever protocol the call arrives on.
+/// One of the two HTTP paths that identify an RPC call: the method's REST path, and "/Service/Method". An access rule
+/// for either path applies to the call, whichever protocol the call arrives on.
 package struct CallPath: Sendable {
     /// A function that throws if the access rules deny a call with these paths.
     package typealias Check = @Sendable ([CallPath]) async throws -> Void
@@ -38,7 +38,7 @@ package struct CallPath: Sendable {
 }
 
 extension RPCSignature {
-    /// Returns the HTTP paths that access rules are matched against for a call of this method.
+    /// Returns the HTTP paths under which a call of this method is checked against the access rules.
     ///
     /// - Parameter input: supplies the parameters of the REST path; nil if the path has none.
     func paths(for input: (any Encodable)?) -> [CallPath] {
@@ -52,10 +52,10 @@ extension RPCSignature {
 }
 
 extension RPCService {
-    /// A copy of this service that is protected like the paths under `/internal`, which gateways hide.
+    /// A copy of this service that rejects calls from a gateway that hides `/internal`.
     ///
-    /// A gateway sends its path rules along with each request. The copy checks a call against those rules as if its
-    /// path were "/internal/Service/Method". A gateway route for a method's own REST path still exposes that method.
+    /// The copy checks each call against the gateway's rules, using the path "/internal/Service/Method". The check is
+    /// skipped only if the gateway has an explicit route for the method's REST path.
     package var internalOnly: RPCService {
         replacingBodies { method, body in
             let paths = [CallPath(method: "POST", path: "/internal/\(method.service)/\(method.method)", isREST: false)]

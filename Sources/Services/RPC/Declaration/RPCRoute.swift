@@ -1,7 +1,7 @@
 /// The HTTP method and path template with which an RPC method is called over REST.
 ///
-/// Input properties that the template names come from the path. All other properties come from the query (for GET, HEAD
-/// and DELETE) or from the JSON body.
+/// An input property that appears in the template is taken from the path. All other properties come from the query (for
+/// GET, HEAD and DELETE) or from the JSON body.
 struct RPCRoute: Hashable, Sendable, CustomStringConvertible {
     enum Segment: Hashable, Sendable {
         case text(String)
@@ -29,7 +29,7 @@ struct RPCRoute: Hashable, Sendable, CustomStringConvertible {
         segments.compactMap { if case .member(let name) = $0 { name } else { nil } }
     }
 
-    /// Whether the input's properties that are not path parameters go in the query instead of a body.
+    /// Whether the input is sent in the query instead of a body. Path parameters always go in the path.
     var usesQuery: Bool { ["GET", "HEAD", "DELETE"].contains(method) }
 
     var path: String {

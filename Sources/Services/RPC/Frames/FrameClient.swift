@@ -102,7 +102,7 @@ public final class FrameClient: Sendable {
         return FrameValue(bytes: begun.output)
     }
 
-    /// - Throws: `WireFailure` only if the stream cannot be opened, in which case neither closure has run.
+    /// Makes a streaming call. A `WireFailure` means that the stream could not be opened, and neither closure has run.
     func stream<Input: Encodable, Output: Decodable, Result: Sendable>(
         _ head: FrameCallHead, _ sending: @escaping @Sendable (RPCSender<Input>) async throws -> Void,
         _ receiving: (RPCValues<Output>) async throws -> Result

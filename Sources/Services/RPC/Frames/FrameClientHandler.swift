@@ -17,12 +17,13 @@ final class FrameClientHandler: ChannelInboundHandler, @unchecked Sendable {
         let kind: Frame.Kind
         let head: FrameCallHead
         let input: ByteBuffer
-        /// The hash of the method's name and schemas, which must match the server's if the server announces its hashes.
-        /// Nil if values are encoded by field name, which needs no matching schemas.
+        /// The hash of the method's name and its input and output types, which is compared with the server's hash. Nil
+        /// if values are encoded by field name, because the types then need not match.
         let fingerprint: UInt64?
         /// Whether the call may share a `FrameEnvelope` with other calls of the same method.
         let mayShareFrame: Bool
-        /// Receives the call's output. For a streaming call, it receives an empty buffer once the server accepts it.
+        /// Receives the call's output. A streaming call gets an empty buffer here when the server has accepted the
+        /// call.
         let waiter: Waiter<ByteBuffer>
         fileprivate(set) var stream: FrameStream?
         fileprivate var number: UInt64?

@@ -11,7 +11,7 @@ struct FrameValue: RPCPayload {
         case bytes, protobuf, json
     }
 
-    /// The maximum size of a value, in bytes. It leaves room for a `FrameCallHead` in a frame's 32-bit length field.
+    /// The maximum size of a value, in bytes. Even with a `FrameCallHead` added, the length fits in 32 bits.
     static let maxBytes = 1 << 30
     static let byNameFlag: UInt8 = 0x80
     private static let codings = Locked<[ObjectIdentifier: MessageCoding?]>([:])

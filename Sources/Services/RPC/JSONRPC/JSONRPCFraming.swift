@@ -6,8 +6,8 @@ import NIOCore
 struct JSONRPCFraming {
     enum Failure: Error, Equatable {
         case tooLong(limit: Int)
-        /// The input does not continue with `{` or `[`. Such input is never skipped, because any web page can make a
-        /// browser send an HTTP request to this port. Skipping its headers would run its JSON body as a call.
+        /// The input does not continue with `{` or `[`. Such input must not be skipped. Otherwise a malicious web page
+        /// could send an HTTP request to this port, and the request's JSON body would run as a call.
         case notJSONRPC
     }
 

@@ -136,8 +136,8 @@ package enum OpenAPIDocument {
     }
 
     /// Describes a parameter. A list of scalars becomes a repeated parameter. Any other list or object is described as
-    /// a string that contains JSON. This avoids OpenAPI's `content` field, which the supported client generators cannot
-    /// send in a query.
+    /// a string that contains JSON. The standard way would be OpenAPI's `content` field, but the supported client
+    /// generators cannot handle that in a query.
     private static func parameter(
         _ name: String, _ location: JSONValue, _ schema: TypeSchema?, isRequired: Bool, _ schemas: inout OpenAPISchemas
     ) -> JSONValue {

@@ -1,11 +1,12 @@
 import SwiftProtobuf
 
-/// Builds the file descriptor for the services of one package and their messages.
+/// Builds the descriptor of a `.proto` file that has the services of one protobuf package, and their messages.
 struct ProtoFileBuilder {
     typealias Field = Google_Protobuf_FieldDescriptorProto
 
     private var file = Google_Protobuf_FileDescriptorProto()
-    /// Maps a description of a type's name and members to its name in the file, so that equal types are defined once.
+    /// The name that each type has in the file. The key describes the type's structure, so equal types are defined
+    /// once.
     private var known: [String: String] = [:]
     private var taken: Set<String>
     private var imports: Set<String> = []

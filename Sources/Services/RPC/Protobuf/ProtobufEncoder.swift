@@ -1,6 +1,6 @@
 struct ProtobufEncoder: Encoder {
     let writer: ProtobufWriter
-    /// The message or single value that is being encoded.
+    /// The layout of the message or single value that is being encoded.
     let field: ProtobufField.Pointer
 
     var codingPath: [any CodingKey] { [] }

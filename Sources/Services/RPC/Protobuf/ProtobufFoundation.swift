@@ -48,7 +48,7 @@ extension Date: ProtobufScalar {
     }
 
     private var outOfRange: EncodingError {
-        // Put the time interval in the error instead of the date, because a NaN date cannot be printed.
+        // A NaN date cannot be printed, so report its time interval instead.
         .invalidValue(
             timeIntervalSince1970,
             .init(codingPath: [], debugDescription: "the date is not in the years 1 to 9999"))

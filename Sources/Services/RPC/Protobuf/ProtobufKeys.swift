@@ -13,9 +13,8 @@ final class ProtobufKeys: Sendable {
     /// The address of the `Table` for the first suitable key type that was used, or 0 before that. It is never freed.
     private let table = Atomic<UInt>(0)
 
-    /// Returns a lookup table from the byte that represents a `Key` to an index in `fields`. Only one key type gets
-    /// such a table, and it must be a one-byte enum. For other types this returns nil, and the caller must search by
-    /// name.
+    /// Returns a table that finds a key's index in `fields` quickly. It is indexed by the key's one-byte value. Only
+    /// the first one-byte key type that is used gets a table. For any other type, the result is nil.
     func fieldIndices<Key: CodingKey>(
         of type: Key.Type, _ fields: UnsafeBufferPointer<ProtobufField>
     ) -> UnsafeMutablePointer<Int16>? {

@@ -131,8 +131,8 @@ final class ProtobufReader {
                 debugDescription: "it is not written as \(field.pointee.schema.word)."))
     }
 
-    /// Decodes a message. The caller must first call `scan`, which pushes the value or location of each field onto the
-    /// reader's stack. `own` is the stack index of the message itself, and its fields follow from `own + 1`.
+    /// Decodes a message that has been scanned onto the reader's stack. `own` is the index of the message's own entry
+    /// there. Its fields follow from `own + 1`.
     private func fields<Value: Decodable>(
         _ type: Value.Type, _ field: ProtobufField.Pointer, _ own: Int
     ) throws -> Value {
@@ -141,7 +141,7 @@ final class ProtobufReader {
         return try Value(from: ProtobufDecoder(reader: self, field: field, own: own))
     }
 
-    /// Pushes a slot for a nested message, then one for each of its fields. `body` gets the first slot's stack index.
+    /// Pushes a nested message and its fields onto the reader's stack. `body` gets the stack index of the message.
     func message<Result>(
         _ slot: ProtobufSlot, _ field: ProtobufField.Pointer, _ body: (Int) throws -> Result
     ) throws -> Result {

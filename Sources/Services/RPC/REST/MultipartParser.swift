@@ -71,7 +71,8 @@ package struct MultipartParser {
             let line: Substring? = lines.first { $0.prefix(name.count).lowercased() == name }
             return line?.dropFirst(name.count).trimmingCharacters(in: .whitespaces)
         }
-        // Browsers and curl percent-encode quotes, CR and LF in names, but do not escape a percent sign.
+        // Undo only the three escapes that browsers and curl apply to names. They leave a literal percent sign as it
+        // is.
         let parameters: [String: String] = HeaderValue(field("content-disposition:") ?? "").parameters.mapValues {
             $0.replacing("%22", with: "\"").replacing("%0D", with: "\r").replacing("%0A", with: "\n")
         }

@@ -1,6 +1,7 @@
 /// Builds a REST request by mapping the input to the path, query and body. `RESTMethod` does the reverse.
 enum RESTCall {
-    /// Returns the request for a call. Throws `Problem` 400 if a path parameter has no value, or `EncodingError`.
+    /// Returns the request for a call.
+    /// - Throws: `EncodingError`; `Problem` 400 if a path parameter has no value.
     static func request<Input: Encodable>(_ signature: RPCSignature, _ input: Input) throws -> ServiceRequest {
         let route = signature.route
         let schema = (Input.self as? any Decodable.Type).flatMap { try? TypeSchema.of($0) }

@@ -23,8 +23,8 @@ final class SchemaRecorder {
     }
 
     @TaskLocal private static var hasMetClass: Locked<Bool>?
-    /// Whether schemas list the cases of enums that are not `CaseIterable`. It must be false for protobuf, which
-    /// already encodes such an enum as its raw value and must stay compatible.
+    /// Whether schemas list the cases of enums that are not `CaseIterable`. It must be false for protobuf, because it
+    /// would change how such an enum is encoded, and break existing clients.
     @TaskLocal static var findsAllCases: Bool = false
 
     /// Returns whether `type` and everything that it decodes are value types; false if that cannot be determined.
@@ -51,8 +51,8 @@ final class SchemaRecorder {
         } catch let error as TypeSchema.Unknown {
             throw TypeSchema.Unknown(place: "\(recorder.name).\(error.place)", reason: error.reason)
         } catch {
-            // Decoding stopped early, so this type is not known to be free of class references. Assume that it has
-            // some.
+            // Decoding stopped early, so some fields were not examined. One of them might be a class, which would make
+            // the type unsafe to share without encoding.
             Self.hasMetClass?.withLock { $0 = true }
             let example = (type as? any SchemaExample.Type)?.schemaExample
             guard example != nil || recorder.schema == .array(.json) && !needsValue else {
@@ -148,7 +148,8 @@ extension SchemaRecorder: Decoder {
         KeyedDecodingContainer(Fields(recorder: self))
     }
 
-    /// Records the schema as a list of any JSON values, then throws: the element types are unknown without real input.
+    /// Records the schema as a list of arbitrary JSON, and throws to end the recording. The element types cannot be
+    /// found without real input.
     func unkeyedContainer() throws -> any UnkeyedDecodingContainer {
         schema = .array(.json)
         throw DecodingError.misfit([Never].self)
@@ -172,8 +173,8 @@ extension SchemaRecorder: Decoder {
         func decodeIfPresent<Value: Decodable>(_ type: Value.Type, forKey key: Key) throws -> Value? {
             try absent(type, key)
         }
-        // Optional fields must decode as nil. Without these overloads, Swift would use the protocol's defaults for
-        // primitive types. Those call `decode`, which in this recorder returns a placeholder such as 0.
+        // These overloads record primitive optionals, and return nil for them. Without them, Swift's default
+        // implementations would call `decode`, and get a placeholder such as 0.
         func decodeIfPresent(_ type: Bool.Type, forKey key: Key) throws -> Bool? { try absent(type, key) }
         func decodeIfPresent(_ type: String.Type, forKey key: Key) throws -> String? { try absent(type, key) }
         func decodeIfPresent(_ type: Double.Type, forKey key: Key) throws -> Double? { try absent(type, key) }

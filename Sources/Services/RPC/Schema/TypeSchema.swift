@@ -14,8 +14,8 @@ public indirect enum TypeSchema: Hashable, Sendable {
     case date
     /// Foundation's `Decimal`: a number in JSON, text elsewhere.
     case decimal
-    /// Any JSON value. Only JSON-based protocols support it. This is the schema of `JSONValue`. A custom `init(from:)`
-    /// that calls `unkeyedContainer()` gets `.array(.json)`, because its element types cannot be inferred.
+    /// Any JSON value. Only JSON-based protocols support it. This is the schema of `JSONValue`. A type that decodes
+    /// itself from an unkeyed container gets `.array(.json)`, because the element types cannot be inferred.
     case json
     /// An enumeration with raw values.
     case enumeration(Enumeration)

@@ -11,14 +11,14 @@ package final class LocalEndpoint: Sendable {
 
     private static let all = Locked<[String: LocalEndpoint]>([:])
 
-    /// The endpoint's ID. It is random, because a host in another process may have the same name and address.
+    /// The ID by which a client finds this endpoint in its own process. It is random, so that no other process has it.
     package let token = (0..<2).map { _ in String(UInt64.random(in: 0 ... .max), radix: 36) }.joined()
     /// The methods (nil once closed) and the number of running calls. `close` releases the methods to break a retain
     /// cycle: a method's handler may hold a client, which in turn holds this endpoint.
     private let state: Locked<(methods: LocalMethods?, calls: Int)>
     private let drained = Signal<Void>()
 
-    /// Creates the endpoint and adds it to the process-wide table in which clients look it up, until `close` is called.
+    /// Creates the endpoint. Clients in this process can find it until `close` is called.
     package init(_ services: [RPCService]) {
         state = Locked((methods: LocalMethods(services), calls: 0))
         Self.all.withLock { $0[token] = self }

@@ -43,7 +43,7 @@ final class LinkHandshakeObserver: ChannelInboundHandler {
         do {
             try completed()
             // `completed` has added the RPC server to the pipeline. That server sends its greeting when a read
-            // completes. Simulate a read, so that it does not wait a round trip for the client's input.
+            // completes. Simulate a read, so that the greeting is sent without waiting for the client's input.
             context.fireChannelReadComplete()
         } catch {
             context.close(promise: nil)

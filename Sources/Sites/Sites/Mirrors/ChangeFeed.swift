@@ -29,7 +29,8 @@ struct ChangeFeed: Sendable {
         }
     }
 
-    /// The maximum number of tombstones (deleted keys). Above it, all are dropped and every reader must start over.
+    /// The maximum number of tombstones (deleted keys). Beyond it, they are discarded, and every reader must start
+    /// over.
     static let maxRemoved = 4096
 
     private var head = Cursor(feed: .random(in: 1 ... .max))

@@ -16,7 +16,7 @@ struct MirroredApplication: Sendable {
         var incoming: SharedSetting?
     }
 
-    /// The key that holds the time at which each setting was written. It must match the name in `ConfigLayout`.
+    /// The key of the table that lists when each setting was written. `ConfigLayout` must use the same key.
     private static let stamps: Bytes = ".written"
     /// The key prefix of config files. It must match the name in `ConfigLayout`.
     private static let files: Bytes = ".files/"
@@ -67,7 +67,7 @@ struct MirroredApplication: Sendable {
     ///
     /// - Parameters:
     ///   - others: the other sites' latest settings, by full key.
-    ///   - wasWatched: whether the store has been watched without interruption.
+    ///   - wasWatched: false if changes to the store may have been missed. It affects their timestamps.
     func next(
         site: String, others: [Bytes: SharedSetting], at now: SharedClock.Reading, wasWatched: Bool
     ) throws -> TxnRequest? {
@@ -88,7 +88,7 @@ struct MirroredApplication: Sendable {
 
     /// Returns the timestamp for a change made at this site. Between sites, the change with the later timestamp wins.
     ///
-    /// Most writers record the time of their write, and that time is used. Otherwise it has to be guessed:
+    /// Normally the store also holds the time of the write, and that time is used. Otherwise it has to be guessed:
     /// - If the store was watched without interruption, the change has only just happened, and gets `now`.
     /// - If not, the store may have been restored from a backup in the meantime. The change is then dated just after
     ///   the setting's previous version, so that an old value cannot overwrite newer ones.

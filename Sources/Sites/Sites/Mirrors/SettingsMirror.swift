@@ -11,8 +11,8 @@ struct SettingsMirror: Sendable {
     private struct State {
         var fetched: [String: FeedExchange.Fetched] = [:]
         var uncopied: [String] = []
-        /// Whether the local store was unavailable at some point since the last merge. It may then have been restored
-        /// from a backup, so the next merge must not treat the values that differ as fresh edits.
+        /// Whether the local store was unavailable at some point since the last merge. If so, it may have been restored
+        /// from a backup, and the next merge must not mistake old values for fresh edits.
         var hasGap: Bool = false
     }
 

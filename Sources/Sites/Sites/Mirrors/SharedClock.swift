@@ -22,7 +22,8 @@ struct SharedClock: Sendable {
     private static let tolerance: UInt64 = 1_000_000
 
     private let key: Bytes
-    /// Each other site's clock offset, in microseconds. It is persisted, as it cannot be measured during a partition.
+    /// The clock offsets of the other sites, in microseconds. It is persisted, as it cannot be measured during a
+    /// partition.
     private var stored: [String: Int64]?
 
     init(site: String) { key = Bytes("apus/sites/clocks/\(site)") }

@@ -14,7 +14,7 @@ struct StorePrefixCache: Sendable {
     let prefix: Bytes
     /// The cached entries, keyed without the prefix.
     private(set) var entries: [Bytes: KeyValue] = [:]
-    /// The key count and highest revision at the last reload. Every write or deletion changes at least one of them.
+    /// The key count and highest revision at the last reload. If both are still the same, nothing has changed.
     private var mark: (count: Int, revision: Revision?)?
 
     init(_ prefix: Bytes) { self.prefix = prefix }

@@ -1,6 +1,6 @@
 import ApusConsistency
 
-/// The impact of a failover drill. `SiteOperator` measures the times from when it sent the drill command.
+/// The impact of a failover drill. All durations count from when the drill command was sent.
 public struct DrillReport: Sendable, Codable {
     /// The unreplicated keys of one store.
     public struct Keys: Sendable, Codable, Equatable {
@@ -17,14 +17,14 @@ public struct DrillReport: Sendable, Codable {
     public var previousDrillMilliseconds: Int64?
     /// The time until all other responding sites saw the site's new `SiteCondition`; nil on timeout.
     public var agreedMilliseconds: Int64?
-    /// The time until replication had caught up; nil on timeout, and for a `.fail` drill. For a drain, this means that
-    /// the site has sent all its changes. For a return to service, it has also received those of the other sites.
+    /// The time until replication had caught up. A drained site must have sent all its changes by then, and a returning
+    /// site must also have received those of the others. It is nil on timeout, and for a `.fail` drill.
     public var copiedMilliseconds: Int64?
     /// The keys that the site had not yet replicated to another site when the drill command took effect.
     public var delayed: [Keys] = []
     /// The site's unreplicated keys when this report was completed.
     public var uncopied: [Keys] = []
-    /// The site's last known unreplicated keys if the site no longer responds; otherwise empty.
+    /// If the site no longer responds, the keys that it had not replicated when last seen; otherwise empty.
     public var lost: [Keys] = []
     /// The conditions that were unmet at the timeout; empty if the drill is complete.
     public var waitingFor: [String] = []

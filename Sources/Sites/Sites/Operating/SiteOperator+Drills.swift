@@ -6,7 +6,7 @@ import ApusSiteHealth
 extension SiteOperator {
     private static let pollInterval = Duration.milliseconds(100)
 
-    /// Starts or ends a drill, and waits for its effect. The drill stays in force after a timeout.
+    /// Starts or ends a drill, and waits for its effect. The drill continues even if that wait times out.
     ///
     /// - Parameters:
     ///   - drill: The drill to start, or nil to end the current drill and return the site to service.
@@ -46,9 +46,8 @@ extension DrillReport {
     /// Updates the report from `survey`. `sinceOrder` is the time from the drill command to the start of that survey.
     fileprivate mutating func take(_ survey: SiteSurvey, sinceOrder: Duration, elapsed: Duration) {
         guard let status = survey[site]?.status else {
-            // The site is unreachable, so its unreplicated keys count as lost. Take the list of those keys from the
-            // site's last report to another site, if it was sent after the drill began. Otherwise keep the previous
-            // list.
+            // The site is unreachable, so its unreplicated keys count as lost. Another site may have a report of those
+            // keys. Use that report if it was made after the drill began, and otherwise keep the previous list.
             let kept = survey[site]?.lastReport.flatMap { $0.ageMilliseconds < sinceOrder.milliseconds ? $0 : nil }
             lost = kept?.report.uncopied ?? uncopied
             return waitingFor = ["\(site) no longer responds"]
@@ -94,8 +93,8 @@ extension SiteSurvey {
             ? "\(left) of \(sites.count) sites would be left, which is not a majority" : nil
     }
 
-    /// Lists the sites that have not yet noticed the effect of `drill` on `site`. If no majority of sites is alive,
-    /// nobody can be declared down, so a failed site is expected to appear as `unknown`.
+    /// Lists the sites that have not yet noticed the effect of `drill` on `site`. Declaring a site down takes a
+    /// majority. So if too few sites are alive, the expected effect of a `.fail` drill is `unknown`.
     fileprivate func disagreeing(with drill: SiteDrill?, at site: String) -> [String] {
         let hasQuorum = alive.count > sites.count / 2
         let expected: SiteCondition =

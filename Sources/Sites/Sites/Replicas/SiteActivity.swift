@@ -16,7 +16,7 @@ public final class SiteActivity: Sendable {
         fileprivate let lastStart: Locked<MonotonicTime> = Locked(MonotonicTime(nanoseconds: .min))
 
         /// Waits until data has changed at some site, as `SiteActivity.wait` does, and then runs `work`. If `work`
-        /// throws, the next call runs without waiting, provided that it comes soon.
+        /// throws, that counts as a change, so that a prompt retry does not have to wait.
         ///
         /// - Throws: the error of `work`, or `CancellationError`.
         public func run(_ work: () async throws -> Void) async throws {
@@ -43,7 +43,7 @@ public final class SiteActivity: Sendable {
         var wakeUp: Signal<Void>?
     }
 
-    /// The longest time that an idle loop is suspended. It then runs anyway, to find changes that were never reported.
+    /// The longest time that `wait` pauses a background loop. The loop then runs anyway, in case a change was missed.
     public static let resyncInterval: Duration = .seconds(60)
 
     /// How long a data change counts as recent. For this long, background loops keep running, and the health probes
@@ -68,7 +68,7 @@ public final class SiteActivity: Sendable {
     public func makeGate() -> Gate { Gate(activity: self) }
 
     /// Pauses a background loop until data changes at any site, or until `resyncInterval` has passed. Returns
-    /// immediately if data has changed since `start`, or shortly before it.
+    /// immediately if the last change is newer than `start` minus the `linger` period.
     ///
     /// - Parameter start: when the loop's last iteration began, on `TimeSource.continuous`.
     /// - Throws: `CancellationError`.
@@ -94,7 +94,7 @@ public final class SiteActivity: Sendable {
         }
     }
 
-    /// Whether this process has changed data recently. It announces this in the health probes that it sends.
+    /// Whether this process has changed data recently. The value is sent to other sites with each health probe.
     var hasOwnChange: Bool { state.withLock { time.now() - $0.recorded < linger } }
 
     /// Whether any process has changed data recently. An endpoint announces this in its replies to health probes.
@@ -105,8 +105,8 @@ public final class SiteActivity: Sendable {
         wake()
     }
 
-    /// Resumes the paused background loops of this process. Other sites are not notified, because the sites would then
-    /// keep waking each other forever.
+    /// Resumes the paused background loops of this process. Other sites are not notified, since otherwise the sites
+    /// would keep waking each other forever.
     func wake() {
         let wakeUp: Signal<Void>? = state.withLock { state in
             let now: MonotonicTime = time.now()

@@ -40,7 +40,7 @@ public final class SiteReplica: Service {
         public let progress: ReplicationProgress
     }
 
-    /// The longest time that `admit` waits for the replica to be ready, and that `catchUp` waits for other sites.
+    /// The maximum wait for the replica to become ready (`admit`), and for other sites to respond (`catchUp`).
     public static let timeout: Duration = .seconds(3)
     private static let startupTimeout: Duration = .seconds(10)
     private static let pollInterval: Duration = .milliseconds(100)
@@ -91,9 +91,8 @@ public final class SiteReplica: Service {
     /// Returns a service that replicates the `CRDTStore`, and pauses while no site changes any data. Run this service
     /// instead of running the store itself.
     ///
-    /// An update in this process resumes replication immediately. Updates by other processes are noticed only through
-    /// the site's health report. If there are such processes, include this replica's `State.progress` in the
-    /// `SiteReport`.
+    /// An update in this process resumes replication immediately. To notice updates that other processes make to the
+    /// same store, include this replica's `State.progress` in the `SiteReport`, the site's health report.
     public func replication() -> any Service {
         sleepsWhenIdle.withLock { $0 = true }
         return ClosureService(replicate)
@@ -151,7 +150,7 @@ public final class SiteReplica: Service {
         }
     }
 
-    /// Waits until this replica is ready, but gives up early and returns, so that the caller can serve stale data.
+    /// Waits briefly for this replica to become ready. Returns even if it is not, so the caller can serve stale data.
     ///
     /// A replica that is partitioned from the other sites may never become ready. So the wait ends at the latest
     /// `SiteTiming.silence` (4 s by default) after the replica was created.

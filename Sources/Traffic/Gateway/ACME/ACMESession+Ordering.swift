@@ -38,7 +38,7 @@ extension ACMESession {
         return try await post(ACMEAccountKey.json(account), to: url).location()
     }
 
-    /// Creates an order with a new key, and proves control of `host`. The caller must apply a timeout.
+    /// Creates an order with a new certificate key, and proves control of `host`. The caller must apply a timeout.
     mutating func prepareOrder(for host: String, challenges: ACMEChallenges, at now: Int64) async throws -> ACMEOrder {
         let identifiers = ["identifiers": [["type": "dns", "value": host]]]
         let created = try await post(ACMEAccountKey.json(identifiers), to: directory.newOrder)

@@ -37,7 +37,7 @@ public struct ACMESettings: Sendable, Hashable {
         self.stateDirectory = stateDirectory
     }
 
-    /// Returns a certificate for `ServerTLS` that a gateway with these settings obtains and renews.
+    /// Returns a `ServerTLS` entry for `host`. A gateway with these settings obtains the certificate and renews it.
     ///
     /// - Parameter host: a DNS name. A gateway rejects a wildcard or an IP address with a `GatewayError`.
     public func certificate(for host: String) -> ServerTLS.Certificate {

@@ -1,7 +1,7 @@
 import ApusJSON
 import ApusSecurity
 
-/// Authenticates the caller, and rejects requests as RFC 6750, section 3, specifies.
+/// Authenticates the caller. Its rejections follow the error format of RFC 6750, section 3.
 struct CredentialCheck: Sendable {
     enum Finding {
         case principal(Principal)

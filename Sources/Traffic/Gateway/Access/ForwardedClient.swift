@@ -65,7 +65,7 @@ final class ForwardedClient {
     /// Parses the `name=value` pairs of a `Forwarded` element, and simply drops any quotes.
     ///
     /// Honoring quotes would be unsafe. A client could send `for="x` with no closing quote, and so swallow the entry
-    /// that a proxy appends after it. Dropping them loses nothing, because valid values contain no separators.
+    /// that a proxy appends after it. Dropping quotes loses nothing, because valid values contain no separators.
     private static func parameters(_ element: String) -> [String: String] {
         var found: [String: String] = [:]
         for pair in element.utf8.filter({ !" \t\"".utf8.contains($0) }).split(separator: UInt8(ascii: ";")) {

@@ -49,7 +49,7 @@ struct ProxyTrust {
     /// Returns a warning if an `allow` list of IP addresses will be applied to a proxy instead of its clients.
     ///
     /// That happens with `trustForwarded` on and no `trustedProxies`. Anyone could then forge `X-Forwarded-For`, so the
-    /// list is checked against the connection's address.
+    /// list is checked against the connection's address, which is the proxy's.
     func warnings(for policies: [AccessPolicy]) -> [String] {
         guard isEnabled, proxies.isEmpty, policies.contains(where: { $0.addresses.allow != nil }) else { return [] }
         return [
@@ -74,7 +74,7 @@ struct ProxyTrust {
 }
 
 extension Request {
-    /// Marks the headers that only proxies may send as hop-by-hop, so that they are not forwarded.
+    /// Keeps an untrusted peer's proxy headers from being forwarded, by marking them as hop-by-hop.
     func distrustPeer() {
         isFromTrustedProxy = false
         let bytes = head.bytes

@@ -20,7 +20,7 @@ final class RequestCounter: Sendable {
         var sharing: (group: ServiceGroup, task: Task<Void, any Error>)?
     }
 
-    /// The maximum number of token buckets. Beyond it, new keys share one bucket until an old one refills and is freed.
+    /// The maximum number of token buckets, one per key. While all are in use, new keys share one overflow bucket.
     static let maxBuckets = 100_000
 
     let quota: SharedQuota?

@@ -6,9 +6,9 @@ import ApusTraffic
 /// Builds the header that passes the gateway's path restrictions on to a service. Each routing rule has its own
 /// builder.
 ///
-/// The gateway's access rules name REST paths. But a service's RPC methods can also be called without their REST path,
-/// for example over gRPC. Only the service knows which path belongs to which method, so it must check such calls
-/// itself.
+/// The gateway restricts access by REST path. But the RPC method behind a path can also be called directly, for example
+/// over gRPC. Only the service knows which method has which path, so the service uses this header to apply the
+/// restrictions to direct calls.
 final class RouteExposure {
     private struct Entry {
         let rule: GatewayRulesHeader.Rule
@@ -42,7 +42,7 @@ final class RouteExposure {
         let target = traffic.pathAtService(rule.match.path)
         own = table.guards[rule.route]
         isCatchAll = target?.isSpecific != true
-        /// Returns a header entry for `path`. If this route rewrites the path, also returns one for the result.
+        /// Returns a header entry for `path`. If this route rewrites the path, also returns one for the new path.
         func spellings(_ path: TextMatch) -> [GatewayRulesHeader.Rule] {
             var spellings = [GatewayRulesHeader.Rule(path)]
             if traffic.pathRewrite != nil, let target, path.bytes.count > rule.match.path.bytes.count,
@@ -62,8 +62,8 @@ final class RouteExposure {
             let isRewritten = route.pathRewrite != nil
             let isSameService: Bool = route.clusters.contains(where: traffic.clusters.contains)
             let protectsSpecificPath: Bool = !isOpen && path.isSpecific
-            // Leave out routes that rewrite paths for other services. Routes that protect a specific path are listed
-            // anyway, in case the service that gets this header serves that path too.
+            // A route that rewrites paths for another service says nothing about this service, so it gets no entry in
+            // the header. To be safe, a route that protects a specific path gets an entry anyway.
             if isRewritten, !isSameService, !protectsSpecificPath { continue }
             var conditions = RequestMatch(path: .any)
             conditions.conditions = other.match.conditions.filter { $0.subject != .method && $0.subject != .path }
@@ -92,8 +92,8 @@ final class RouteExposure {
 
     /// Returns the header that lists the paths which this client may and may not use, for the service to enforce.
     ///
-    /// Returns nil if the gateway's own checks suffice: the request is not a POST, so it cannot be an RPC call, and it
-    /// matched a route for a specific path.
+    /// Returns nil if the request cannot bypass the gateway's own checks. Only two kinds of request can: a POST, which
+    /// may be an RPC call, and a request that matched a catch-all route.
     func header(for request: Request) -> String? {
         guard isCatchAll || request.head.method == .post else { return nil }
         return fixed
@@ -124,7 +124,7 @@ extension GatewayRulesHeader.Rule {
 }
 
 extension TextMatch {
-    /// Whether this is an exact path or a prefix longer than `/`. A regex has empty `bytes`, so it is never specific.
+    /// Whether this is an exact path or a prefix longer than `/`. It is false for a regular expression.
     fileprivate var isSpecific: Bool { kind == .exact || bytes.count > 1 }
 }
 
@@ -155,7 +155,7 @@ extension TrafficRoute {
 }
 
 extension GatewayPolicy {
-    /// Returns a warning for each way to bypass `hiddenPrefixes` or access rules that the gateway cannot prevent.
+    /// Warns about configurations in which a client could get around `hiddenPrefixes` or the access rules.
     func exposureWarnings(_ settings: GatewaySettings) -> [String] {
         var warnings: [String] = []
         for listener in settings.allListeners {

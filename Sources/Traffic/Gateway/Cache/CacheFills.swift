@@ -30,8 +30,8 @@ struct CacheFills {
         return running[key]
     }
 
-    /// Records whether other requests could reuse the latest response for `key`. If not, requests for `key` stop
-    /// waiting for each other's responses for a while.
+    /// Records whether the latest response for `key` was shareable. Concurrent requests normally wait for one shared
+    /// response. After one that was not shareable, they skip that wait for a while.
     mutating func note(_ key: String, isReusable: Bool, now: Int64) {
         let hash = key.hashValue
         bypassed[hash & (Self.bypassSlots - 1)] = isReusable ? nil : (hash, now + Self.bypassSeconds)

@@ -1,7 +1,7 @@
 import ApusObservability
 import ApusPrimitives
 
-/// An in-memory shared HTTP cache (RFC 9111) for responses with an explicit lifetime. Routes may use the same instance.
+/// An in-memory shared HTTP cache (RFC 9111) for responses with an explicit lifetime. Routes can share one cache.
 public final class ResponseCache: Sendable {
     private struct State {
         var table: CacheTable
@@ -74,7 +74,7 @@ public final class ResponseCache: Sendable {
 
     func withFills<Result>(_ body: (inout CacheFills) -> Result) -> Result { state.withLock { body(&$0.fills) } }
 
-    /// Ends the fetch `fill` of the response for `key`, and wakes the requests that wait for it.
+    /// Ends `fill`, which was fetching the response for `key`, and wakes the requests that wait for it.
     func end(_ fill: CacheFill, of key: String, _ outcome: CacheFill.Outcome) {
         withFills { $0.remove(key, expected: fill) }?.end(outcome)
     }

@@ -30,8 +30,8 @@ extension GatewayPolicy {
             return names.map { String(decoding: $0.contents, as: UTF8.self).lowercased() }
         }
         guard !names.isEmpty, !names.contains([]) else { return [] }
-        // Warn about hosts that this listener routes but has no certificate for. Skip hosts that another listener
-        // routes too: listeners can share routes, so clients may reach such a host only through the other listener.
+        // Warn about hosts that have a route on this listener but no certificate. Skip a host that also has a route on
+        // another listener, because its clients may all be using that one.
         let elsewhere = settings.listeners.filter { $0.name != listener.name }.flatMap { tables[$0.name]?.hosts ?? [] }
         let routed = (tables[listener.name]?.hosts ?? []).map(\.pattern).filter { host in
             host != .any && !elsewhere.contains { $0.pattern == host }

@@ -11,8 +11,8 @@ extension ClientHandler {
         if inbound.readableBytes == 0 { inbound = ByteBuffer() }
         request?.exchange?.flushToUpstream()
         if state.phase == .waiting, inbound.readableBytes > worker.settings.maxPipelinedBytes + 2 * Worker.readBytes {
-            // Disconnect a client that has pipelined too much. Pausing reads is not enough, because NIO reads all
-            // remaining input once the client has half-closed the connection.
+            // Disconnect a client that has pipelined too much. Pausing reads is not enough, because NIO ignores the
+            // pause and reads all remaining input once the client has half-closed the connection.
             abort()
         }
         armTimer()

@@ -120,8 +120,8 @@ final class ClientHandler: ChannelDuplexHandler, AlarmTarget, BatchReader {
 
     func channelReadComplete(context: ChannelHandlerContext) {
         if http2 != nil { context.fireChannelReadComplete() }
-        // Send the deferred output now. If this read saw the client half-close, NIO is about to close the channel, and
-        // the output would be lost.
+        // Send the deferred output now. If the client has just half-closed the connection, NIO is about to close the
+        // channel, and any output that is still deferred would be lost.
         writer?.writeBatch()
     }
 

@@ -10,9 +10,9 @@ final class HTTP2ClientStream: Downstream {
     private var unconsumed = 0
     /// The latest chunk of the response. It is held until the next flush, so that a final chunk can carry END_STREAM.
     private var pending: ByteBuffer?
-    /// The deadline for the client to read the rest of a complete response.
+    /// The deadline for the client to finish reading, once the whole response has been queued.
     private var restDue = NIODeadline.distantFuture
-    /// How long the client may pause reading the rest of a complete response. It is copied from the finished request.
+    /// How long the client may pause reading, once the whole response has been queued. It is copied from the request.
     private var restTimeout: TimeAmount?
     /// The time at which to check again whether a slow client is still reading the response.
     private var nextCheck: NIODeadline = .distantPast
@@ -76,7 +76,7 @@ final class HTTP2ClientStream: Downstream {
         guard request == nil || !isWritable else { return false }
         let limit = request?.stallTimeout ?? restTimeout ?? connection.worker.timeouts.stall
         // Check whether any output was sent recently. Look at this stream alone if its flow-control window is used up.
-        // Otherwise it is only queued behind other streams, so progress anywhere on the connection counts.
+        // Otherwise the stream is just queued behind other streams, so progress anywhere on the connection counts.
         let position = connection.http2.bytesAwaitingWindow(of: id) ?? connection.http2.dequeuedBytes
         return unsentWatch.hasMoved(to: position, at: now, within: limit)
     }

@@ -46,8 +46,8 @@ extension Request {
         }
     }
 
-    /// Whether the `X-Forwarded-*` headers in `head` can be trusted: either a trusted proxy sent them, or the request
-    /// has been edited, which removes the untrusted ones.
+    /// Whether the `X-Forwarded-*` headers in `head` can be trusted. They can if a trusted proxy sent them. They also
+    /// can after an edit (`received` is then set), because editing removes untrusted headers.
     var trustsForwarded: Bool { received != nil || isFromTrustedProxy }
 
     private func rewritten(by edits: HeadEdits) -> ByteBuffer {

@@ -2,9 +2,8 @@ import ApusHTTP
 import ApusJSON
 import ApusTraffic
 
-/// Makes the decisions that come before HTTP routing, for one event loop. It selects TCP routes, responds to ACME
-/// challenges, and rejects misdirected requests, whose host is not served under the TLS server name (SNI) of their
-/// connection.
+/// Makes the decisions that come before HTTP routing, for one event loop. It selects TCP routes and responds to ACME
+/// challenges. It also rejects requests whose `Host` does not belong to the connection's TLS server name (SNI).
 final class ConnectionRouter {
     private struct Listener {
         let table: ServerNameTable

@@ -21,8 +21,8 @@ final class ParkedConnections {
     /// Free memory is returned to the system after this many connections have been parked.
     private static let releaseEvery = 256
 
-    /// A parked connection. It copies the fields of the connection's `Peer`, so that the `Peer` can be freed. Many
-    /// small objects scattered over the heap would keep memory from being returned to the system.
+    /// A parked connection. It copies the fields of the connection's `Peer` object, so that the object can be freed.
+    /// Keeping thousands of `Peer` objects would fragment the heap, and keep memory from being returned to the system.
     private struct Entry {
         let address: String
         let listener: String

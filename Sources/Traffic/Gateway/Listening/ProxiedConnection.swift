@@ -1,7 +1,7 @@
 import ApusHTTP
 import ApusPrimitives
 
-/// The details that a PROXY protocol header gives about the client's connection, besides its address.
+/// What a PROXY protocol header says about the client's connection, apart from the client's IP address.
 struct ProxiedConnection: Equatable {
     /// The type of the version 2 extension `PP2_TYPE_SSL`. Bit 0 of its first byte is set if the client used TLS.
     private static let tlsExtension: UInt8 = 0x20

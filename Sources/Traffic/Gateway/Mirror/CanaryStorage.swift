@@ -73,8 +73,8 @@ final class CanaryStorage: Sendable {
                 if own.supersedes(stored) { try await write(JSONCoding.encode(own)) }
             } catch {
                 failure = "\(canary.id): \(error)"
-                // A failed read leaves it unknown whether the canary was stopped, so it must not be marked as loaded.
-                // "Permission denied" is harmless, because then this gateway never stored any state in the first place.
+                // After a failed read, the canary's stored state is unknown, so do not count it as loaded. "Permission
+                // denied" is the exception: a gateway without access to the store cannot have stored any state there.
                 if !hasRead, (error as? CoordinationError)?.code.rawValue != "permission denied" { isRead = false }
             }
         }

@@ -16,7 +16,7 @@ struct RecordedResponse {
     var isBroken = false
     /// Whether the client disconnected before the response ended.
     var isAbandoned = false
-    /// Whether the mirror refused the copied request, as the `MirroredWrites` middleware does for writes.
+    /// Whether the mirror refused the copied request. For example, the `MirroredWrites` middleware refuses writes.
     var isRejectedCopy = false
 
     var sample: ResponseSample {

@@ -20,8 +20,8 @@ package struct GatewayPolicy: Sendable {
     package var tables: [String: RuleTable] = [:]
     /// The SNI rules, by listener name. Only listeners with TCP routes or with several TLS servers have any.
     package var serverNames: [String: ServerNameTable] = [:]
-    /// The HTTP rules shared by the listeners that have no entry in `tables`. Only these listeners serve `/livez`,
-    /// `/readyz` and `/metrics`.
+    /// The default HTTP rules, for every listener that has no entry in `tables`. Only listeners with these default
+    /// rules serve `/livez`, `/readyz` and `/metrics`.
     package var sharedTable = RuleTable([:])
     package var listenerPolicies: ListenerPolicies = ListenerPolicies()
 

@@ -16,7 +16,7 @@ final class Forwarding {
     var timeout: TimeAmount?
     var limits: RouteLimits.Resolved
     var retries = RetryPlan()
-    /// Whether the configuration should define the route's service, but does not. If that service has no endpoints
+    /// True if the route names a service that is missing from the configuration. If that service has no endpoints
     /// either, requests get 500 ("does not exist") instead of 503 ("unavailable").
     var isUndefined: Bool = false
     var cors: CORSPolicy?

@@ -33,7 +33,7 @@ final class Request {
     /// Whether an external authorization service was asked about the request, whatever its response.
     var isAuthorizedExternally: Bool = false
     var routingKey: Bytes?
-    /// The extension of the request's time limit for filters that have to wait, such as external authorization.
+    /// Extra time that is added to the request's timeout because a filter waits, as for external authorization.
     var injectedDelay = TimeAmount.zero
     private(set) var cors: CORSPolicy?
     private(set) var forwarding: Forwarding?
@@ -44,8 +44,9 @@ final class Request {
     var downstream: (any Downstream)?
     var exchange: Exchange?
     var observers: [any ExchangeObserver] = []
-    /// How many `observers`, counted from the end, get no further response events. When an observer replaces the
-    /// response, only those that have not seen the original get the replacement. In a tunnel, none gets any data.
+    /// How many `observers` at the end of the array get no further response events. Responses visit the observers from
+    /// last to first. If one of them replaces the response, only the observers after it in that order see the
+    /// replacement.
     var passedObservers = 0
     var replacement: LocalReply?
     /// The status of the response; 0 until the response has begun.
@@ -137,8 +138,9 @@ final class Request {
         if let editFault { return reject(editFault) }
         switch verdict {
         case .reply(let response):
-            // An ambiguous path must also pass the checks of other routes, which run first (`nextFilter == 0`). If one
-            // of those asks for a login, send 403 instead, because the client did not request that route.
+            // Before any filter runs (`nextFilter == 0`), the request is checked against other routes that its path
+            // could also mean. If one of those responds 401, send 403 instead, because the client did not ask for that
+            // route.
             respond(response.status == 401 && nextFilter == 0 ? .forbiddenReading : response)
         case .later: downstream.dueChanged(due)
         case .pass:
@@ -201,8 +203,8 @@ final class Request {
         if let exchange { exchange.timerFired(at: now) } else { respond(.undecided) }
     }
 
-    /// Ends the request after its client has disconnected. The request continues (detached) if one of its `observers`
-    /// still needs the response, such as a cache fill that other requests are waiting for.
+    /// Ends the request after its client has disconnected, unless one of its `observers` still needs the response. For
+    /// example, a cache fill that other requests are waiting for continues without the client.
     func clientLeft() {
         guard downstream != nil, !continuesDetached() else { return }
         exchange?.abandon()

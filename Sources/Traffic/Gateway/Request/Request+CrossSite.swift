@@ -2,8 +2,8 @@ import ApusHTTP
 import ApusJSON
 
 extension Request {
-    /// Returns a 403 reply if `CrossSiteGuard` rejects the request as cross-site or as DNS rebinding, and otherwise
-    /// nil. Services rely on this check: they skip their own check if a request has `Via`, which the gateway adds.
+    /// Returns a 403 reply for a cross-site request or a DNS rebinding attack; nil for any other request. Services
+    /// behind the gateway rely on this check, and skip their own when they see the gateway's `Via` header.
     func crossSiteRejection(_ decision: Router.Decision?) -> LocalReply? {
         // Check only requests that a web page could send. A page cannot use a mesh certificate, gRPC or CONNECT.
         guard peer.mutual?.identity == nil, !isGRPC, head.method != .connect else { return nil }
@@ -20,8 +20,8 @@ extension Request {
             guard peer.listener == GatewayPolicy.adminListener else { return nil }
             checksHost = true
         case nil:
-            // Public routes may be called from any website. But a gateway on localhost is private, and a malicious page
-            // could reach it through the user's browser. So check local browser requests that can change something.
+            // Any website may call a public gateway. But a gateway on localhost is private, and a malicious page could
+            // reach it through the user's browser. So check the origin of local browser requests that change data.
             let changes = head.wantsUpgrade || !isRead && head.method != .options
             guard changes, head.withValue(of: "origin", { $0 != nil }), isDirect else { return nil }
             checksHost = worker.router?.namesHost(of: self) != true

@@ -29,8 +29,8 @@ extension RouteTable {
         func checkStrictly(_ view: RequestView, needsRoute: Bool = true) {
             if case .rule(let other) = rules.match(view) { addChecks(other) } else if needsRoute { isUnrouted = true }
         }
-        // If this form of the request, or its lower-case form, matches a protected route, adds that route's checks.
-        // Routes that rank below the request's own route are ignored, or a protected catch-all would block everything.
+        // Adds the checks of any protected route that `view` matches, ignoring case. Only routes that take precedence
+        // over the request's own route count, since otherwise a protected catch-all would apply to every request.
         func checkLeniently(_ view: RequestView) {
             if case .rule(let other)? = guardedRules?.match(view), other < index { addChecks(other) }
             guard guardedRules != nil, view.path.contains(where: { ASCII.lowercase($0) != $0 }) else { return }
@@ -62,8 +62,8 @@ extension RouteTable {
                 paths($0)
             }
         }
-        // A request is rejected if one of its readings has no route. But some servers read `/a;v=1` as `/a`, which
-        // would make a rule with a `;` unusable. So allow that case, as long as no header overrides the method.
+        // `isUnrouted` means that some way to interpret the path matches no route, which normally rejects the request.
+        // For a rule like `/a;v=1` that would be every request, since `/a` is one interpretation. So exempt such rules.
         if isUnrouted, own.match.path.bytes.contains(UInt8(ascii: ";")), overrides.isEmpty { isUnrouted = false }
         guard !isUnrouted, !others.contains(where: { guards[$0].rejectsAll }) else {
             return .reply(.forbiddenReading, route: own.route)
@@ -71,7 +71,7 @@ extension RouteTable {
         return others.isEmpty ? resolution : .ambiguous(rule: index, routes: others)
     }
 
-    /// Returns the protected rules whose access checks a client could bypass through the path rewrite of `own`. For
+    /// Returns the protected rules that the request would reach after its own rule, `own`, has rewritten the path. For
     /// example, `own` may rewrite `/public/admin` to `/admin`, which another rule protects.
     private func rulesReached(byRewriting head: RequestHead, _ view: RequestView, of own: RuleTable.Rule) -> [Int] {
         guard let guardedRules, case let rewrites = traffic[own.route].pathRewrites, !rewrites.isEmpty else {

@@ -20,7 +20,7 @@ final class RouteTable: Sendable {
 
     let rules: RuleTable
     let hidden: HiddenPaths
-    /// The access checks of each route, indexed like `traffic`.
+    /// The access checks of each route: `guards[i]` belongs to the route `traffic[i]`.
     let guards: [RouteGuard]
     /// A case-insensitive copy of `rules`; nil if no route restricts access. A service may treat `/ADMIN` as `/admin`.
     /// This copy finds the restricted route for such a path, so that its access checks cannot be bypassed.

@@ -53,7 +53,8 @@ final class RouteTarget {
 
     /// Returns the route's filters in the order in which requests pass them. Responses pass them in reverse.
     /// - Parameter cacheScope: the prefix of the cache keys. A route can split its traffic between destinations, and
-    ///   each needs its own prefix. Otherwise one's cached responses would be served for another, distorting the split.
+    ///   each needs its own prefix. With a shared prefix, the destinations would share cached responses and distort the
+    ///   split.
     private func filters(_ worker: Worker, cacheScope: String) -> [any RequestFilter] {
         let (traffic, fault) = (route.traffic, route.traffic.fault)
         var filters: [any RequestFilter] = []

@@ -12,8 +12,8 @@ struct RoutingPath {
 
     /// The path as nginx matches it: decoded, with slashes merged and dot segments resolved.
     let bytes: [UInt8]
-    /// Two decoded forms of the path that keep repeated slashes. The first decodes `%2F` to `/`. The second keeps it
-    /// distinct, as `escapedSlash`. The array is empty if the path has a `.` or `..` segment.
+    /// The decoded path with repeated slashes kept, in two forms: with `%2F` decoded to `/`, and with `%2F` replaced by
+    /// the placeholder `escapedSlash`. The array is empty if the path has a `.` or `..` segment.
     let literal: [[UInt8]]
     /// Whether servers may split the path differently, because it has `%2F`, `//`, `..`, a backslash or the like.
     let isIrregular: Bool
@@ -45,13 +45,13 @@ struct RoutingPath {
             || decoded.contains { $0 < ASCII.space || $0 == Self.backslash }
     }
 
-    /// Returns whether `reading`, another interpretation of the path, has the same non-empty segments as `bytes`.
+    /// Returns whether the path `reading` has the same segments as this normalized path, ignoring empty segments.
     func isEquivalent(to reading: [UInt8]) -> Bool {
         Self.merged(Self.matchable(reading)) == Self.merged(Self.withSlashes(bytes))
     }
 
-    /// Returns the form of `path` that a rewrite or redirect should start from. Normally this is `path` itself. If only
-    /// the normalized path matches the route, that is returned: `/a//b` becomes `/a/b`.
+    /// Returns the form of `path` that a rewrite or redirect should start from. Normally this is `path` itself. But if
+    /// the route matched only after normalization, it is the normalized path, such as `/a/b` for `/a//b`.
     static func source(forRewriting path: String, matchedBy match: TextMatch) -> String {
         guard let routed = Array(path.utf8).withUnsafeBytes({ try? RoutingPath($0) }),
             !routed.literal.contains(where: { $0.withUnsafeBytes(match.matches) })

@@ -42,7 +42,7 @@ package enum InboundVerdict: Sendable {
 final class InboundFilter: RequestFilter {
     private let admit: @Sendable (InboundCall) -> InboundVerdict
     /// A box for the result of an asynchronous check. Most checks are synchronous and leave it empty, so it is reused
-    /// from call to call, and replaced only when an asynchronous check keeps it.
+    /// from call to call. An asynchronous check takes the box for itself, and a new one is then allocated.
     private var spare: Locked<MeshVerdict?> = Locked(nil)
 
     init(admit: @escaping @Sendable (InboundCall) -> InboundVerdict) { self.admit = admit }

@@ -4,7 +4,7 @@ import ApusPrimitives
 package import ApusTraffic
 import NIOCore
 
-/// The destination to which a sidecar sends its service's traffic for one host.
+/// Where a sidecar sends its service's outgoing traffic for one requested host name.
 package struct OutboundDestination: Hashable, Sendable {
     package enum Kind: Hashable, Sendable {
         /// A service in the registry, or one of its instances. The case says whether it speaks HTTP or plain TCP.

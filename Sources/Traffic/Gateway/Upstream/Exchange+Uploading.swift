@@ -4,13 +4,13 @@ import NIOCore
 
 // An upload can stall because the client stops sending, or because the instance stops reading. Only the side that
 // causes the stall times out: the client after `bodyTimeout`, the instance after the route's timeouts. Progress
-// restarts these timeouts, so an upload may take any time in total. Only a shorter deadline that the client itself has
-// requested is never restarted.
+// restarts these timeouts, so an upload may take any time in total. The exception is a client that sends its own
+// deadline, shorter than the route's timeout: that deadline is fixed.
 extension Exchange {
     private var isUploading: Bool { bodyDue != .distantFuture }
 
-    /// Whether a chunked or large request body is still arriving. Such an upload can take arbitrarily long, so the
-    /// route's timeout is not sent to the instance as a deadline.
+    /// Whether a chunked or large request body is still arriving. The gateway normally passes the route's timeout to
+    /// the instance in a deadline header. It omits the timeout for such an upload, which can take arbitrarily long.
     var isLongUpload: Bool {
         guard !state.requestComplete else { return false }
         guard case .bytes(let count) = request.head.body else { return request.head.body == .chunked }
@@ -25,8 +25,8 @@ extension Exchange {
         restartInstanceTimeouts(at: now)
     }
 
-    /// Keeps the innocent side of a stalled upload from timing out. If the instance is not reading, this restarts the
-    /// client's timeout. Otherwise it restarts the instance's timeouts.
+    /// During a stalled upload, restarts the timeout of the side that is only waiting. That side is the client if the
+    /// instance has stopped reading, and otherwise the instance.
     ///
     /// - Returns: true if an upload is in progress and has not timed out.
     func excusesWaitingSide(at now: NIODeadline) -> Bool {

@@ -3,7 +3,7 @@ struct ExchangeState: Hashable {
     enum Phase: Hashable {
         /// Choosing or connecting to an instance; this attempt has sent nothing. Leads to `sending` and `finished`.
         case connecting
-        /// The request, or a part of it, has been sent. Leads to `responding`, back to `connecting`, and to `finished`.
+        /// The request, or a part of it, has been sent. The next phase is `responding`, `connecting` or `finished`.
         case sending
         /// The response head has been sent to the client, so no retry is possible. Leads to `finished`.
         case responding
@@ -24,7 +24,7 @@ struct ExchangeState: Hashable {
         case ignore
         /// Send the request again, to another instance if there is one.
         case retry
-        /// Resend to the same instance, because it closed a reused connection or rejected the HTTP/2 stream.
+        /// Resend to the same instance. It is not at fault: it only closed a reused connection or refused the stream.
         case retryFresh
         case fail(Failure)
         /// Abort the partly sent response, so that the client does not mistake it for complete.
@@ -125,8 +125,8 @@ struct ExchangeState: Hashable {
             phase = .finished
             return .truncate
         case (.connecting, _):
-            // Reconnecting after the instance closed a connection must not use up an attempt if it fails, so take that
-            // attempt back. With `resendsForFree`, that has already been done.
+            // This attempt was only a reconnect after the instance had closed a connection, so do not count it. With
+            // `resendsForFree`, it was not counted in the first place.
             if isReconnecting, !resendsForFree, attempts > 1 { attempts -= 1 }
             isReconnecting = false
             guard attempts < maxAttempts, retriesConnects else { return noInstanceAvailable() }

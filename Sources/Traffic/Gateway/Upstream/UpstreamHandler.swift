@@ -281,7 +281,7 @@ final class UpstreamHandler: ChannelDuplexHandler, UpstreamLink, BatchWriter, Ba
         return false
     }
 
-    /// Handles input on an idle connection, which usually announces that the instance is closing it.
+    /// Handles input on an idle connection. Such input usually means that the instance is closing the connection.
     private func endIdle() {
         endpoint.forget(self)
         close()

@@ -18,7 +18,7 @@ extension UpstreamPool {
         max(.milliseconds(1), TimeAmount(plan.limits.connectTimeout ?? worker.settings.connectTimeout))
     }
 
-    /// - Parameter done: receives the channel before it delivers any bytes, or nil if connecting failed.
+    /// - Parameter done: is called with the channel before any bytes are read, or with nil if connecting failed.
     func dial(_ endpoint: Endpoint, offersHTTP2: Bool, done: @escaping ((any Channel)?) -> Void) {
         guard !endpoint.target.isPending else {
             return dial(endpoint, afterLookupUntil: .now() + connectTimeout, offersHTTP2: offersHTTP2, done: done)

@@ -32,8 +32,9 @@ final class UpstreamPool {
     convenience init(_ plan: UpstreamCluster, worker: Worker, seed: UInt64) {
         self.init(plan, worker: worker, seed: seed, partitions: PartitionPools(plan, worker: worker)) {
             [registered = worker.core.instances] _ in
-            // This pool is for a service without partitions. When an instance registers with a partition, the gateway
-            // takes a moment to switch to the per-partition pools. Keep such an instance out of this pool meanwhile.
+            // This pool is for a service without partitions. If the service becomes partitioned, the gateway takes a
+            // moment to switch to per-partition pools. Until then, keep the instances that have a partition out of this
+            // pool.
             plan.instances { registered($0).filter { $0.partition == nil } }
         }
     }
@@ -63,15 +64,15 @@ final class UpstreamPool {
         }
     }
 
-    /// Gives the exchange a connection or an HTTP/2 stream to `endpoint`, now or later, or reports a failure to it.
+    /// Gives `exchange` a connection or an HTTP/2 stream to `endpoint`, now or later, or else fails the exchange.
     func link(_ exchange: Exchange, to endpoint: Endpoint, at now: NIODeadline) {
         if exchange.usesHTTP2 { return linkStream(exchange, to: endpoint) }
         let age = exchange.state.survivesIdleClose ? idleTimeout : min(worker.timeouts.unsafeReuse, idleTimeout)
         if !exchange.needsNewConnection, let kept = endpoint.takeIdle(notIdleSince: now - age) {
             return exchange.attach(kept, kept: true, at: now)
         }
-        // At the connection limit, close an idle connection to make room for a new one. This request does not jump the
-        // queue: if another request were waiting in `pending`, no connection would be idle.
+        // At the connection limit, close an idle connection to make room for a new one. That is fair to `pending`,
+        // which is always empty while a connection is idle.
         if !hasRoom { set.endpoints.first { $0.hasIdle }?.closeOldest() }
         if hasRoom { return connect(exchange, to: endpoint) }
         guard pending.count < plan.limits.maxPendingRequests ?? Self.maxPending else { return exchange.overflowed() }

@@ -9,15 +9,15 @@ import NIOCore
     import Darwin
 #endif
 
-/// A channel handler that lets a `ReadBatch` read its socket, instead of waiting for NIO to read it.
+/// A channel handler whose socket can be read by a `ReadBatch`, without waiting for NIO.
 protocol BatchReader: AnyObject {
     var takesInput: Bool { get }
 }
 
 /// Collects a connection's short writes, and sends them to the socket with one system call.
 ///
-/// The send happens after the event loop has read all ready sockets, so the peer wakes once for many messages. Using
-/// NIO's write queue instead would cost as much as parsing a request. Long writes, and bytes that the socket cannot
+/// The send happens after the event loop has read all ready sockets, so the peer wakes once for many messages. NIO's
+/// write queue is bypassed because it costs much more CPU time per write. Long writes, and bytes that the socket cannot
 /// take, still use that queue. On a busy event loop, reads bypass NIO too (see `ReadBatch`).
 final class DirectSocket: ChannelOutboundHandler, BatchWriter {
     typealias OutboundIn = ByteBuffer
@@ -87,7 +87,7 @@ final class DirectSocket: ChannelOutboundHandler, BatchWriter {
         if !isInReadBatch, reader != nil, batch.isBusy { joinReadBatch() }
         let sent = send(descriptor, bytes.baseAddress, bytes.count, CInt(MSG_NOSIGNAL))
         guard sent < bytes.count else { return }
-        // Hand the unsent rest to NIO, which waits until the socket is writable or reports the send error.
+        // Hand the unsent bytes to NIO. It will wait for the socket to become writable, and report any send error.
         mayBeQueued = true
         context?.writeAndFlush(wrapOutboundOut(ByteBuffer(bytes: bytes.dropFirst(max(0, sent)))), promise: nil)
     }
@@ -97,8 +97,8 @@ final class DirectSocket: ChannelOutboundHandler, BatchWriter {
         batch.reads?.add(self)
     }
 
-    /// Stops the `ReadBatch` from watching the socket with epoll. Closing the descriptor normally does that. It does
-    /// not if a `dup` of the descriptor stays open, so in that case call this before closing.
+    /// Removes the socket from the epoll set of the `ReadBatch`. Call this before closing the descriptor if a `dup` of
+    /// it stays open, because closing would then not remove it.
     func leaveReadBatch() {
         if isInReadBatch { batch.reads?.unregister(self) }
     }

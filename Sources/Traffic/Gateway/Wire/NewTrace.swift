@@ -3,8 +3,8 @@ import ApusPrimitives
 
 /// The IDs of the span that the gateway creates for a request.
 ///
-/// With telemetry on, the IDs are sent to the service. With telemetry off, they are created only for untraced requests,
-/// so that an error response can be matched to its log line.
+/// With telemetry on, the IDs are sent to the service. With telemetry off, they are created only for requests without a
+/// `traceparent` header, so that an error response can be matched to its log line.
 struct NewTrace {
     private let high, low, span: UInt64
     /// The parent span's ID; 0 for none.

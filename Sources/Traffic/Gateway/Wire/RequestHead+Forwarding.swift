@@ -103,7 +103,7 @@ extension RequestHead {
 }
 
 extension Field {
-    /// Copies the header lines whose kind `keeps` accepts. Adjacent lines are copied in a single write.
+    /// Copies the header lines for which the closure `keeps` returns true. Adjacent lines are copied in one write.
     @inline(__always)
     static func writeKept(
         _ fields: [Field], of bytes: UnsafeRawBufferPointer, to out: inout HeadWriter, keeps: (FieldKind) -> Bool

@@ -3,7 +3,7 @@ import ApusPrimitives
 import NIOCore
 
 extension RequestHead {
-    /// Returns the key for consistent hashing: the first value of the header `name` (in any case), or the path if none.
+    /// Returns the key for consistent hashing: the value of the first header called `name`, or else the path.
     func routingKey(_ name: String?) -> Bytes {
         bytes.withUnsafeReadableBytes { bytes in
             guard var name else { return Bytes(Array(bytes[path])) }

@@ -7,13 +7,13 @@ protocol BatchWriter: AnyObject {
 /// Collects an event loop's socket writes, and performs them together after the loop has read all ready sockets.
 /// A peer process then gets many messages at the same time, and wakes up once instead of once for each message.
 final class WriteBatch {
-    /// The buffer's size, shared by all `DirectSocket`s. Bytes that do not fit are written through NIO's channels.
+    /// The size of the output buffer that all `DirectSocket`s of a loop share. Bytes that do not fit go through NIO.
     static let capacity: Int = 256 << 10
 
     /// The event loop counts as busy if at least this many sockets have pending output. After writing, a busy loop
     /// reads new input through `ReadBatch` right away, which is cheaper than returning to NIO for it.
     static let busyWriters: Int = 4
-    /// The number of reads after which a busy batch stops, so that the event loop can serve timers and other sockets.
+    /// The most reads that a busy loop does in a row before it returns to NIO, to serve timers and other sockets.
     static let maxReads: Int = 256
 
     let reads: ReadBatch? = ReadBatch()
@@ -64,7 +64,7 @@ final class WriteBatch {
         write()
         var total = 0
         while isBusy, total < Self.maxReads, let count = reads?.read() {
-            // Write before checking `count`: even a read that returns 0 may have produced output.
+            // Write before checking `count`, because output may be pending even if `read` returned 0.
             write()
             guard count > 0 else { break }
             total += count

@@ -32,8 +32,8 @@ extension SQLConnection {
         try barrier(each: calls, prepare: { _ in }, accept: accept)
     }
 
-    /// - Parameter prepare: runs first, for example to load data in bulk. It gets the indices of the calls whose work
-    ///   is expected to run. That is only a prediction, because an earlier call in the batch can affect a later one.
+    /// - Parameter prepare: runs before the first `accept`, for example to load data in bulk. It gets the indices of
+    ///   the calls that will probably pass the barrier. An earlier call in the batch can still affect a later one.
     package func barrier(
         each calls: [BranchCall], prepare: ([Int]) throws -> Void, accept: (Int) throws -> Bool
     ) throws -> [BarrierOutcome] {

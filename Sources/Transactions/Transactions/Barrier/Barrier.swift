@@ -38,7 +38,7 @@ public enum Barrier {
 }
 
 extension SQLConnection {
-    /// Records `call`, and returns whether this transaction must do its work. This makes a saga step or a
+    /// Records `call`, and returns whether the handler should carry it out. This makes a saga step or a
     /// try-confirm-cancel (TCC) handler safe against duplicate and out-of-order calls.
     ///
     /// ```swift

@@ -2,8 +2,8 @@ import ApusPrimitives
 package import ApusSQL
 import Logging
 
-/// Decides which sagas in a partition's database its coordinator may run or change. During a resharding, the database
-/// also holds copies of sagas that belong to another partition, and the coordinator must not touch those.
+/// Decides which sagas a partition's coordinator may run or change. During a resharding, the partition's database also
+/// holds copies of sagas that belong to another partition, and the coordinator must not touch those.
 package protocol SagaGate: Sendable {
     /// Whether a resharding is in progress, so that the database may contain copies of sagas.
     var isMoving: Bool { get }

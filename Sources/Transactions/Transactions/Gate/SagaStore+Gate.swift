@@ -4,13 +4,12 @@ import ApusSQL
 extension SagaStore {
     struct Gating: Sendable {
         var gate: (any SagaGate)?
-        /// The partition keys of the sagas that `gate` has recently rejected, by saga ID. This saves reading them
-        /// again.
+        /// A cache of partition keys by saga ID, for the sagas that `gate` has recently rejected.
         var skipped: [String: String?] = [:]
     }
 
-    /// The minimum wait between searches for due sagas during a resharding. A resharding copies in sagas that must not
-    /// run here yet, and their due times would otherwise cause many useless wake-ups.
+    /// The minimum wait between searches for due sagas during a resharding. The database then holds copied sagas that
+    /// must not run here yet, and their due times would otherwise cause many useless wake-ups.
     static let movingIntervalMilliseconds: Int64 = 50
 
     var gate: (any SagaGate)? { gating.withLock { $0.gate } }

@@ -17,7 +17,7 @@ package enum RunKind: String, Sendable, Codable, CaseIterable {
     case saga, workflow
 }
 
-/// The HTTP paths and names with which the web console reaches the sagas and workflows of an app's components.
+/// The HTTP paths, header and keys that the web console uses to reach the sagas and workflows of an app.
 package enum RunAPI {
     /// Takes a `RunQuery` and returns a `RunListing`.
     package static let listPath: String = "/internal/apus/runs/list"
@@ -27,7 +27,7 @@ package enum RunAPI {
     package static let actionPath: String = "/internal/apus/runs/action"
     /// The header for the operator's token. It is not `Authorization`, because the host expects a user's token there.
     package static let tokenHeader: String = "apus-operator-token"
-    /// The prefix of the control-plane keys under which operator tokens are stored. The component's name follows it.
+    /// An operator token is stored in the control plane under this prefix plus the name of the app component.
     package static let componentPrefix: String = "apus/runs/components/"
 }
 

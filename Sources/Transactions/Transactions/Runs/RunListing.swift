@@ -19,7 +19,7 @@ extension RunListing {
         let all: [RunSummary] = pages.flatMap(\.runs).filter { run in end.map { run.position >= $0 } ?? true }
             .sorted { $0.position > $1.position }
         let last: RunPosition? = all.prefix(query.clampedLimit).last?.position
-        // Keep runs with equal positions on one page, because the next page starts strictly after that position.
+        // The next page starts strictly after `last`, so this page must include every run with that same position.
         runs = all.filter { run in last.map { run.position >= $0 } ?? true }
         next = runs.count < all.count ? last : end
     }

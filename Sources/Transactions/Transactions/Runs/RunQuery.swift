@@ -3,7 +3,7 @@ import ApusSQL
 /// A search for runs, newest first. A run must meet every condition that is set.
 package struct RunQuery: Sendable, Codable {
     static let maxLimit: Int = 200
-    /// The maximum number of rows that one search scans. A search for unfinished runs has no such limit.
+    /// The maximum number of rows that a search scans, unless it is restricted to unfinished runs.
     static let maxScannedRows: Int = 50_000
     /// The maximum number of unfinished runs that one search decodes to find their status.
     static let maxDecodedRows: Int = 1_000
@@ -28,7 +28,7 @@ package struct RunQuery: Sendable, Codable {
     /// Runs this query on `table`, which is the saga or the workflow table. Both have the columns that are used here.
     ///
     /// - Parameters:
-    ///   - condition: a filter that matches every row with the requested `status`, and may match more rows.
+    ///   - condition: a coarse SQL filter for the requested `status`. The exact status is checked afterwards.
     ///   - summary: returns nil for a row that is not to be listed.
     func search(
         _ table: SQLQuery, columns: SQLQuery, where condition: SQLQuery, names: [String],

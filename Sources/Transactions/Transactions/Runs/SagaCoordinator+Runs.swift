@@ -139,7 +139,7 @@ extension SagaCoordinator: RunEngine {
         return all.sorted { $0.record.at < $1.record.at }
     }
 
-    /// Returns whether `row` is a resharding's temporary copy of a saga that this database does not own.
+    /// Returns whether `row` is only a temporary copy, made by a resharding, of a saga that another database owns.
     private func isCopy(_ row: SQLRow) throws -> Bool {
         guard let gate = store.gate, gate.isMoving else { return false }
         let pass: (any SagaPass)? = gate.enter(try gate.key(of: row))

@@ -14,7 +14,7 @@ package struct SagaOutline: Sendable {
 
     package let name: String
     package let state: any (Codable & Sendable).Type
-    /// The steps in order. The confirm steps of a try-confirm-cancel come last.
+    /// The steps in order. In a try-confirm-cancel saga, the confirm steps are at the end.
     package let steps: [Step]
 
     init<State>(_ saga: Saga<State>) {

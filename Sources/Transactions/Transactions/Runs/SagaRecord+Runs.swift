@@ -76,11 +76,11 @@ extension SagaRecord {
         }
         for index in open where steps[index].phase == .running || steps[index].hasCompensation {
             // Assume that the step may have run, so that it gets compensated. The exception is a step that has not
-            // begun and that this program version does not define, since it has no code to compensate it.
+            // begun and is unknown to this program version, which would have no code to compensate it.
             steps[index].isUncertain = steps[index].phase != .pending || plans[steps[index].name] != nil
             steps[index].end(.failed, at: now)
-            // Do not overwrite the error of a stuck saga's step. If the saga got stuck by crashing the process, that
-            // error lets the coordinator recognize this later, and forgive the earlier crashes.
+            // Keep the error of a stuck saga's step. It may say that the saga was stopped for crashing the process. The
+            // coordinator looks for that message to reset the saga's crash count.
             if !wasStuck || steps[index].error == nil { steps[index].error = Self.cancellation }
         }
         phase = .compensating
@@ -112,7 +112,7 @@ extension SagaStepRecord {
         if mustEnd, overdueAt != nil { return .overdue }
         switch phase {
         case .pending: return .pending
-        // A running step has no attempts only if it has asked to wait, which resets the count.
+        // A step that is waiting for a timer or a signal has had its attempt count reset to 0.
         case .running where attempts == 0: return .waiting
         case .running: return error != nil && (retryAt != nil || attempts > 1) ? .retrying : .running
         case .succeeded: return .succeeded
@@ -140,8 +140,8 @@ extension RunDetail.Step {
             name: step.name, role: step.role?.rawValue, status: status, attempts: step.attempts,
             compensationAttempts: step.compensationAttempts, startedAt: step.startedAt,
             endedAt: status.isUnfinished ? nil : step.endedAt,
-            // For a signal wait without a timeout, `retryAt` is only a placeholder. The record does not say whether
-            // there is a timeout, so show no due time for any signal wait.
+            // Show no due time while a step waits for a signal. Its `retryAt` is either a timeout or just a
+            // placeholder, and the record does not say which.
             dueAt: step.awaitsSignal ? nil : step.retryAt,
             error: [.running, .waiting].contains(status) ? nil : step.error, failedAttempts: step.failedAttempts ?? [])
     }

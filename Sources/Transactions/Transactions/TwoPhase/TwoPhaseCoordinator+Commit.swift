@@ -18,9 +18,10 @@ extension TwoPhaseCoordinator {
     /// Runs `body`, and then commits its work in either all of the databases or none of them.
     ///
     /// The call returns once the commit decision is on disk and each database has committed. If a database does not
-    /// respond within `callTimeout`, recovery commits there later. Cancellation interrupts neither commit nor rollback.
+    /// respond within `callTimeout`, background recovery commits it later. Cancellation interrupts neither commit nor
+    /// rollback.
     ///
-    /// - Parameter body: runs again after a rollback, as `Settings.retry` says, so it must have no other effects.
+    /// - Parameter body: can be retried (see `Settings.retry`), so it must have no effects outside the databases.
     /// - Throws: the error of `body`, `CancellationError`, or `SQLError`, such as `cannotPrepare`, or `interrupted`
     ///   after `Settings.timeout`. After an error nothing is committed, unless the code is `outcomeUnknown`. That code
     ///   means that the log became unavailable while writing the decision. Recovery then commits all branches or none.
@@ -122,9 +123,9 @@ extension TwoPhaseCoordinator {
                 if let isLive = try? await self.log.commit(decisions, in: run) {
                     if isLive { return true }
                     self.giveUp(run)
-                    // The log no longer accepts this coordinator's writes. Check whether an earlier attempt stored the
-                    // decision. If none is found, the outcome is unknown: recovery may already have carried it out and
-                    // deleted it.
+                    // The log no longer accepts this coordinator's writes. Check whether an earlier write stored the
+                    // decision. If no decision is found, the outcome is unknown, because recovery deletes a decision
+                    // after carrying it out.
                     return try await !self.log.view(of: decisions.map(\.branch)).decided.isEmpty
                 }
                 try await self.time.sleep(for: Self.decisionRetryInterval)

@@ -81,9 +81,9 @@ extension TwoPhaseCoordinator {
 
     private func settle(_ participant: TwoPhaseParticipant) async throws {
         let run = try await currentRun()
-        // Read the commit decisions before the prepared branches. A decision is later deleted if its branch is not in
-        // the prepared list. In the opposite order, a branch that is prepared and decided in between would be missing
-        // from that list, and would lose its decision before it has committed.
+        // Read the commit decisions first, and list the prepared branches second. A decision is later deleted if its
+        // branch is not in the prepared list. In the opposite order, a branch that is prepared and decided in between
+        // would be missing from that list, and would lose its decision before it has committed.
         var decided: Result<[TwoPhaseLog.Decision], any Error>
         do {
             let identity = participant.lastIdentity
@@ -102,13 +102,13 @@ extension TwoPhaseCoordinator {
             suspect((try? decided.get()) ?? [], in: participant)
             throw error
         }
-        // Branches of transactions that are still running here (`active`) must be left alone. Read `active` after
-        // listing the branches, so that it includes every transaction that could have prepared one of them.
+        // Leave the branches of this coordinator's running transactions (`active`) alone. Read `active` only now, after
+        // listing the branches. An earlier read could miss a new transaction whose branch is in the list.
         let (own, active) = state.withLock { ($0.run, $0.active) }
         let now = time.now()
         var doubtful: [(name: String, run: TwoPhaseRun)] = []
-        // `watched` lists the branches to report without ending them. It begins with those that are out of reach,
-        // because the participant's name now refers to a different database than the one that prepared them.
+        // `watched` collects the branches that are only reported, not ended. Start with the unreachable ones, which
+        // were prepared in a database that has since been replaced by another with the same name.
         var watched = ((try? decided.get()) ?? []).filter { $0.identity != found.identity }.map(\.branch)
         for name in found.branches {
             guard let id = TwoPhaseID(branch: name, besides: run) else { continue }

@@ -24,8 +24,8 @@ public final class TwoPhaseCoordinator: Service {
         /// The timeout of each call that ends a branch, and of each call that recovery makes.
         public var callTimeout: Duration = .seconds(5)
         /// The retry policy for a transaction. A transaction is retried after a lock timeout, such as in a deadlock
-        /// across servers. It is also retried if another coordinator took this coordinator for dead, and blocked the
-        /// commit (see `takeOverAfter`).
+        /// across servers. It is also retried if another coordinator presumed this one dead and blocked the commit (see
+        /// `takeOverAfter`).
         public var retry = RetryPolicy(
             maxAttempts: 5, baseDelay: .milliseconds(100), maxDelay: .seconds(2), jitter: .full)
         /// How often each database is searched for prepared transactions that nobody has committed or rolled back.
@@ -116,8 +116,8 @@ public final class TwoPhaseCoordinator: Service {
         }
     }
 
-    /// Returns this coordinator's registration in the log. If it has none, it registers now, which evicts any earlier
-    /// registration of `owner`.
+    /// Returns this coordinator's registration in the log, and creates it if needed. A new registration evicts any
+    /// earlier one with the same `owner`.
     func currentRun() async throws -> TwoPhaseRun {
         if let run = state.withLock({ $0.run }) { return run }
         return try await within(settings.callTimeout, "the log") {

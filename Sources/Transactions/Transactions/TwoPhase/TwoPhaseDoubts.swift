@@ -43,8 +43,8 @@ struct TwoPhaseDoubts {
     ///
     /// - Parameters:
     ///   - run: the number under which the branch's coordinator is registered in the log.
-    ///   - isOwn: whether the branch is from a transaction that this coordinator is no longer working on. That must
-    ///     already have been true when `view` was read, or `view` could lack a decision.
+    ///   - isOwn: whether this coordinator began the branch's transaction, and had finished with it before `view` was
+    ///     read. In that case, `view` has the transaction's decision if there is one.
     mutating func step(
         for branch: String, of run: Int64, isOwn: Bool, view: TwoPhaseLog.View, takeOverAfter: Duration,
         at now: MonotonicTime

@@ -1,5 +1,5 @@
 /// A coordinator's registration in the decision log. It entitles the coordinator to write commit decisions, until
-/// another coordinator presumes it dead and revokes it.
+/// another coordinator presumes this one dead and revokes the registration.
 struct TwoPhaseRun: Hashable, Sendable {
     /// A random ID that is created with the log's tables.
     let logID: String

@@ -23,9 +23,9 @@ struct TwoPhaseLog: Sendable {
     /// The maximum number of rows that are read, and of branches that are recovered, in one pass.
     static let batch = 1_000
 
-    // The foreign key and the UNIQUE constraint are needed for locking. Recovery revokes a coordinator's right to
-    // commit by clearing `apus_two_phase_runs.run`. On PostgreSQL, the two constraints make that update wait for any
-    // decision that the coordinator is still inserting, so that recovery cannot miss the decision.
+    // Recovery revokes a coordinator's right to commit by clearing `apus_two_phase_runs.run`. It must not miss a
+    // decision that the coordinator is still inserting. The foreign key ensures that on PostgreSQL: the insert locks
+    // the referenced UNIQUE key, so the update has to wait.
     static let migrations = [
         SQLMigration("1 log", group: "apus.two-phase") { connection in
             let statements: [SQLQuery] = [
@@ -102,8 +102,8 @@ struct TwoPhaseLog: Sendable {
             let (named, identity): (SQLQuery, String) = (
                 "database_name = \(name) AND database_identity", identity ?? ""
             )
-            // The decisions of a replaced database stay forever, and may be more than fit in one batch. Sort them, so
-            // that the same ones are returned every time.
+            // `others` are decisions for an earlier database with the same name. They are never deleted, and may exceed
+            // the query's row limit. Sort them, so that every pass reports the same ones.
             let others = try Self.decisions(where: "\(named) <> \(identity) ORDER BY branch", in: connection)
             return try Self.decisions(where: "\(named) = \(identity)", in: connection) + others
         }

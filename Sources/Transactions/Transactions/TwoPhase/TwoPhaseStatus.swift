@@ -20,7 +20,7 @@ public struct TwoPhaseStatus: Hashable, Sendable {
     public let database: String
     /// The reason why the last recovery pass failed, such as an unavailable database or log; nil if it finished.
     public let failure: String?
-    /// The prepared branches that are waiting for a commit or a rollback, oldest first. If this coordinator is still
-    /// running a transaction, its branches are left out until the transaction exceeds its timeout.
+    /// The prepared branches that are waiting for a commit or a rollback, oldest first. It omits the branches of
+    /// transactions that this coordinator is still running, unless they have exceeded their timeout.
     public let waiting: [Branch]
 }

@@ -2,7 +2,7 @@ package import ApusSQL
 
 /// Decides which workflow runs a worker may execute, given that a resharding can move runs to another database.
 package protocol WorkflowGate: Sendable {
-    /// Returns a permit that keeps the run from being moved while it is held; nil if the run is elsewhere or moving.
+    /// Returns a permit that prevents moving the run until the permit ends; nil if the run is elsewhere or moving.
     func enter(_ id: String) -> (any SagaPass)?
     /// Calls `body`, which executes the run `id`. The gate can wrap the call, for example to set task-local values.
     func execute(_ id: String, _ body: () async -> Void) async
@@ -32,7 +32,7 @@ struct WorkflowAdmission: Sendable {
     /// Selects up to `limit` runs that are due, and gets the gate's permission to execute each of them.
     /// - Parameters:
     ///   - isRunning: the SQL condition for the runs that count toward `limits`.
-    ///   - due: gets workflow names and a maximum count, and returns the query for the IDs of their due runs.
+    ///   - due: builds the query for the IDs of due runs, given workflow names and a maximum count.
     func select(
         _ limit: Int, of names: [String], isRunning: SQLQuery, in connection: any SQLConnection,
         due: ([String], Int) -> SQLQuery

@@ -9,7 +9,7 @@ struct WorkflowRow {
     typealias Event = WorkflowHistory.Event
 
     enum Transition: Sendable {
-        /// The run keeps its claim. The event, if any, is added to the history: a signal, or a child's start or result.
+        /// The run goes on executing. The event, such as a signal or a child run's result, is added to its history.
         case continues(Event?)
         case released
         /// The run has ended. `droppedSignals` counts the signals that were accepted but never consumed.
@@ -115,8 +115,8 @@ struct WorkflowRow {
 
     /// Consumes the oldest signal called `name`. Signals sent after the deadline `until` are left for a later wait.
     ///
-    /// If there is no such signal, the run is suspended until the deadline. If there is none and the deadline has
-    /// passed, the result is an event without a value, which means that the wait timed out.
+    /// Without a signal, the run is suspended if the deadline is still ahead. Otherwise the wait has timed out, which
+    /// is recorded as an event without a value.
     func takeSignal(_ name: String, until: Int64) throws -> Transition {
         let oldest = try connection.queryOne(
             """
@@ -158,7 +158,7 @@ struct WorkflowRow {
             """)
     }
 
-    /// Clears `parent` in this run's child runs, because a run is not purged while it has a parent.
+    /// Clears the `parent` column of this run's children, so that they can be purged.
     private func disownChildren() throws {
         try connection.execute("UPDATE apus_workflows SET parent = NULL WHERE parent = \(id)")
     }

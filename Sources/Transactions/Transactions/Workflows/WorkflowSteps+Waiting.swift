@@ -110,12 +110,12 @@ extension WorkflowSteps {
             progress.pending = .init(
                 kind: kind, name: name, since: worker.clock.now(), until: duration.map(worker.moment))
         }
-        // Drop any timeout that an older version of the workflow stored for this wait, because the wait now has none.
+        // If the wait has no timeout, drop any timeout that an older version of the workflow stored for it.
         if duration == nil { progress.pending?.until = nil }
         return progress.pending?.until
     }
 
-    /// Commits `change`, and returns the event that ends the wait. Throws if `change` suspends the run instead.
+    /// Commits `change`, and returns the event that ends the wait. If the wait goes on, throws to suspend the run.
     private func commitWait(
         in execution: WorkflowExecution, _ change: @escaping @Sendable (WorkflowRow) throws -> WorkflowRow.Transition
     ) async throws -> Event {

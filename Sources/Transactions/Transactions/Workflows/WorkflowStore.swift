@@ -89,8 +89,8 @@ struct WorkflowStore: Sendable {
         if let problem = violation(ofName: name) { throw WorkflowError(.invalid, "\(role) \(problem)") }
     }
 
-    /// Returns the SQL condition for runs whose claim expires after `time`. The expiry is stored in `due_at_ms`. The `+
-    /// 0` keeps SQLite from using that column's index, which would match all ended and delayed runs too.
+    /// Returns the SQL condition for runs whose claim expires after `time`. The expiry is stored in `due_at_ms`. Adding
+    /// 0 keeps SQLite from scanning that column's index, where all ended and delayed runs are in the same range.
     static func isClaimed(after time: Int64) -> SQLQuery { "owner IS NOT NULL AND due_at_ms + 0 > \(time)" }
 
     /// Claims up to `limit` due runs of the workflows in `names`, oldest first.
@@ -109,7 +109,7 @@ struct WorkflowStore: Sendable {
         let isWanted: @Sendable ([String]) -> SQLQuery = { "name IN (\(list: $0)) AND id NOT IN (\(list: active))" }
         let isUntried: SQLQuery = SkipMark.omits(process, in: "awaits")
         let isNotSkipped: SQLQuery = "(phase <> 'queued' OR \(isUntried))"
-        // The UNION adds stuck runs that other workers could not replay or decode. This worker's code may succeed.
+        // The UNION adds stuck runs that other workers could not replay or decode. This worker may have newer code.
         let due: @Sendable ([String], Int) -> SQLQuery = { names, limit in
             """
             SELECT id FROM (
@@ -222,8 +222,9 @@ struct WorkflowStore: Sendable {
         }
     }
 
-    /// Deletes up to `limit` runs that ended before `time`, and returns their number. A run that still has a parent is
-    /// kept. Signals that were consumed before `time` are deleted too, and with them their idempotency keys.
+    /// Deletes up to `limit` runs that ended before `time`, and returns their number. A child run is kept as long as
+    /// its `parent` column is set. Signals that were consumed before `time` are deleted too, and with them their
+    /// idempotency keys.
     func purge(before time: Int64, limit: Int) async throws -> Int {
         try await database.purge(
             "apus_workflow_signals", keys: ["run", "number"], by: "taken_at_ms", where: "taken_at_ms < \(time)")

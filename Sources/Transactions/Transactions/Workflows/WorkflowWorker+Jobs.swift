@@ -44,8 +44,8 @@ extension WorkflowWorker {
                 "UPDATE apus_workflows SET token = token + 1, pending = NULL, ended_at_ms = NULL WHERE id = \(id)")
         }
         if delay > .zero { _ = try row.park(until: moment(after: delay)) }
-        // Wake the worker, although the caller has not committed the run yet. On SQLite, the worker's query waits for
-        // the commit. On PostgreSQL, the query may miss the run, and a later poll finds the run instead.
+        // It is safe to wake the worker before the caller commits the run. On SQLite, the worker's query waits for the
+        // commit. On PostgreSQL, the query may miss the run, and a later poll finds the run instead.
         wake()
     }
 

@@ -50,7 +50,7 @@ extension WorkflowWorker {
         }
     }
 
-    /// Claims and starts the due runs. Tests can call it serially in place of `run`.
+    /// Claims and starts the due runs. Tests can call it directly instead of running the worker's loop.
     ///
     /// - Parameters:
     ///   - database: the worker's database, or another connection to it.

@@ -20,14 +20,14 @@ public final class WorkflowWorker: Service {
         public var claimTTL: Duration = .seconds(10)
         /// How often to query the database for runs that other processes have started, signalled or ended.
         public var pollInterval: Duration = .seconds(1)
-        /// How long running steps have to finish at a graceful shutdown.
+        /// The time that a graceful shutdown gives running steps to finish.
         public var shutdownTimeout: Duration = .seconds(10)
         /// The interval at which a stuck run is retried.
         ///
         /// It is also the grace period for a run whose history does not match this worker's code. Other workers get
         /// this long to take the run over. After that, this worker marks it as stuck.
         public var stuckRetryInterval: Duration = .seconds(60)
-        /// How long ended runs, and the idempotency keys of consumed signals, are kept.
+        /// The retention period of ended runs, and of the idempotency keys of consumed signals.
         public var retention: Duration = .seconds(7 * 86_400)
         /// The history limit. A run that reaches it, or `maxHistoryBytes`, gets stuck at its next `WorkflowSteps` call.
         public var maxHistoryEvents = 10_000

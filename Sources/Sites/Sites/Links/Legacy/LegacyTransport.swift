@@ -7,7 +7,7 @@ import ApusResilience
 /// Only payloads are encrypted. Everything else could be read or forged on the way. So the client sends no deadline or
 /// trace context, and trusts only the payload of a response.
 struct LegacyTransport: LinkTransport {
-    /// The peer's frame limit, less space for the header, the call number and the cipher's authentication tag.
+    /// The peer's frame limit, minus the space for the header, the call number and the cipher's authentication tag.
     private static let maxMessageBytes = FrameSettings().maxMessageBytes - 64
 
     let client: FrameClient

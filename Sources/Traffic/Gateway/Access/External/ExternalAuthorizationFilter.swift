@@ -68,7 +68,7 @@ struct ExternalAuthorizationFilter: RequestFilter {
                 check.reserves($0.name) && request.header($0.name) == nil
             }
         }
-        // `MeshRequest(request)` takes the host used for routing, not `X-Forwarded-Host`, which a client could forge.
+        // The check sees the host that was used for routing. It must not see `X-Forwarded-Host`, which can be forged.
         var described = MeshRequest(request)
         described.sourceAddress = request.provenClientAddress
         return ExternalCheck.Subject(described, scheme: request.isSecure ? "https" : "http", headers: headers)

@@ -45,8 +45,8 @@ final class PendingCheck: ExchangeObserver {
         timer.take()?.cancel()
         guard request.downstream != nil else { return }
         if !isComplete { body = nil }
-        // A check can fail immediately, while the filter that started it is still running. The client's request is not
-        // paused until that filter returns, so resume it in a later event loop task.
+        // A check can fail immediately, while the filter that started it is still running. The client's request is
+        // paused only after that filter returns, so defer the `resume` to a later event loop task.
         request.loop.assumeIsolated().execute { self.request.resume(self.verdict()) }
     }
 
@@ -92,8 +92,8 @@ final class PendingCheck: ExchangeObserver {
             "status": "\(sent.status)", "route": "\(request.forwarding?.label ?? "none")",
             "upstream": "\(sent.forwarding?.peer ?? "none")",
         ])
-        // Fail open only if the authorization service is at fault. If the gateway itself rejected the check with a 4xx,
-        // the client's request caused that, and any client could use it to bypass authorization.
+        // Fail open only if the authorization service is at fault. If the gateway refused to send the check (a 4xx of
+        // its own), the client's request was at fault. Failing open would then let any client bypass authorization.
         let isRejected = response.map { $0.isOwn && (400..<500).contains($0.status) } == true
         return check.failsOpen && !isRejected ? .pass : .reply(reply)
     }

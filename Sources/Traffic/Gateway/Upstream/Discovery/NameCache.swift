@@ -16,10 +16,10 @@ final class NameCache: Sendable {
     private static let maxIdle: TimeAmount = .seconds(60)
 
     private struct Entry {
-        /// The sorted addresses from the last successful lookup, if any. Nil until the first lookup has ended.
+        /// The sorted addresses from the last successful lookup. It is nil until the first lookup has ended.
         var addresses: [IPAddress]?
         var error: String?
-        /// When the last lookup ended. It is nil while a lookup runs, which prevents a second lookup of the name.
+        /// When the last lookup ended; nil while a lookup is running.
         var resolvedAt: NIODeadline?
         var readAt: NIODeadline
     }
