@@ -127,7 +127,7 @@ final class CallResponder: MethodMiddleware {
         let isHurried = left.map { $0 < min(ServiceResponder.minFairTimeout, timeout) } ?? false
         // The call needs extra deadline handling in two cases:
         // - The caller has no deadline, or one later than `timeout`. Then `timeout` must be enforced here.
-        // - The caller's deadline is too short to be met (`isHurried`). Then missing it must not count as overload.
+        // - The caller's deadline is very short (`isHurried`). Then missing it must not count as overload.
         let needsDeadline = isHurried || left.map { $0 > timeout } ?? true
         return try await policy.run { _ in
             metrics.inFlight.increment()

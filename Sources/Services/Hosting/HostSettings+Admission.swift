@@ -4,8 +4,8 @@ public import ApusResilience
 extension HostSettings {
     /// The initial configuration of `ServiceHost.policy`, which decides whether a request is served or rejected.
     ///
-    /// The policy lowers its concurrency limit once the latency is twice that of an idle host. It tolerates less,
-    /// because a mere mix of fast and slow requests can cause that. The limit never falls below
+    /// The policy lowers its concurrency limit once the latency is twice that of an idle host. A smaller rise is
+    /// ignored, because a mix of fast and slow requests can cause it without any overload. The limit never falls below
     /// `minConcurrentRequests`.
     ///
     /// If `maxWaitingRequests` is set, the host's queues limit the concurrency, and the policy only limits the rate.

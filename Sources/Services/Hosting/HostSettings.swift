@@ -71,8 +71,8 @@ public struct HostSettings: Sendable {
     /// concurrency limit is reached, for as long as its deadline allows. Each queue serves clients round-robin.
     ///
     /// There are separate queues for reads, for writes, for uploads and for each method of `rpcPort`, each with its own
-    /// concurrency limit. That limit is `maxConcurrentRequests`, or a quarter of it for uploads. Latency below 250 ms
-    /// never lowers it.
+    /// concurrency limit. Uploads get a quarter of `maxConcurrentRequests`. The other limits adapt, up to
+    /// `maxConcurrentRequests`, and a latency below 250 ms never lowers them.
     public var maxWaitingRequests: Int = 0
     /// The rate limit, above which requests get 429 with Retry-After; nil for no limit.
     public var rateLimit: RateLimiter.Configuration?

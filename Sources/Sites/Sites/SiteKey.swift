@@ -10,7 +10,7 @@ public struct SiteKey: Sendable, Equatable {
     /// The first bytes of every new key. In Base64, they read `apus+tls`. Keys from releases without TLS lack them. The
     /// other 208 bits of a key are random.
     ///
-    /// A site whose key has this prefix uses only TLS, unless its site file sets `legacyHandshake: true`.
+    /// A site whose key has this prefix uses only TLS, unless `SiteMap.legacyHandshake` is true.
     private static let prefix: [UInt8] = [0x6A, 0x9B, 0xAC, 0xFA, 0xD9, 0x6C]
 
     let secret: SymmetricKey

@@ -46,7 +46,8 @@ extension SagaCoordinator {
     var isStopping: Bool { active.withLock { $0.isStopping } }
 
     /// The time at which a graceful shutdown stops trying to run sagas to their end; nil if no shutdown has begun. It
-    /// is after a third of `shutdownTimeout`, which leaves the remaining time for running steps to finish.
+    /// is after only a third of `shutdownTimeout`, because the coordinator still claims due sagas until then. With more
+    /// time, it could take over the sagas of a coordinator that has just died.
     private var finishingEnd: MonotonicTime? {
         active.withLock { $0.stoppingSince }.map { $0 + settings.shutdownTimeout / 3 }
     }

@@ -92,7 +92,7 @@ extension SagaMachine {
         case nothing
         /// Skips the save after a step while its parallel steps are still running. The last of them to finish saves.
         case branches
-        /// Skips all saves until the saga reaches a step that cannot be compensated.
+        /// Like `branches`, and also skips the saves between consecutive steps that can be compensated.
         case steps
     }
 }

@@ -5,7 +5,7 @@ import ApusResilience
 ///
 /// It guarantees the following, in whatever order the events arrive:
 /// - A step is recorded in the database before it starts, so that it can be compensated after a crash.
-/// - Only one group of parallel steps runs at a time, and compensations never overlap with forward steps.
+/// - Only one group of parallel steps runs forward at a time, and never while a compensation runs.
 /// - A late, duplicate or outdated event changes nothing.
 struct SagaMachine: Sendable {
     private enum Stage: Hashable, Sendable {
@@ -45,7 +45,8 @@ struct SagaMachine: Sendable {
     }
 
     /// The version of `record` to write to the database. A step must be stored before it starts, so that a crash cannot
-    /// hide it. To avoid a save for each step, this version marks several upcoming steps as "may have run".
+    /// hide it. To avoid a save for each step, this version marks several upcoming steps as "may have run". `record`
+    /// has no such marks, so this process compensates only the steps that really began.
     var recordToSave: SagaRecord { record.marking(first: markedSteps) }
 
     /// - Parameter now: milliseconds since 1970.

@@ -33,8 +33,8 @@ extension SagaState {
 extension SagaCoordinator {
     /// Returns whether another program version has already started the saga `id` with the equivalent of `state`.
     ///
-    /// This detects a retried start whose JSON differs from that of the first start only because the two versions have
-    /// different fields in `State`.
+    /// Call it only if `json` differs from the JSON of the first start. It may still be a retry of that start, because
+    /// the two versions can have different fields in `State`.
     ///
     /// - Parameters:
     ///   - json: `state`, encoded with sorted members and without escaped slashes.

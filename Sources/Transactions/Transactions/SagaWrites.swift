@@ -15,8 +15,8 @@ public struct SagaWrites<Input: Sendable>: Sendable {
         self.init(timer: nil, body)
     }
 
-    /// - Parameter timer: non-nil if `body` is user code, whose duration it measures. Slow user code gets smaller
-    ///   batches. User code is also isolated, so that it cannot affect other sagas in the same transaction.
+    /// - Parameter timer: measures `body`, so that a slow body gets smaller batches. A body with a timer is also
+    ///   isolated: its errors and `SET LOCAL` statements do not affect the other sagas in the transaction.
     package init(timer: SQLBodyTimer?, _ body: @escaping @Sendable ([Input], any SQLConnection) throws -> Void) {
         self.body = SagaWrite.Body(timer: timer) { erased, connection in
             var inputs: [Input] = []
@@ -43,8 +43,8 @@ extension SagaContext {
         atCommit(SagaWrite.single, SagaWrite.Single(run: body))
     }
 
-    /// Like `atCommit(_:)`, but batched across sagas. `writes` is called once with `input` and with the inputs of the
-    /// other sagas that are saved in the same transaction.
+    /// Like `atCommit(_:)`, but batched across sagas. `writes` receives `input` together with the inputs of the other
+    /// sagas that are saved in the same transaction.
     public func atCommit<Input>(_ writes: SagaWrites<Input>, _ input: Input) {
         guard let list = self.writes.list else {
             preconditionFailure("atCommit needs the context that a coordinator has passed to the step")
@@ -132,7 +132,7 @@ struct SagaWrite: Sendable {
     }
 }
 
-/// A step's `atCommit` writes have failed, so the transaction that was saving the saga was rolled back.
+/// A step's `atCommit` writes have failed, so the saga's progress was not saved either.
 struct SagaWriteError: Error {
     let cause: any Error
 }

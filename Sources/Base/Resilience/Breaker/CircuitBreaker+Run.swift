@@ -7,7 +7,7 @@ extension Locked where State == CircuitBreaker {
     /// that a callee that hangs opens the breaker.
     ///
     /// - Parameter outcome: classifies an error: `.failure` if the callee is at fault (a refused connection, a 500),
-    ///   `.success` if the callee rejected an invalid request (a 4xx), `.ignored` if the call never reached it.
+    ///   `.success` if the callee rejected an invalid request (a 4xx), `.ignored` if it is unrelated to the callee.
     /// - Throws: a `ResilienceError` with the code `.circuitOpen` if the call is rejected, or the error of `body`.
     public func run<Value>(
         on time: TimeSource = .continuous, outcome: (any Error) -> CircuitBreaker.Outcome = { _ in .failure },

@@ -85,7 +85,8 @@ struct PolicyCall: Sendable {
         @usableFromInline let isHedged: Bool
     }
 
-    /// Returns the time limit for one of the parallel requests that hedging sends. The request starts at `now`.
+    /// Returns the time limit for one of the parallel requests that hedging sends, starting at `now`. Such a request
+    /// runs in its own task, so the caller's deadline is not yet enforced for it.
     func hedgedCutOff(at now: MonotonicTime) -> CutOff {
         CutOff(after: attemptTimeout, within: expires, isEnforced: false, from: now)
     }

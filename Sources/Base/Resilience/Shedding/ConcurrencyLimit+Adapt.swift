@@ -1,7 +1,7 @@
 import ApusPrimitives
 
 extension ConcurrencyLimit {
-    /// However high the latency is, it multiplies the concurrency limit by no less than this factor.
+    /// The lowest factor by which `move(towards:)` scales the concurrency limit when the latency is high.
     private static let minGradient = 0.5
     /// The minimum time between periodic probes, as a multiple of `baseline` (the latency without queueing). A probe
     /// briefly halves the limit to measure `baseline`.
@@ -61,8 +61,8 @@ extension ConcurrencyLimit {
     }
 
     private func isProbeDue(at now: MonotonicTime) -> Bool {
-        // The limit falls when the latency exceeds `baseline`. If it has halved, `baseline` may simply be outdated,
-        // because the callee has become slower.
+        // The limit falls when the latency is far above `baseline`. If it has halved, `baseline` may simply be
+        // outdated, because the callee has become slower.
         if estimate * 2 <= highest { return true }
         // With the limit near its minimum, few requests can queue, so `latency` should be close to `baseline`. If it is
         // much higher, `baseline` may be too low. Measure it again, which costs little at such a low limit.

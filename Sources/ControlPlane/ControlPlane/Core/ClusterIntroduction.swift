@@ -62,8 +62,8 @@ final class ClusterHost: Sendable {
         guard let member = member.withLock({ $0 }) else { return }
         member.node.readLocally { [self] result in
             guard case .success(let machine) = result else { return }
-            // Wait until this node has replayed its log, so that the list of members is up to date. A member that has
-            // lost its data must find itself in that list, so that it refuses to start.
+            // Wait until this node has replayed its log. An outdated member list could make a member that has lost its
+            // data look like a new one, and that member would then be allowed to start.
             guard member.observer.view.appliedIndex >= member.recovered else {
                 member.observer.watches.eventLoop.scheduleTask(in: Self.pollInterval) { self.introduce(reply) }
                 return

@@ -48,7 +48,7 @@ public struct ServiceURL: Hashable, Sendable, CustomStringConvertible {
         (self.host, self.port) = (host, port)
     }
 
-    /// Parses a comma-separated list of URLs. It tolerates extra commas, and a slash at the end of a URL.
+    /// Parses a comma-separated list of URLs. It tolerates trailing commas, and a slash at the end of a URL.
     public static func list(_ text: String) throws(ControlPlaneError) -> [ServiceURL] {
         var urls: [ServiceURL] = []
         for part in text.split(separator: ",", omittingEmptySubsequences: false) {

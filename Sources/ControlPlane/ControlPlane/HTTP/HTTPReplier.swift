@@ -59,7 +59,7 @@ extension HTTPResponseHead {
 }
 
 extension HTTPRequestHead {
-    /// Whether the client wants keep-alive. If it sends both "close" and "keep-alive", "close" wins (RFC 9112, 9.3).
+    /// Whether the client wants keep-alive. Unlike in NIO's `isKeepAlive`, "close" wins if both are sent (RFC 9112).
     fileprivate var keepsConnection: Bool {
         let options = headers[canonicalForm: "connection"].map { $0.lowercased() }
         return !options.contains("close") && (version != .http1_0 || options.contains("keep-alive"))

@@ -16,7 +16,8 @@ enum ControlCommand: Sendable {
 /// caller is stored in the log with the command, and its permissions are checked when the command is applied.
 struct Caller: Hashable, Sendable {
     var user: String
-    /// The `AuthState.revision` at login. If users or roles have changed since then, reads and writes are rejected.
+    /// The `AuthState.revision` when the caller was authenticated. If users or roles have changed since then, reads and
+    /// writes are rejected.
     var authRevision: UInt64
 }
 

@@ -120,7 +120,7 @@ public enum SnapshotArchive {
 }
 
 extension KVStore {
-    /// Whether Apus's own locks or settings have ever used this store, judging by keys under `apus/`. Deleted keys
+    /// Whether the store's history has a key under `apus/`, the prefix of Apus's own locks and settings. Deleted keys
     /// count too, because a released lock leaves no live key.
     fileprivate var hasPlatformKeys: Bool { history.contains { $0.kv.key.hasPrefix("apus/") } }
 }

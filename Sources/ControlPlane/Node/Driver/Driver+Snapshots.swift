@@ -13,7 +13,7 @@ extension Driver {
         takeSnapshot { _ in }
     }
 
-    /// The cap on the bytes of log that `takeSnapshotIfDue` waits for. It bounds the log that a restart must replay.
+    /// A large snapshot postpones the next one by at most this many bytes of log, which a restart has to replay.
     private static let maximumBytesBetweenSnapshots = 256 << 20
     private static let ticksAfterFailedSnapshot: UInt64 = 100
 

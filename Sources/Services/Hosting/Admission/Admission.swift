@@ -125,7 +125,7 @@ final class Admission: Sendable {
             try await time.sleep(until: min(retry.time, halfway))
         }
         // The queue serves clients round-robin. Critical requests are queued together, under the special key 0. So they
-        // do not wait behind ordinary requests, but a flood of them cannot starve other clients either.
+        // do not wait behind their client's other requests, and a flood of them cannot starve other clients.
         if terms.priority >= .normal,
             let permit = try await permit(of: terms.priority == .critical ? 0 : client, until: deadline, on: time)
         {

@@ -50,8 +50,9 @@ public struct Caller: Sendable, Hashable, CustomStringConvertible {
     ///
     ///     try await Caller.withToken(token) { try await client.call(Orders.list, of: "orders", by: .frames) }
     ///
-    /// This applies to `ServiceClient`, actors, `FrameClient`, `NetRPCClient`, and `GRPCClient` calls of an
-    /// `RPCMethod`. A request with its own `Authorization` header keeps it. `Caller.current` does not change.
+    /// This applies to `ServiceClient`, actors, `FrameClient`, `NetRPCClient`, and `GRPCClient` calls of an `RPCMethod`
+    /// or `RPCStreamingMethod`. A request with its own `Authorization` header keeps it. `Caller.current` does not
+    /// change.
     ///
     /// - Parameter token: 1 to 16,384 visible ASCII characters, without the prefix "Bearer".
     /// - Throws: `Problem` 400 for any other token, or what `body` throws.

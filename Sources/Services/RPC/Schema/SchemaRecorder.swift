@@ -23,8 +23,8 @@ final class SchemaRecorder {
     }
 
     @TaskLocal private static var hasMetClass: Locked<Bool>?
-    /// Whether schemas list the cases of enums that are not `CaseIterable`. It must be false for protobuf, because it
-    /// would change how such an enum is encoded, and break existing clients.
+    /// Whether schemas list the cases of enums that are not `CaseIterable`. It must be false for protobuf, where it
+    /// would change the field's type in the published `.proto` file from an integer to an enum.
     @TaskLocal static var findsAllCases: Bool = false
 
     /// Returns whether `type` and everything that it decodes are value types; false if that cannot be determined.

@@ -1,6 +1,6 @@
 import ApusConsistency
 
-/// The impact of a failover drill. All durations count from when the drill command was sent.
+/// The impact of a failover drill. The durations of its phases count from when the drill command was sent.
 public struct DrillReport: Sendable, Codable {
     /// The unreplicated keys of one store.
     public struct Keys: Sendable, Codable, Equatable {

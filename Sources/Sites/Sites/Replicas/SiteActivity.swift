@@ -16,7 +16,7 @@ public final class SiteActivity: Sendable {
         fileprivate let lastStart: Locked<MonotonicTime> = Locked(MonotonicTime(nanoseconds: .min))
 
         /// Waits until data has changed at some site, as `SiteActivity.wait` does, and then runs `work`. If `work`
-        /// throws, that counts as a change, so that a prompt retry does not have to wait.
+        /// throws, this process's loops are woken, so that a prompt retry does not have to wait.
         ///
         /// - Throws: the error of `work`, or `CancellationError`.
         public func run(_ work: () async throws -> Void) async throws {

@@ -3,7 +3,7 @@ import ApusJSON
 import ApusTraffic
 
 /// Makes the decisions that come before HTTP routing, for one event loop. It selects TCP routes and responds to ACME
-/// challenges. It also rejects requests whose `Host` does not belong to the connection's TLS server name (SNI).
+/// challenges. It also rejects requests that were sent on the wrong TLS connection, with 421 Misdirected Request.
 final class ConnectionRouter {
     private struct Listener {
         let table: ServerNameTable

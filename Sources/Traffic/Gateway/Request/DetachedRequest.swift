@@ -64,8 +64,8 @@ extension Worker {
         return copy
     }
 
-    /// Returns an empty request that belongs to no client connection, for the caller to fill in and `send`. Returns nil
-    /// if the worker already has `DetachedRequest.maxCount` such requests.
+    /// Returns an empty request that belongs to no client connection. The caller must `send` it, or it leaks. Returns
+    /// nil if the worker already has `DetachedRequest.maxCount` such requests.
     func detachedRequest(from peer: Peer, isHTTP2: Bool) -> Request? {
         guard let client = makeDetached() else { return nil }
         client.request = Request(from: peer, to: client, isHTTP2: isHTTP2, worker: self, at: .now())

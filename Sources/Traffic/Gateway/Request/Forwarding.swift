@@ -16,8 +16,8 @@ final class Forwarding {
     var timeout: TimeAmount?
     var limits: RouteLimits.Resolved
     var retries = RetryPlan()
-    /// True if the route names a service that is missing from the configuration. If that service has no endpoints
-    /// either, requests get 500 ("does not exist") instead of 503 ("unavailable").
+    /// True if the configuration defines other services in the namespace, but not the route's service. If that service
+    /// has no endpoints either, requests get 500 ("does not exist") instead of 503 ("unavailable").
     var isUndefined: Bool = false
     var cors: CORSPolicy?
     var partitionKey: PartitionKeySource?

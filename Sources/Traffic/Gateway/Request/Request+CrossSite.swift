@@ -2,7 +2,7 @@ import ApusHTTP
 import ApusJSON
 
 extension Request {
-    /// Returns a 403 reply for a cross-site request or a DNS rebinding attack; nil for any other request. Services
+    /// Applies `CrossSiteGuard` where it is needed. Returns a 403 reply, or nil if the request may pass. Services
     /// behind the gateway rely on this check, and skip their own when they see the gateway's `Via` header.
     func crossSiteRejection(_ decision: Router.Decision?) -> LocalReply? {
         // Check only requests that a web page could send. A page cannot use a mesh certificate, gRPC or CONNECT.

@@ -29,8 +29,8 @@ extension RouteTable {
         func checkStrictly(_ view: RequestView, needsRoute: Bool = true) {
             if case .rule(let other) = rules.match(view) { addChecks(other) } else if needsRoute { isUnrouted = true }
         }
-        // Adds the checks of any protected route that `view` matches, ignoring case. Only routes that take precedence
-        // over the request's own route count, since otherwise a protected catch-all would apply to every request.
+        // Adds the checks of the route that `view` matches when case is ignored. That route counts only if it takes
+        // precedence over the request's own route, so that a protected catch-all does not block public routes.
         func checkLeniently(_ view: RequestView) {
             if case .rule(let other)? = guardedRules?.match(view), other < index { addChecks(other) }
             guard guardedRules != nil, view.path.contains(where: { ASCII.lowercase($0) != $0 }) else { return }
@@ -88,8 +88,9 @@ extension RouteTable {
         return paths.compactMap { path in
             guard case .rule(let index) = view.withPath(path, guardedRules.match) else { return nil }
             let (other, route) = (rules.rules[index].match.path, traffic[rules.rules[index].route])
-            // Ignore protected routes that match everything the rewrite can produce. If `/public/*` is rewritten to
-            // `/api/*`, the checks for `/api/admin` must apply, but those for `/api/*` would defeat the public route.
+            // Ignore protected routes that match `/` or the rewrite's target prefix itself. If `/public/*` is rewritten
+            // to `/api/*`, the checks for `/api/admin` must apply, but those for `/api/*` would defeat the public
+            // route.
             let isGeneral =
                 rewriteTarget.withUnsafeBytes(other.matches) || Array("/".utf8).withUnsafeBytes(other.matches)
             let isSameService = route.clusters.contains(where: traffic[own.route].clusters.contains)

@@ -125,7 +125,7 @@ struct ExchangeState: Hashable {
             phase = .finished
             return .truncate
         case (.connecting, _):
-            // This attempt was only a reconnect after the instance had closed a connection, so do not count it. With
+            // If this attempt was only a reconnect after the instance had closed a connection, do not count it. With
             // `resendsForFree`, it was not counted in the first place.
             if isReconnecting, !resendsForFree, attempts > 1 { attempts -= 1 }
             isReconnecting = false

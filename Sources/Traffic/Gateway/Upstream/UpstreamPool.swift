@@ -64,7 +64,7 @@ final class UpstreamPool {
         }
     }
 
-    /// Gives `exchange` a connection or an HTTP/2 stream to `endpoint`, now or later, or else fails the exchange.
+    /// Gives `exchange` a connection or an HTTP/2 stream to `endpoint`, now or later, or else fails its attempt.
     func link(_ exchange: Exchange, to endpoint: Endpoint, at now: NIODeadline) {
         if exchange.usesHTTP2 { return linkStream(exchange, to: endpoint) }
         let age = exchange.state.survivesIdleClose ? idleTimeout : min(worker.timeouts.unsafeReuse, idleTimeout)

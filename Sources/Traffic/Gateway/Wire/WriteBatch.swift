@@ -13,7 +13,7 @@ final class WriteBatch {
     /// The event loop counts as busy if at least this many sockets have pending output. After writing, a busy loop
     /// reads new input through `ReadBatch` right away, which is cheaper than returning to NIO for it.
     static let busyWriters: Int = 4
-    /// The most reads that a busy loop does in a row before it returns to NIO, to serve timers and other sockets.
+    /// A busy loop returns to NIO once it has done this many reads in a row, to serve timers and other sockets.
     static let maxReads: Int = 256
 
     let reads: ReadBatch? = ReadBatch()

@@ -139,7 +139,7 @@ extension SagaCoordinator: RunEngine {
         return all.sorted { $0.record.at < $1.record.at }
     }
 
-    /// Returns whether `row` is only a temporary copy, made by a resharding, of a saga that another database owns.
+    /// Returns whether the saga in `row` belongs to another database, or is moving to one, during a resharding.
     private func isCopy(_ row: SQLRow) throws -> Bool {
         guard let gate = store.gate, gate.isMoving else { return false }
         let pass: (any SagaPass)? = gate.enter(try gate.key(of: row))

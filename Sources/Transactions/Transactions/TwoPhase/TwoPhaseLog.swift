@@ -24,8 +24,9 @@ struct TwoPhaseLog: Sendable {
     static let batch = 1_000
 
     // Recovery revokes a coordinator's right to commit by clearing `apus_two_phase_runs.run`. It must not miss a
-    // decision that the coordinator is still inserting. The foreign key ensures that on PostgreSQL: the insert locks
-    // the referenced UNIQUE key, so the update has to wait.
+    // decision that the coordinator is still inserting. On PostgreSQL, two constraints ensure that. The foreign key
+    // makes the insert lock the coordinator's row. And because `run` is UNIQUE, an update of it has to wait for that
+    // lock.
     static let migrations = [
         SQLMigration("1 log", group: "apus.two-phase") { connection in
             let statements: [SQLQuery] = [

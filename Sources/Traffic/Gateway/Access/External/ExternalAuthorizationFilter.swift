@@ -68,7 +68,7 @@ struct ExternalAuthorizationFilter: RequestFilter {
                 check.reserves($0.name) && request.header($0.name) == nil
             }
         }
-        // The check sees the host that was used for routing. It must not see `X-Forwarded-Host`, which can be forged.
+        // Describe the request with the host used for routing, not with `X-Forwarded-Host`, which a client could forge.
         var described = MeshRequest(request)
         described.sourceAddress = request.provenClientAddress
         return ExternalCheck.Subject(described, scheme: request.isSecure ? "https" : "http", headers: headers)
