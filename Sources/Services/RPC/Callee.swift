@@ -6,8 +6,8 @@ import Logging
 
 /// A client's resilience policy and metrics for one service.
 final class Callee: Sendable {
-    /// The latency metric for the calls from one `caller`, which is an edge of the call graph. Failed calls get their
-    /// own.
+    /// The latency metric for one edge of the call graph: the calls from `caller` to this service. Failed and
+    /// successful calls have separate metrics.
     private struct Edge {
         let caller: String?
         let hasFailed: Bool

@@ -82,8 +82,8 @@ extension ServiceClient {
         return try call.partition != nil && hasOwner(call)
     }
 
-    /// Returns the partition that owns a hash slot, or nil if unknown. The local settings know best which slots this
-    /// process owns. So if the registry wrongly assigns it another slot, the result is nil.
+    /// Returns the partition that owns a hash slot, or nil if unknown. The result is also nil if the registry assigns
+    /// the slot to this process's partition, but the local settings disagree.
     private func partition(ofSlot slot: Int, in service: String) -> Int? {
         if let own = settings.partition, own.label.slots.contains(slot) { return own.number }
         let number: Int? = directory.partitions(of: service)?.partition(ofSlot: slot)

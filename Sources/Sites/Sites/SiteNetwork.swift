@@ -18,8 +18,8 @@ public final class SiteNetwork: Service {
     struct State {
         var health: SiteHealth
         var drill: SiteDrill?
-        /// When the query that fetched `drill` was sent. Responses to older queries are ignored. A process that hosts
-        /// an endpoint knows the drill firsthand, and sets this to `.distantFuture` to ignore all responses.
+        /// When the query for the current failover drill was sent. Responses to older queries are ignored. An endpoint
+        /// sets `drill` directly, and sets this time to `.distantFuture` so that no response overwrites it.
         var drillAsked = MonotonicTime(nanoseconds: .min)
         /// The error of each endpoint whose last probe failed.
         var failures: [DoorID: String] = [:]

@@ -83,7 +83,7 @@ extension SagaStep {
 
     /// Returns a timer or signal step that runs `body`.
     ///
-    /// An attempt that times out throws a `ResilienceError`, and is retried.
+    /// If a single attempt at the step takes too long (a `ResilienceError`), it is retried. Other errors are final.
     private static func waiting(
         _ name: String, as role: SagaStepRole,
         _ body: @escaping @Sendable (inout State, SagaContext.Waiting) throws -> Void

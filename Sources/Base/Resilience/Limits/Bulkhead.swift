@@ -16,8 +16,8 @@ public final class Bulkhead: Sendable {
     public let name: String
     private let time: TimeSource
     private let state: Locked<State>
-    /// The free permits. While no call is waiting, they can be taken without a lock. `state.running` counts them as if
-    /// they were taken, so the number of running calls is `state.running - pool.count`.
+    /// Free permits that `state` has lent out, so that calls can take them without a lock while nobody is waiting.
+    /// `state.running` includes the lent permits, so the number of running calls is `state.running - pool.count`.
     private let pool: PermitPool
 
     public init(

@@ -58,9 +58,8 @@ public struct RateLimiter: Sendable {
         state.available(rate, at: now)
     }
 
-    /// Changes the settings. Permits that were granted stay granted. Available permits carry over up to the new burst,
-    /// even to another algorithm. But if both algorithms are a sliding window, the recent calls are counted against the
-    /// new limit.
+    /// Changes the settings. Unused permits carry over, up to the new burst, even if the algorithm changes. The
+    /// exception is a sliding window that stays a sliding window: it counts its recent calls against the new limit.
     ///
     /// Waiting calls have reserved future permits, and still run at their scheduled times. The limiter may forget these
     /// reservations and grant the same permits to new calls, so the rate can be exceeded briefly:

@@ -345,8 +345,8 @@ final class WatchHub: @unchecked Sendable {
         return .now() + .nanoseconds(interval + .random(in: 0...interval / 10))
     }
 
-    /// Returns whether the watch has sent or queued all its events up to and including `revision`. A watch that starts
-    /// after `revision` is not synced yet. One that has ended counts as synced.
+    /// Returns whether the watch has no events left to send, up to and including `revision`. A watch that starts after
+    /// `revision` is not synced yet. One that has ended counts as synced.
     private func isSynced(_ watch: WatchStream.Watch, on stream: WatchStream, at revision: Revision) -> Bool {
         guard let watcher = watch.watcher else { return true }
         return watch.start <= revision && stream.unsent.isEmpty && set.progress(of: watcher) == revision

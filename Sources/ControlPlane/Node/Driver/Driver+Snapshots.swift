@@ -13,7 +13,7 @@ extension Driver {
         takeSnapshot { _ in }
     }
 
-    /// A large snapshot postpones the next one by at most this many bytes of log, which a restart has to replay.
+    /// The larger a snapshot is, the more log is collected before the next one. This caps that amount, in bytes.
     private static let maximumBytesBetweenSnapshots = 256 << 20
     private static let ticksAfterFailedSnapshot: UInt64 = 100
 

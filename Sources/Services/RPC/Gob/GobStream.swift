@@ -30,7 +30,7 @@ struct GobInput {
         if buffer.readableBytes == 0 {
             buffer = bytes
         } else {
-            // Copy the unread bytes instead of compacting in place, since earlier `GobValue`s may share the storage.
+            // Copy just the unread bytes. Earlier `GobValue`s may share the storage, so compacting would copy it all.
             if buffer.readerIndex > buffer.readableBytes { buffer = ByteBuffer(buffer: buffer.slice()) }
             buffer.writeImmutableBuffer(bytes)
         }

@@ -51,8 +51,8 @@ final class SchemaRecorder {
         } catch let error as TypeSchema.Unknown {
             throw TypeSchema.Unknown(place: "\(recorder.name).\(error.place)", reason: error.reason)
         } catch {
-            // Decoding stopped early, so some fields were not examined. One of them might be a class, which would make
-            // the type unsafe to share without encoding.
+            // Decoding stopped early, so some fields were not examined. Assume that one of them is a class. In-process
+            // calls then copy the value by encoding it, instead of sharing the object.
             Self.hasMetClass?.withLock { $0 = true }
             let example = (type as? any SchemaExample.Type)?.schemaExample
             guard example != nil || recorder.schema == .array(.json) && !needsValue else {

@@ -29,8 +29,8 @@ extension RouteTable {
         func checkStrictly(_ view: RequestView, needsRoute: Bool = true) {
             if case .rule(let other) = rules.match(view) { addChecks(other) } else if needsRoute { isUnrouted = true }
         }
-        // Adds the checks of the route that `view` matches when case is ignored. That route counts only if it takes
-        // precedence over the request's own route, so that a protected catch-all does not block public routes.
+        // A service may treat `/ADMIN` as `/admin`, so add the checks of the route that matches when case is ignored.
+        // Skip routes with lower precedence than the request's own, so that a protected catch-all blocks nothing.
         func checkLeniently(_ view: RequestView) {
             if case .rule(let other)? = guardedRules?.match(view), other < index { addChecks(other) }
             guard guardedRules != nil, view.path.contains(where: { ASCII.lowercase($0) != $0 }) else { return }
@@ -62,8 +62,8 @@ extension RouteTable {
                 paths($0)
             }
         }
-        // `isUnrouted` means that some way to interpret the path matches no route, which normally rejects the request.
-        // For a rule like `/a;v=1` that would be every request, since `/a` is one interpretation. So exempt such rules.
+        // `isUnrouted` rejects a request if a service could interpret its path as one that has no route. Some services
+        // read `/a;v=1` as `/a`, so a rule with a `;` in its path could never be used. Exempt such rules.
         if isUnrouted, own.match.path.bytes.contains(UInt8(ascii: ";")), overrides.isEmpty { isUnrouted = false }
         guard !isUnrouted, !others.contains(where: { guards[$0].rejectsAll }) else {
             return .reply(.forbiddenReading, route: own.route)

@@ -107,8 +107,8 @@ extension TwoPhaseCoordinator {
         let (own, active) = state.withLock { ($0.run, $0.active) }
         let now = time.now()
         var doubtful: [(name: String, run: TwoPhaseRun)] = []
-        // `watched` collects the branches that are only reported, not ended. Start with the unreachable ones, which
-        // were prepared in a database that has since been replaced by another with the same name.
+        // `watched` collects the branches that recovery will report but leave unfinished. It starts with those that
+        // were prepared in a database which has since been replaced by another with the same name.
         var watched = ((try? decided.get()) ?? []).filter { $0.identity != found.identity }.map(\.branch)
         for name in found.branches {
             guard let id = TwoPhaseID(branch: name, besides: run) else { continue }
