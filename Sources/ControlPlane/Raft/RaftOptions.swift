@@ -30,9 +30,8 @@ public struct RaftOptions: Hashable, Sendable {
     public var maximumLogBytes = 512 << 20
     /// How many of the entries that a snapshot covers are kept, so that slow followers can catch up from the log.
     public var trailingEntries = 5_000
-    /// The bytes of applied entries to keep in memory, so that slow followers can catch up without a snapshot. Older
-    /// entries are dropped once the log in memory reaches twice this size. A leader does not drop entries this way
-    /// while it still has to send them.
+    /// The bytes of applied entries to keep in memory, so that slow followers can catch up without a snapshot. When the
+    /// log in memory reaches twice this size, it is trimmed, except for entries that a leader still has to send.
     public var trailingBytes = 4 << 20
     /// The maximum number of linearizable reads that wait for confirmation.
     public var maximumPendingReads = 65_536

@@ -79,8 +79,9 @@ final class CallResponder: MethodMiddleware {
                 "detail": "\(problem.detail ?? "")",
             ])
         ended(in: span, status: problem.status, problem.detail, since: start)
-        // Pass a `GRPCError` on unchanged, to keep its details, unless it says "not started, safe to retry". That can
-        // only be true of a downstream call, because this handler did run. `problem` is sent without that claim.
+        // Pass a `GRPCError` on unchanged, to keep its details. The exception is an error from a downstream call that
+        // is marked as "not started, safe to retry" (`isBeforeWork`). This handler did start, so the mark must not be
+        // sent.
         return error is GRPCError && !problem.isBeforeWork ? error : problem
     }
 

@@ -4,11 +4,12 @@ public import ApusResilience
 extension HostSettings {
     /// The initial configuration of `ServiceHost.policy`, which decides whether a request is served or rejected.
     ///
-    /// The policy lowers its concurrency limit once the latency is twice that of an idle host. A smaller rise is
-    /// ignored, because a mix of fast and slow requests can cause it without any overload. The limit never falls below
-    /// `minConcurrentRequests`.
+    /// Without queueing, the policy lowers its concurrency limit once the latency is twice that of an idle host. A
+    /// smaller rise is ignored, because a mix of fast and slow requests can cause it without any overload. The limit
+    /// never falls below `minConcurrentRequests`.
     ///
-    /// If `maxWaitingRequests` is set, the host's queues limit the concurrency, and the policy only limits the rate.
+    /// With queueing (`maxWaitingRequests` above 0), the queues limit the concurrency, and the policy only limits the
+    /// rate.
     public var admission: ResiliencePolicy.Configuration {
         let settings = clamped
         guard settings.maxWaitingRequests == 0 else { return ResiliencePolicy.Configuration(rateLimit: rateLimit) }
@@ -33,8 +34,8 @@ extension HostSettings {
         return settings
     }
 
-    /// The default of `maxConcurrentRequests` in an `App`. If an application sets a smaller limit, in-process calls are
-    /// queued under it too. Otherwise they are exempt, because they are part of a request that is already running.
+    /// The default of `maxConcurrentRequests` in an `App`. By default, in-process calls do not count against the limit.
+    /// They count only if the application sets a limit below this default.
     package static let applicationConcurrency: Int = 1_024
     static let waitingRequests: ClosedRange<Int> = 0...1_000_000
     static let connections = 1...1_000_000

@@ -39,8 +39,8 @@ public struct HostSettings: Sendable {
     /// The data centre or rack of this instance, which is stored in the service registry.
     public var zone: String?
     /// The partition of a partitioned service that this host serves. It is published in the host's registry entry. No
-    /// other process can take over the partition until this host has stopped. So that this happens quickly, a host with
-    /// a partition shortens `deregistrationDelay` to at most 50 ms.
+    /// other process can take over the partition until this host has stopped. To stop quickly, a host with a partition
+    /// shortens `deregistrationDelay` to at most 50 ms.
     public var partition: PartitionAnnouncement?
     /// Extra domain names allowed in the `Host` header of a plaintext loopback request. Unknown names get 403, which
     /// prevents DNS rebinding. `*` stands for any text, as in `*.shop.example`. See docs/guides/network/security.md.
@@ -70,9 +70,9 @@ public struct HostSettings: Sendable {
     /// The capacity of each request queue, 0 to 1,000,000; 0 turns queueing off. A request waits in a queue while the
     /// concurrency limit is reached, for as long as its deadline allows. Each queue serves clients round-robin.
     ///
-    /// There are separate queues for reads, for writes, for uploads and for each method of `rpcPort`, each with its own
-    /// concurrency limit. Uploads get a quarter of `maxConcurrentRequests`. The other limits adapt, up to
-    /// `maxConcurrentRequests`, and a latency below 250 ms never lowers them.
+    /// There are separate queues for reads, for writes, for uploads and for each method of `rpcPort`. Each has its own
+    /// concurrency limit. For uploads, that limit is fixed at a quarter of `maxConcurrentRequests`. For the others, it
+    /// varies up to `maxConcurrentRequests`, and falls when the latency rises above 250 ms.
     public var maxWaitingRequests: Int = 0
     /// The rate limit, above which requests get 429 with Retry-After; nil for no limit.
     public var rateLimit: RateLimiter.Configuration?

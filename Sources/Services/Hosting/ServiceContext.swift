@@ -12,7 +12,7 @@ public struct ServiceContext: RequestContext, RemoteAddressRequestContext {
     /// The span of this request. It is also available as `TraceContext.current`.
     public internal(set) var trace: TraceContext
     /// The authenticated caller, set by `HostSettings.authenticate` or by a middleware. RPC handlers get it as
-    /// `Caller.current`. If both set a caller, RPC handlers get the one from `authenticate`.
+    /// `Caller.current`, except that a middleware cannot replace a caller that `authenticate` has found.
     public var identity: Identity?
     public let remoteAddress: SocketAddress?
     public let maxUploadSize: Int

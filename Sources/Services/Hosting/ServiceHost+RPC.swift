@@ -37,8 +37,8 @@ extension ServiceHost {
             router.on(RouterPath(method.path), method: verb) { request, context in
                 let path = method.pathNames.map { context.parameters.get($0) ?? "" }
                 let body = try await method.hasBody ? json(of: request, context) : ByteBuffer()
-                // A gateway can send its path rules in a header. Enforce them if the request came through a catch-all
-                // route, which can reach any method. A route for a specific path exposes that path on purpose.
+                // Enforce the gateway's path rules only if the request came through a catch-all route, which can reach
+                // any RPC method. If the gateway has a route for this specific path, it exposes the path on purpose.
                 let rules = GatewayRules(request).flatMap { $0.isCatchAll ? $0 : nil }
                 return try await GatewayRules.applying(rules) {
                     try await context.runningCalls {

@@ -31,10 +31,10 @@ struct ClientPolicies {
         return callees.values.filter { !$0.isDedicated } + (others.map { [$0] } ?? [])
     }
 
-    /// Gives `service` a policy of its own.
+    /// Gives `service` a dedicated policy, unless it already has one.
     ///
-    /// - Returns: nil if the policy is new. If the service already had one, the caller must apply `configuration` to
-    ///   the result, after releasing the client's lock.
+    /// - Returns: the existing dedicated policy, or nil if a new one was created. The caller must apply `configuration`
+    ///   to an existing policy, after releasing the client's lock.
     mutating func dedicate(
         _ configuration: ResiliencePolicy.Configuration, to service: String, on time: TimeSource, _ logger: Logger
     ) -> Callee? {

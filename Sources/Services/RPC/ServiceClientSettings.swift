@@ -39,8 +39,8 @@ public struct ServiceClientSettings: Sendable {
     /// A call to a partitioned service goes to the partition that `PartitionRoute.current` selects. If no route is set,
     /// the call goes to the client's own partition, or to partition 1 if the client has none.
     ///
-    /// Calls to the client's own partition always stay in this process. After this process has given the partition up,
-    /// they fail with a 503, and are not redirected to the new owner.
+    /// Calls to the client's own partition are handled in this process. If the process no longer owns that partition,
+    /// they fail with a 503 instead of going to the new owner.
     public var partition: PartitionAnnouncement?
     /// The mutual TLS settings for calls to instances in the mesh.
     package var mutualTLS: MutualTLS?

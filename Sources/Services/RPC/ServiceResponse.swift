@@ -13,8 +13,8 @@ public struct ServiceResponse: Sendable {
 
     /// The header that marks a 503 as safe to retry, because the instance has not started the request.
     ///
-    /// A header is used because, unlike an error body, it is not passed on by a service whose own call has failed. For
-    /// that service's caller, a retry would not be safe.
+    /// The mark is a header because error bodies get passed on. Suppose that A calls B, B calls C, and C rejects the
+    /// call. B may relay C's error body, but B has started its work, so A must not see the mark.
     public static let unprocessedHeader = Problem.unprocessedHeader
 
     /// The header that names the downstream service that caused a 5xx. If A calls B, and B fails because C did, B's

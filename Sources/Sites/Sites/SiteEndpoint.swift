@@ -150,8 +150,8 @@ public final class SiteEndpoint: Service {
         return prefixes + (settings?.prefixes ?? [])
     }
 
-    /// Watches the keys under `prefix`, and wakes up idle replication at all sites when a key changes. A broken watch
-    /// does so too, because it may have missed a change.
+    /// Watches the keys under `prefix`, and records each change as activity, which resumes paused replication. A broken
+    /// watch also counts as activity, because it may have missed a change.
     private func watch(_ prefix: Bytes) async {
         try? await PrefixFollower(store: store, prefix: prefix, time: network.time).run { [self] update in
             if case .changed(let events, _) = update, events.isEmpty { return }

@@ -10,9 +10,9 @@ extension SiteNetwork {
     /// The call fails over to the site's next endpoint if it was not sent, or if the method is safe or idempotent. The
     /// input is limited to 4 MiB and the output to 64 MiB. Both are encoded as JSON unless they are `[UInt8]`.
     ///
-    /// - Throws: The handler's `Problem`; 503 if no endpoint responded, or during a failure drill here or at `site`
-    ///   (with `isBeforeWork` if the call certainly did not start); 504 at the deadline; 501 for a method that is not
-    ///   exposed; 404 for an unknown site; `CancellationError`.
+    /// - Throws: `CancellationError`, the handler's `Problem`, or one of these: 404 for an unknown site, 501 for a
+    ///   method that is not exposed, 504 at the deadline, and 503 if `site` is unreachable or a failure drill blocks
+    ///   the call. A 503 has `isBeforeWork` set if the call certainly did not start.
     public func call<Input, Output>(
         _ method: RPCMethod<Input, Output>, _ input: Input, at site: String
     ) async throws -> Output {
@@ -34,8 +34,8 @@ extension SiteNetwork {
             let lastHash: Locked<Int?> = Locked(nil)
             return CRDTPeer(site) { [self] method, cursor in
                 let page: [UInt8] = try await call(method, cursor, at: site)
-                // Replication should pause while nothing changes. An idle peer returns the same page of changes as last
-                // time, so only a different page counts as activity.
+                // Recording activity keeps replication from pausing, so do it only if the peer has new data. A peer
+                // without new data returns exactly the same response as last time.
                 let hash: Int = page.withUnsafeBytes { bytes in
                     var hasher: Hasher = Hasher()
                     hasher.combine(bytes: bytes)

@@ -18,8 +18,8 @@ public final class SiteNetwork: Service {
     struct State {
         var health: SiteHealth
         var drill: SiteDrill?
-        /// When the query for the current failover drill was sent. Responses to older queries are ignored. An endpoint
-        /// sets `drill` directly, and sets this time to `.distantFuture` so that no response overwrites it.
+        /// Prevents an outdated response from overwriting `drill`: a response counts only if its request was sent after
+        /// this time. It is `.distantFuture` if `drill` is set locally instead of being fetched.
         var drillAsked = MonotonicTime(nanoseconds: .min)
         /// The error of each endpoint whose last probe failed.
         var failures: [DoorID: String] = [:]

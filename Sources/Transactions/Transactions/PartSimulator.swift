@@ -15,7 +15,7 @@ package protocol PartSimulator: AnyObject, Sendable {
 package enum PartRole: Sendable {
     /// The handler of a call or an event. A simulation may lose or duplicate the delivery, but never fails the handler.
     case handler
-    /// Work that the simulation never interrupts by cancelling a saga: a job, a compensation, or certain saga steps.
+    /// A job, a compensation, or a saga step that is not cancellable. The simulation does not cancel such work.
     case work
     /// A saga step. The simulation may cancel the saga before the step, or during a step that has a compensation.
     case cancellableStep(hasCompensation: Bool)

@@ -13,7 +13,7 @@ public struct Saga<State: Codable & Sendable>: Sendable {
     let stages: [[SagaStep<State>]]
     /// The stored form of each step before it has run. Every new saga starts with a copy of this array.
     let records: [SagaStepRecord]
-    /// Set this to true if the steps only read the state. It is then encoded only once, and any change to it is lost.
+    /// Set this to true if the steps only read the state. The state is then encoded only once, and changes are lost.
     public var hasFixedState = false
     /// A custom encoder for a new saga's state, for use with `hasFixedState`. Its JSON must decode as `State`.
     public var encodeFixedState: (@Sendable (State) -> [UInt8])?
@@ -61,8 +61,8 @@ public struct SagaCheckpoints: Hashable, Sendable {
     /// It is also saved after a failure or a wait, after a step that calls `SagaContext.atCommit`, at the saga's end,
     /// and when the saga is slow (`SagaCoordinator.Settings.maxUnsavedTime`).
     ///
-    /// After a crash, it is unknown which steps ran since the last save. So the saga continues from that save. If it
-    /// then fails, it compensates every step that may have run.
+    /// After a crash, the saga resumes from its last save, and may repeat steps. If the saga fails after that, every
+    /// step that may have run is compensated.
     public static let decisions = SagaCheckpoints(name: "decisions")
 }
 

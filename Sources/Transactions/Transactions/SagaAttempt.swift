@@ -39,8 +39,8 @@ final class SagaAttempt: Sendable {
             fencingToken: saga.fencingToken)
         context.writes = SagaWrite.Collector(list: execution.writes, ticket: work.ticket)
         if role == .timer || role == .signal {
-            // Read the time now, before the signal is looked up later on. In the other order, a signal could arrive
-            // after the lookup but before the deadline, and the step would still time out.
+            // Read the clock before looking for the signal. If the clock were read afterwards, a signal could arrive
+            // just in time between the two reads, and the step would time out without having seen it.
             context.waiting = .init(since: step.startedAt ?? 0, now: coordinator.clock.now())
             context.waiting.lead = coordinator.clock.lead
         }
@@ -77,7 +77,7 @@ final class SagaAttempt: Sendable {
 
     /// Runs the attempt, and returns its outcome. A step timeout is returned as an outcome, not thrown.
     ///
-    /// - Parameter task: the calling task, which a timeout then cancels. With nil, the step runs in a new task.
+    /// - Parameter task: the calling task, to run the step in it and cancel it on a timeout; nil to use a new task.
     /// - Throws: `CancellationError` if the whole saga is being stopped.
     func run(in task: DeadlineTask? = nil) async throws -> SagaMachine.Outcome {
         try await TelemetryRecorder.isOn ? runInSpan(in: task) : runMeasured(in: task)
@@ -145,9 +145,8 @@ final class SagaAttempt: Sendable {
             switch outcome {
             case .waits, .unreadable, .failed(_, .retry), .notSent: return outcome
             case .succeeded, .aborted, .failed:
-                // The step timed out without a signal, so `close` rejects any later one. `close` returns false if a
-                // signal has just arrived. In that case, discard the timeout and run the step again to receive the
-                // signal.
+                // The step has timed out, so tell the store to reject later signals. That fails if a signal has just
+                // arrived. In that case, discard the timeout and run the step again to receive the signal.
                 let isClosed = try await coordinator.store.close(signal: step, for: context.sagaID)
                 return isClosed ? outcome : .waits(reason: "the signal has just come", pause: .zero)
             }

@@ -17,8 +17,8 @@ extension SagaCoordinator {
         monitor.markStarted()
         defer { metrics.stopped() }
         await withGracefulShutdownHandler {
-            // Run the loop at least once after a pause, even during a shutdown, to finish the remaining sagas. An
-            // application pauses this coordinator by cancelling `run`, and resumes it by calling `run` again.
+            // An application can cancel `run` and call it again later. If a shutdown began in the meantime, the loop
+            // must still run once, to finish the remaining sagas.
             var wasPaused: Bool = active.withLock { $0.isStopping && $0.hasRun }
             while exchange(&wasPaused, with: false) || !isStopping, !Task.isCancelled {
                 do {
@@ -45,9 +45,10 @@ extension SagaCoordinator {
 
     var isStopping: Bool { active.withLock { $0.isStopping } }
 
-    /// The time at which a graceful shutdown stops trying to run sagas to their end; nil if no shutdown has begun. It
-    /// is after only a third of `shutdownTimeout`, because the coordinator still claims due sagas until then. With more
-    /// time, it could take over the sagas of a coordinator that has just died.
+    /// The time at which a graceful shutdown stops running sagas to their end; nil if no shutdown has begun.
+    ///
+    /// Until then, the coordinator even claims more sagas. The period is kept short, so that a coordinator that is
+    /// about to exit does not take over the sagas of one that has died.
     private var finishingEnd: MonotonicTime? {
         active.withLock { $0.stoppingSince }.map { $0 + settings.shutdownTimeout / 3 }
     }
@@ -76,8 +77,7 @@ extension SagaCoordinator {
             }
             var nextPoll = time.now()
             var nextSave = nextPoll + settings.pollInterval
-            // The child task that renews the claims sets `hasExpired` if it fails. Its error would not cancel this
-            // loop.
+            // A child task's error does not stop this loop, so `renewClaims` reports its failure through `hasExpired`.
             while !mustLeave, !Task.isCancelled, !hasExpired.withLock({ $0 }) {
                 execute(active.withLock { $0.takeReady() }, in: &group)
                 if active.withLock({ exchange(&$0.needsPoll, with: false) }) || time.now() >= nextPoll {

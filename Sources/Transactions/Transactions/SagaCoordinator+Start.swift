@@ -82,7 +82,7 @@ extension SagaCoordinator {
         case queued(id: String, hasTrace: Bool)
     }
 
-    /// Creates a saga. The closure `commit` inserts its row, or else returns a reason, which this method passes on.
+    /// Creates a saga, whose row the closure `commit` inserts. If `commit` declines, its reason is returned.
     func create<State, Reason>(
         _ saga: Saga<State>, id: String, state: State, commit: (SagaStore.NewRow) async throws -> Reason?
     ) async throws -> Reason? {

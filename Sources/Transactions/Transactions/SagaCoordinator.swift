@@ -42,9 +42,8 @@ public final class SagaCoordinator: Service {
         /// listed for an operator. The retries continue. It also applies to the confirm and cancel of
         /// try-confirm-cancel.
         public var overdueAfter: Duration = .seconds(60)
-        /// How long a saga's progress may stay unsaved before the coordinator saves it, which it checks once per
-        /// `pollInterval`. This keeps the stored status current for slow sagas that do not save after every step (see
-        /// `Saga.checkpoints`).
+        /// How long a saga's progress may stay unsaved. The coordinator checks this once per `pollInterval`, and saves
+        /// the progress of slow sagas that do not save after every step (see `Saga.checkpoints`).
         public var maxUnsavedTime: Duration = .milliseconds(500)
 
         public init() {}

@@ -90,16 +90,15 @@ final class SagaDefinition: Sendable {
             try checkState(record.state)
             return nil
         } catch {
-            // Leave the saga to a program version that can decode its state. There is no point in that (so return nil)
-            // if the state is not even JSON, or if no remaining step needs the state.
+            // Report the undecodable state, so that another program version gets to run the saga. Report nothing if the
+            // state is not even JSON, since no version could do better, or if no remaining step needs the state.
             guard SagaState.isJSON(record.state), !record.neededSteps.isEmpty else { return nil }
             return SagaState.unreadableState(record.state, of: name, error: error)
         }
     }
 
-    /// Returns whether the saga can be rolled back at `step` even if no step throws `SagaAbort`. That is so if the step
-    /// has a deadline or an attempt limit. It is also so if an operator can still cancel the saga, which is possible
-    /// until the saga reaches its point of no return.
+    /// Returns whether the platform itself can start a rollback at `step`. It can if the step has a deadline or an
+    /// attempt limit, or if an operator can still cancel the saga at that step.
     private static func canCompensate<State>(
         at step: SagaStep<State>, of saga: Saga<State>, plans: [String: SagaMachine.Plan]
     ) -> Bool {
@@ -121,9 +120,9 @@ final class SagaDefinition: Sendable {
     {
         { attempt in
             var state: State = try attempt.state()
-            // A parallel step or another program version may have written parts of the state. In that case, keep a
-            // `before` copy, so that just this step's changes can be saved. Encode the copy anew, because the stored
-            // JSON may list a `Set` in another order, which would look like a change.
+            // A parallel step or another program version may have written parts of the state. In that case, only this
+            // step's changes may be saved, so take a `before` copy to compare with. The stored JSON cannot serve as
+            // that copy, because it may list a `Set` in another order, which would look like a change.
             let before = merges || !attempt.hasOwnState ? try SagaState.encode(state) : nil
             try await body(&state, attempt.context)
             let changed = try SagaState.encode(state)

@@ -15,8 +15,8 @@ public struct SagaInspector: Sendable {
         store = SagaStore(database: database, owner: "", run: "", clock: clock)
     }
 
-    /// Creates an inspector that reports the same statuses as `coordinator`. In particular, a saga that has been due
-    /// for a long time is shown as stuck if `coordinator` has no definition for it.
+    /// Creates an inspector that knows which saga names `coordinator` has registered. Like the coordinator, it reports
+    /// a saga with an unknown name as stuck, once that saga has waited a long time to run.
     package init(_ coordinator: SagaCoordinator) {
         store = coordinator.store
         known = Set(coordinator.names)

@@ -87,12 +87,13 @@ extension SagaMachine {
         case claimLost
     }
 
-    /// Which saves can be skipped after a successful step. Skipping requires a saga with a fixed state.
+    /// When the machine may skip saving its progress after a successful step. Only sagas with `hasFixedState` skip
+    /// saves.
     enum Skipping: Sendable {
         case nothing
         /// Skips the save after a step while its parallel steps are still running. The last of them to finish saves.
         case branches
-        /// Like `branches`, and also skips the saves between consecutive steps that can be compensated.
+        /// Also skips the save between two consecutive steps, if they can be compensated.
         case steps
     }
 }

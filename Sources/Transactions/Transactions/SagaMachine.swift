@@ -44,9 +44,11 @@ struct SagaMachine: Sendable {
         self.plans = plans
     }
 
-    /// The version of `record` to write to the database. A step must be stored before it starts, so that a crash cannot
-    /// hide it. To avoid a save for each step, this version marks several upcoming steps as "may have run". `record`
-    /// has no such marks, so this process compensates only the steps that really began.
+    /// The record as it is written to the database.
+    ///
+    /// After a crash, every step that may have run must be compensated, so a step is saved before it starts. To need
+    /// fewer saves, the saved record marks several upcoming steps as "may have run" in advance. The in-memory `record`
+    /// has no such marks, so without a crash only the steps that really began are compensated.
     var recordToSave: SagaRecord { record.marking(first: markedSteps) }
 
     /// - Parameter now: milliseconds since 1970.
@@ -148,7 +150,7 @@ struct SagaMachine: Sendable {
     }
 
     /// Decides which steps run next, and saves the record before they begin.
-    /// - Parameter maySkip: allows skipping the save if an earlier save has already recorded those steps in advance.
+    /// - Parameter maySkip: true if no save is needed for steps that the stored record already covers.
     private mutating func advance(retrying: [Int] = [], maySkip: Bool = false, at now: Int64) -> [Action] {
         for index in record.steps.indices where record.steps[index].role == .try && !isRunning(index) {
             if record.phase == .running, isTooLate(now, for: index) {
@@ -238,9 +240,8 @@ struct SagaMachine: Sendable {
         case .aborted(let reason, _) where record.steps[index].mustEnd:
             backOff(work, because: reason, decision: .retry, at: now, using: &random)
         case .aborted(let reason, let isFinal):
-            // After a final abort, the step can no longer take effect. After any other abort, a delayed duplicate of
-            // its request still could, so the step must be compensated. By default, an abort is final except in a
-            // `.try` step.
+            // `isFinal` means that the step has had no effect and never will, so it needs no compensation. A `.try`
+            // step is not final by default, because a delayed duplicate of its request could still reserve something.
             let isCertain: Bool = isFinal ?? (record.steps[index].role != .try)
             if !isCertain { record.steps[index].isUncertain = true }
             fail(index, because: reason, at: now)

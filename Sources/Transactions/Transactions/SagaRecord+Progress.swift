@@ -94,10 +94,10 @@ extension SagaStepRecord {
     /// Whether the step is being compensated, cancelled or confirmed, and so is retried until it succeeds.
     var mustEnd: Bool { phase == .compensating || phase == .running && role == .confirm }
 
-    /// Whether the step was recorded in advance as "may have run", so that it could start without another save.
+    /// Whether the step was saved as "may have run" before it started (see `SagaMachine.recordToSave`).
     ///
-    /// Such a step is stored as failed, but without any attempts. Older releases handle that correctly too: they run
-    /// every step that has not succeeded, and compensate it if the saga fails.
+    /// The mark is stored as a failed step with no attempts. That keeps older releases compatible: they run such a
+    /// step, and compensate it if the saga fails.
     var isMarked: Bool { phase == .failed && attempts == 0 && startedAt == nil }
 
     /// Whether this step waits for an external signal, which had not arrived when the step last checked.

@@ -49,7 +49,8 @@ public struct SagaStarter<State: Codable & Sendable, Input: Sendable, Reason: Se
     let saga: Saga<State>
     let batch: SQLBatch<Call, Reason?>
 
-    /// In one transaction, calls the closure given to `batchedStart` with `input`, and creates a saga if it accepts.
+    /// Runs the body of `batchedStart` for `input`. Unless the body rejects the input, creates a saga in the same
+    /// transaction.
     ///
     /// - Returns: nil if the saga was created, or the body's `Reason` for rejecting the input.
     /// - Throws: the errors of `SagaCoordinator.enqueue`, or the error that the body throws for this input.

@@ -4,8 +4,8 @@ import ApusSQL
 /// Several program versions can share a saga, so its stored JSON may have fields that this version does not know.
 /// These functions keep such fields when the state is saved again.
 extension SagaState {
-    /// Returns the JSON to save for a changed state, keeping any stored fields that `State` does not know. Decoding can
-    /// also round a number, so unchanged numbers are kept as they were stored.
+    /// Returns the JSON to save for a changed state, keeping any stored fields that `State` does not know. Unchanged
+    /// numbers are kept as stored too, because decoding may have rounded them.
     ///
     /// - Parameters:
     ///   - stored: the JSON in the database.
@@ -16,10 +16,10 @@ extension SagaState {
     {
         if stored == before { return after }
         let merged: [UInt8] = applying(after, from: before, to: stored)
-        // Keeping unknown fields can change the decoded state. For example, a decoder may still accept a renamed
-        // property under its old key. So use `merged` only if it decodes to the same value as `after`. A `Set` encodes
-        // in random order, so as a rough comparison, the bytes of each JSON text are sorted first.
+        // The extra fields must not change what the state decodes to, as the old key of a renamed property could. So
+        // use `merged` only if it decodes to the same value as `after`.
         func value(of json: [UInt8]) -> [UInt8]? { try? encode(decode(json) as State).sorted() }
+        // The bytes are sorted because a `Set` encodes its elements in random order.
         return merged == after || value(of: merged) == value(of: after) ? merged : after
     }
 
@@ -31,14 +31,14 @@ extension SagaState {
 }
 
 extension SagaCoordinator {
-    /// Returns whether another program version has already started the saga `id` with the equivalent of `state`.
+    /// Returns whether starting the saga `id` again is just a retry, across an upgrade of the program.
     ///
-    /// Call it only if `json` differs from the JSON of the first start. It may still be a retry of that start, because
-    /// the two versions can have different fields in `State`.
+    /// Call it when the saga exists, but was started with other JSON than `json`. That is normally a conflict. However,
+    /// two program versions with different fields in `State` produce different JSON for the same request.
     ///
     /// - Parameters:
     ///   - json: `state`, encoded with sorted members and without escaped slashes.
-    ///   - isOriginal: returns whether a JSON text, formatted like `json`, equals the state of the first start.
+    ///   - isOriginal: returns whether a JSON text, formatted like `json`, equals the JSON that started the saga.
     package func wasStartedByOtherVersion<State>(
         _ saga: Saga<State>, id: String, state: State, json: [UInt8], isOriginal: (String) -> Bool
     ) async throws -> Bool {
@@ -51,9 +51,8 @@ extension SagaCoordinator {
             let completed: String = SagaStore.text(SagaState.applying(json, from: known, to: record.state))
             if isOriginal(completed.replacing("\\/", with: "/")) { return true }
         }
-        // An older version with fewer fields may have started the saga, so compare again without the new fields. This
-        // could make two different states look equal. So require a different list of steps too, as proof of another
-        // version.
+        // An older version with fewer fields may have started the saga, so try `json` without the new fields. Ignoring
+        // fields could hide a real conflict. So do it only with proof of an upgrade: the saga's list of steps differs.
         guard record.steps.map(\.name) != saga.records.map(\.name) else { return false }
         let stored = JSONFragment(accepted: record.state[...])
         return isOriginal(JSONFragment(accepted: json[...]).restricted(toMembersOf: stored).source)
@@ -81,13 +80,13 @@ extension JSONFragment {
         return .object(sorted.map { (name: $0.key, value: $0.value) })
     }
 
-    /// Returns the array `after`, with each unchanged element replaced by its original from `self`, the stored array.
-    /// The originals may have fields that this program version does not know, and that would otherwise be lost.
+    /// Applies a change to the stored array `self`, keeping the elements' fields that this program does not know.
     ///
-    /// `before` is the stored array as this version decoded it.
+    /// `before` and `after` are the array before and after the change, without those fields. An element that is the
+    /// same in both is taken from `self`.
     private func changedArray(from before: JSONFragment, to after: JSONFragment) -> JSONFragment {
         var originals: [ArraySlice<UInt8>: ArraySlice<JSONFragment>] = [:]
-        // Pair each stored element with its decoded form. Check each pair, because decoding may have reordered a `Set`.
+        // Pair the elements by position, and skip pairs that do not match, since decoding can reorder a `Set`.
         for (stored, known) in zip(elements, before.elements) where stored.includes(known) {
             originals[known.bytes, default: []].append(stored)
         }

@@ -13,7 +13,8 @@ public struct SagaSignal<Payload: Codable & Sendable>: Sendable {
 }
 
 extension SagaStep {
-    /// Returns a step that waits for `duration`, even across restarts or if the clock is set back. It uses no `Task`.
+    /// Returns a step that waits for `duration`, even across restarts or if the clock is set back. The waiting saga is
+    /// kept only in the database.
     public static func sleep(_ name: String, for duration: Duration) -> SagaStep {
         timer(name) { _, waiting in waiting.since + duration.milliseconds }
     }
@@ -49,7 +50,7 @@ extension SagaStep {
                 return try receive(&state, payload)
             }
             let end = timeout.map { waiting.since + $0.milliseconds } ?? .max
-            // Wait only if `signal` is nil. An empty signal is a marker that an earlier attempt has already timed out.
+            // Wait only if `signal` is nil. If it is empty instead, an earlier attempt has already timed out.
             if waiting.signal == nil, waiting.now < end { throw pause("waiting for the signal", until: end, waiting) }
             guard let onTimeout else { throw SagaAbort("the signal did not come in time") }
             try onTimeout(&state)
@@ -64,9 +65,9 @@ extension SagaStep {
     {
         waiting(name, as: .timer) { state, waiting in
             let end = end(state, waiting)
-            // Normally `lead` is zero, and the saga sleeps until `end`. `lead` is how far the system clock has been set
-            // back. If someone corrects the system clock, the timer can become due up to `lead` earlier, so poll during
-            // that final period.
+            // Normally the saga sleeps until `end`. But if the system clock has been set back, `waiting.lead` makes up
+            // for the jump. Should the clock be put right again, the timer could be due that much sooner, so poll near
+            // the end.
             let next = min(end, max(end - waiting.lead, waiting.now + recheckMilliseconds))
             if waiting.now < end { throw pause("waiting for the timer", until: next, waiting) }
         }

@@ -32,8 +32,8 @@ extension SagaStore {
         try await database.query("SELECT COUNT(*) FROM apus_sagas WHERE overdue_at_ms IS NOT NULL")[0].decode(at: 0)
     }
 
-    /// Counts the sagas in the `stuck` phase. Also counts sagas that have been due for a long time, if their name is
-    /// not in `known` or a process has found that it cannot run them.
+    /// Counts the stuck sagas. These include sagas that have waited a long time because no process can run them.
+    /// - Parameter known: the names of the registered sagas.
     func countStuck(known: [String], at now: Int64) async throws -> Int {
         try await database.read { connection in
             try connection.queryValue(

@@ -16,9 +16,8 @@ extension SagaStore {
         """
     }
 
-    /// Returns why a saga that is long past its due time is not running: it has a `SkipMark`, or no definition is
-    /// registered for it. Returns nil if neither applies, or if the saga is not overdue by `stuckAfterMilliseconds`
-    /// yet.
+    /// Returns why no process runs this saga: either a process has skipped it as incompatible, or its name is not
+    /// registered. Returns nil otherwise, and also until the saga has waited for `stuckAfterMilliseconds`.
     ///
     /// - Parameter known: the names of the registered sagas; nil accepts every name.
     static func obstacle(of row: SQLRow, known: Set<String>?, at now: Int64) throws -> String? {

@@ -119,14 +119,14 @@ final class SagaStore: Sendable {
         isCompact.withLock { $0 = isApplied }
     }
 
-    /// Claims up to `limit` due sagas that have one of `names`, oldest first. It omits the IDs in `active`. It also
-    /// resumes stuck sagas that were only waiting for a program version that can run them.
+    /// Claims up to `limit` due sagas, oldest first. Their names must be in `names`, and their IDs not in `active`. It
+    /// also resumes stuck sagas that were only waiting for a program version that can run them.
     ///
     /// - Parameters:
     ///   - definitions: the sagas that this program defines. A stored saga that does not match its definition is left
     ///     for other processes.
-    ///   - hasBacklog: whether more sagas were due than could be run. If so, most calls search only a narrow range of
-    ///     due times, which is faster (see `DueWindow`).
+    ///   - hasBacklog: whether more sagas were due than could be run. If so, the search usually covers only a narrow
+    ///     range of due times, which is faster (see `DueWindow`).
     ///   - room: is called with the number of due sagas, and returns how many of them to claim.
     /// - Returns: the claimed sagas, and when the next one will be due (nil if none is waiting).
     func claim(
@@ -194,7 +194,7 @@ final class SagaStore: Sendable {
             guard let row = found.first, var record = try decoded(row, in: connection) else { continue }
             let wasStuck: Bool = record.phase == .stuck
             record.resumeIfStuck()
-            // `takeOver` clears a saga's error when it resumes it. If the saga is rolling back, restore the cause.
+            // A saga that was resumed in the middle of a rollback has lost its `error`, the reason for the rollback.
             record.restoreRollbackCause()
             if let definition = definitions[record.name],
                 let obstacle = try Self.obstacle(for: record, of: definition, in: connection)

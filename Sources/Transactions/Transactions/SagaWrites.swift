@@ -15,8 +15,8 @@ public struct SagaWrites<Input: Sendable>: Sendable {
         self.init(timer: nil, body)
     }
 
-    /// - Parameter timer: measures `body`, so that a slow body gets smaller batches. A body with a timer is also
-    ///   isolated: its errors and `SET LOCAL` statements do not affect the other sagas in the transaction.
+    /// - Parameter timer: measures how long `body` takes, so that a slow body gets smaller batches. Passing a timer
+    ///   also turns on isolation: errors and `SET LOCAL` statements in `body` do not affect the other sagas.
     package init(timer: SQLBodyTimer?, _ body: @escaping @Sendable ([Input], any SQLConnection) throws -> Void) {
         self.body = SagaWrite.Body(timer: timer) { erased, connection in
             var inputs: [Input] = []
@@ -31,9 +31,9 @@ extension SagaContext {
     /// Runs `body` on the coordinator's database, in the same transaction that records this attempt's success.
     ///
     /// Either the writes and the success are both stored, or neither is. Nothing is written if the attempt throws or
-    /// times out, or if the coordinator has lost its claim. If `body` throws, the attempt fails with that error. The
-    /// saga then assumes that the step itself may have taken effect. A step with writes is always saved before the next
-    /// one begins, even if `Saga.checkpoints` would skip that save.
+    /// times out, or if the coordinator has lost its claim. If `body` throws, the attempt fails with that error, and
+    /// the step is compensated if the saga rolls back. A step with writes is always saved before the next one begins,
+    /// even if `Saga.checkpoints` would skip that save.
     ///
     /// Call it before the step returns, and only on a context that a coordinator has passed to a step.
     ///

@@ -1,8 +1,8 @@
 import ApusPrimitives
 import ApusSQL
 
-/// Waits for work in a table of sagas or workflows. The queries use `MIN` instead of `EXISTS`, so that PostgreSQL uses
-/// an index.
+/// Waits for work in a table of sagas or workflows. The queries use `MIN`, which PostgreSQL answers from an index. With
+/// `EXISTS`, it may scan the table.
 extension SharedPolling {
     /// Calls `wake` after each poll that finds a due saga or workflow run in `table`, until the task is cancelled.
     ///

@@ -2,8 +2,8 @@ import ApusSQL
 
 /// A list of the processes that have skipped a saga or workflow run, because their program version cannot continue it.
 ///
-/// When a process polls the database for due runs, it leaves out those whose `SkipMark` lists it. Otherwise it would
-/// fetch the same skipped runs at every poll, and they would crowd out the runs that it can execute.
+/// A listed process no longer fetches that run when it polls for due runs. Otherwise the same skipped runs would fill
+/// every poll, and crowd out the runs that the process can execute.
 ///
 /// The mark is stored as `skipped PROCESS,PROCESS REASON` in the `run` column of a saga, or the `awaits` column of a
 /// workflow. Those columns are otherwise null for an unclaimed run. Earlier releases ignore the mark.

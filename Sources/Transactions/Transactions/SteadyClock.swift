@@ -52,9 +52,9 @@ final class SteadyClock: Sendable {
         try !connection.query("SELECT 1 FROM \(raw: table)").isEmpty
     }
 
-    /// Advances this clock to the time stored in the database, if that is later, and may update the stored time.
+    /// Advances this clock to the time stored in the database, if that is later.
     ///
-    /// - Parameter isNeeded: whether to update it. Pass true while any saga or workflow waits for a due time.
+    /// - Parameter isNeeded: whether to also store this clock's time. Pass true while any timer or retry is pending.
     func synchronize(in connection: any SQLConnection, isNeeded: Bool) throws {
         let stored: Int64 = try connection.queryValue("SELECT time_ms FROM \(raw: table)") ?? 0
         state.withLock { $0.last = max($0.last, stored) }

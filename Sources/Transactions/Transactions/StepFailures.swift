@@ -24,8 +24,8 @@ struct StepFailures: Hashable, Sendable, Codable {
         return true
     }
 
-    /// If a retry starts late, keeps that delay from counting as part of the outage. The retry may be late because no
-    /// coordinator was running, which says nothing about the called service.
+    /// Excludes the time by which a retry is late from the length of the called service's outage. The retry may be late
+    /// because no coordinator was running, which says nothing about that service.
     mutating func beginRetry(due: Int64?, at now: Int64) {
         outageStart = outageStart.map { $0 + max(0, now - (due ?? now)) }
     }

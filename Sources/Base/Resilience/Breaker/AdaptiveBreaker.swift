@@ -8,8 +8,8 @@ public import ApusPrimitives
 /// setting `k` is the number of requests per success above which rejections begin.
 ///
 /// The formula alone recovers slowly after an outage. So one call is always admitted in each `probeInterval`. Also,
-/// while calls keep succeeding, the probability falls linearly to zero over the `recovery` period. A new failure undoes
-/// that reduction. The breaker is a pure value whose owner passes in the time and random numbers.
+/// while calls keep succeeding, the probability falls linearly to zero over the `recovery` period. After a new failure,
+/// the full formula applies again. The breaker reads no clock and no random source; its owner passes both in.
 public struct AdaptiveBreaker: Sendable {
     public typealias Outcome = CircuitBreaker.Outcome
 

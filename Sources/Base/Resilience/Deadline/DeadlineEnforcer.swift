@@ -31,7 +31,8 @@ final class DeadlineEnforcer: Sendable {
         }
     }
 
-    /// Call this as the last action of the task that called `begin`, because another task may reuse its address.
+    /// Call this last in the task that called `begin`. The task is remembered by its memory address, so without this
+    /// call, a later task at the same address could be mistaken for it.
     @usableFromInline
     func end() {
         task.store(Self.ended, ordering: .releasing)

@@ -16,8 +16,8 @@ public final class Bulkhead: Sendable {
     public let name: String
     private let time: TimeSource
     private let state: Locked<State>
-    /// Free permits that `state` has lent out, so that calls can take them without a lock while nobody is waiting.
-    /// `state.running` includes the lent permits, so the number of running calls is `state.running - pool.count`.
+    /// A lock-free pool of unused permits, for the fast path when no call is waiting. `state.running` treats the pooled
+    /// permits as in use, so the real number of running calls is `state.running - pool.count`.
     private let pool: PermitPool
 
     public init(

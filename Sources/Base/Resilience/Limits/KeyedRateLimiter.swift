@@ -4,8 +4,8 @@ public import ApusPrimitives
 ///
 /// Up to `maxKeys` keys get their own limiter. To make room for a new key, an idle key (one with all its permits
 /// available) is evicted. If none is found, new keys share one limiter, so a client cannot get unlimited permits by
-/// making up keys. A key that later gets its own limiter starts with full permits, whatever it has used of the shared
-/// limiter. It can thus briefly get twice its limit.
+/// making up keys. A key that later gets its own limiter starts with full permits, regardless of how many it took from
+/// the shared limiter. It can thus briefly get twice its limit.
 ///
 /// Like `RateLimiter`, this type is a value that reads no clock. With many keys, prefer `.gcra` to `.slidingWindow`,
 /// which keeps a log of calls for each key.

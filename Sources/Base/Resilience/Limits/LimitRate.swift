@@ -11,7 +11,7 @@ struct LimitRate: Sendable {
     let period: Int64
     let maxWait: Int64
     let capacity: Int128
-    /// The most permits that waiting calls can reserve in advance, multiplied by `period`.
+    /// The most that waiting calls can reserve in advance: the units that accrue during `maxWait`.
     private let longestDebt: Int128
 
     init(_ configuration: RateLimiter.Configuration) {

@@ -56,9 +56,9 @@ extension QuotaShares {
     private func limit(share: Int) -> RateLimiter.Configuration? {
         guard share > 0 else { return nil }
         let burst = Int128(configuration.burst ?? configuration.permits) * Int128(share) / Int128(total)
-        // `share` is in thousandths of a permit, but a limiter needs whole permits. So treat it as whole permits, and
-        // multiply the period by 1,000: 0.5 permits per second becomes 500 per 1,000 seconds. A large share would then
-        // exceed the limiter's maximum, so it is rounded down instead.
+        // `share` is in thousandths of a permit, but a limiter needs whole permits. So a small share is expressed over
+        // a longer period: 0.5 permits per second becomes 500 per 1,000 seconds. A large share keeps its period and is
+        // rounded down to whole permits, to stay within the limiter's maximum.
         let isLarge = share >= Self.unit * Self.unit
         return RateLimiter.Configuration(
             permits: isLarge ? share / Self.unit : share,

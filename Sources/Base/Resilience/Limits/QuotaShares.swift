@@ -66,7 +66,7 @@ public struct QuotaShares: Sendable {
     private var granted = 0
     /// The value of `revision` when a write to the store got no response; nil if no such write can still take effect.
     private var revisionInDoubt: Int64?
-    /// The revision at which this instance's share was last written, as of the last read.
+    /// The store revision of this instance's share, as seen in the latest read.
     private var revision: Int64 = 0
     private var expires: MonotonicTime?
     private(set) var isRunning = false
@@ -169,8 +169,8 @@ public struct QuotaShares: Sendable {
         apply(at: now)
     }
 
-    /// Records that the store is unavailable. An instance that has not been granted a share yet starts using an even
-    /// split of the limit immediately. Any other keeps its share until that expires.
+    /// Records that the store is unavailable. If this instance has a share, it keeps the share until it expires. If it
+    /// has never had one, it immediately falls back to an even split of the limit.
     public mutating func away(at now: MonotonicTime) {
         if expires == nil { expires = now - lifetime }
         apply(at: now)

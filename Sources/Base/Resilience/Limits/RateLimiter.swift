@@ -58,13 +58,13 @@ public struct RateLimiter: Sendable {
         state.available(rate, at: now)
     }
 
-    /// Changes the settings. Unused permits carry over, up to the new burst, even if the algorithm changes. The
-    /// exception is a sliding window that stays a sliding window: it counts its recent calls against the new limit.
+    /// Changes the settings. Unused permits carry over, up to the new burst. A sliding window instead keeps its log of
+    /// recent calls, unless the algorithm changes.
     ///
     /// Waiting calls have reserved future permits, and still run at their scheduled times. The limiter may forget these
     /// reservations and grant the same permits to new calls, so the rate can be exceeded briefly:
     /// - If the algorithm changes, all reservations are forgotten.
-    /// - Otherwise, a token bucket or GCRA forgets those beyond the new `maxWait`, and a sliding window forgets none.
+    /// - Otherwise, a token bucket or GCRA forgets the reservations that lie more than the new `maxWait` ahead.
     public mutating func reconfigure(_ configuration: Configuration, at now: MonotonicTime) {
         guard configuration != self.configuration else { return }
         let next = LimitRate(configuration)

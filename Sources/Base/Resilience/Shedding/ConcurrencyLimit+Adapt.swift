@@ -1,7 +1,7 @@
 import ApusPrimitives
 
 extension ConcurrencyLimit {
-    /// The lowest factor by which `move(towards:)` scales the concurrency limit when the latency is high.
+    /// The lower bound of the latency gradient. With 0.5, high latency can at most halve the limit's target value.
     private static let minGradient = 0.5
     /// The minimum time between periodic probes, as a multiple of `baseline` (the latency without queueing). A probe
     /// briefly halves the limit to measure `baseline`.
@@ -52,7 +52,8 @@ extension ConcurrencyLimit {
         set(estimate + configuration.smoothing * (target - estimate))
     }
 
-    /// Handles a period of light load: its latency updates `baseline`, and only dropped requests lower the limit.
+    /// Adjusts to a window with light load. Its median latency is blended into `baseline`, the latency without
+    /// queueing. The limit falls only if requests were dropped.
     private mutating func observe(_ median: Duration?, at now: MonotonicTime) {
         set(estimate * (1 - configuration.smoothing * window.dropShare / 2))
         guard let median, window.dropShare < 0.5 else { return }
@@ -61,8 +62,8 @@ extension ConcurrencyLimit {
     }
 
     private func isProbeDue(at now: MonotonicTime) -> Bool {
-        // The limit falls when the latency is far above `baseline`. If it has halved, `baseline` may simply be
-        // outdated, because the callee has become slower.
+        // If the limit has fallen to half of its peak, measure `baseline` again. The callee may simply have become
+        // slower, and an outdated `baseline` would keep pushing the limit down.
         if estimate * 2 <= highest { return true }
         // With the limit near its minimum, few requests can queue, so `latency` should be close to `baseline`. If it is
         // much higher, `baseline` may be too low. Measure it again, which costs little at such a low limit.
@@ -83,10 +84,10 @@ extension ConcurrencyLimit {
             self.probe = nil
             return settle(baseline, at: now)
         }
-        // If halving the limit reduced the latency, requests were queueing. So stop the initial doubling of the limit.
+        // The probe's lower limit reduced the latency, so requests were queueing. That ends the start-up phase.
         if targetLatency > .zero, median.seconds < last.seconds * Self.improvement { isRising = false }
-        // The queue has drained only if the latency has stopped changing. If the latency fell, part of the queue may
-        // remain. If it rose, the queue was still growing.
+        // To measure `baseline`, the probe needs an empty queue. A latency that is still falling or rising since the
+        // previous measurement suggests that requests are still queueing.
         let mayQueue = median.seconds < last.seconds * Self.improvement || exceeds(median, last)
         // If requests may still be queueing, halve the probe's limit again. Do not bother if the latency is already
         // well within `targetLatency`.

@@ -2,9 +2,9 @@ public import ApusPrimitives
 
 /// An adaptive limit on concurrent requests, which admits only as many as can run without long queueing.
 ///
-/// The limit doubles until requests first queue. After that, each adjustment moves the limit towards the value
-/// `limit × gradient + √limit`, where `gradient` is `tolerance × baseline ÷ current latency`, clamped to 0.5...1. The
-/// formula is that of Netflix's `Gradient2Limit` (2018).
+/// At first, each adjustment doubles the limit. Once requests have started to queue, each adjustment moves the limit
+/// towards the value `limit × gradient + √limit`, where `gradient` is `tolerance × baseline ÷ current latency`, clamped
+/// to 0.5...1. The formula is that of Netflix's `Gradient2Limit` (2018).
 ///
 /// The baseline is the latency without queueing, and is measured while less than half of the limit is in use. Under
 /// more load, the limit is occasionally lowered for a short time to measure the baseline, as in Envoy's adaptive

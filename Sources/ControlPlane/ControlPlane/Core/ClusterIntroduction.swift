@@ -62,8 +62,9 @@ final class ClusterHost: Sendable {
         guard let member = member.withLock({ $0 }) else { return }
         member.node.readLocally { [self] result in
             guard case .success(let machine) = result else { return }
-            // Wait until this node has replayed its log. An outdated member list could make a member that has lost its
-            // data look like a new one, and that member would then be allowed to start.
+            // Reply only after this node has replayed its log, so that the member list is current. A member that has
+            // lost its data relies on the list to find out that it has run before, and so must not start with an empty
+            // log.
             guard member.observer.view.appliedIndex >= member.recovered else {
                 member.observer.watches.eventLoop.scheduleTask(in: Self.pollInterval) { self.introduce(reply) }
                 return

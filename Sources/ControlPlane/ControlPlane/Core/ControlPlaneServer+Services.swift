@@ -13,7 +13,7 @@ extension ControlPlaneServer {
         let reconciler = MembershipReconciler(member: member)
         // All ports share one memory budget for the requests and responses that they buffer.
         let memory = GRPCMemoryBudget(limitBytes: settings.maxHeldBytes)
-        // As in etcd, the health status is SERVING from joining the cluster until shutdown, with or without a leader.
+        // As in etcd, the health check reports SERVING even without a leader, once the member has joined the cluster.
         let health = GRPCHealth()
         let stopping = Signal<Void>()
         let quota = WriteQuota(member: member)

@@ -216,8 +216,7 @@ extension ControlPlaneError {
                     : "`apus server` does not start with an empty store instead.")
                 + " To migrate them"
                 + (stays ? " to \(new), the new --data-dir" : "")
-                // The databases of etcd's members can differ in their last writes, so all members must be migrated from
-                // one.
+                // etcd's members can differ in their last writes, so all must be migrated from the same database.
                 + (settings.initialCluster.count > 1 ? ", using the same database for all members" : "")
                 + ", with etcd stopped: \(command)")
     }

@@ -17,8 +17,8 @@ struct MemberGate: GRPCServerMiddleware {
             throw EtcdError.notSupportedForLearner.status
         }
         guard !monitor.hasLeader, head.wantsLeader else { return }
-        // There is no leader, so reject unary calls. Give streams a grace period of three election timeouts, because
-        // etcd's client gives up a watch for good if it is rejected.
+        // The client requires a leader, and there is none. Reject a unary call now. Reject a stream only once the
+        // leader has been missing for a while, because etcd's client never retries a rejected watch.
         if monitor.isLeaderLost || methods.isStream(head.path) != true { throw EtcdError.noLeader.status }
     }
 }

@@ -59,7 +59,8 @@ extension HTTPResponseHead {
 }
 
 extension HTTPRequestHead {
-    /// Whether the client wants keep-alive. Unlike in NIO's `isKeepAlive`, "close" wins if both are sent (RFC 9112).
+    /// Whether the client wants keep-alive. Unlike NIO's `isKeepAlive`, this is false for
+    /// `Connection: keep-alive, close`.
     fileprivate var keepsConnection: Bool {
         let options = headers[canonicalForm: "connection"].map { $0.lowercased() }
         return !options.contains("close") && (version != .http1_0 || options.contains("keep-alive"))

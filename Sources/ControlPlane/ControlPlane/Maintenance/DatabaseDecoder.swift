@@ -70,8 +70,8 @@ struct DatabaseDecoder {
             // Drop the tombstones that remain from before the compaction.
             history: history.filter { !$0.isDeletion || $0.kv.modRevision.rawValue >= compacted }, leases: leases,
             compacted: Revision(finished), minimumLeaseTTLSeconds: Self.minimumLeaseTTLSeconds)
-        // Complete a compaction that etcd had scheduled but not finished. `advancingTo` also keeps the store's revision
-        // from falling below `scheduled`, in case etcd had already removed the newest record (a deletion).
+        // Complete a compaction that etcd had scheduled but not finished. The store's revision comes from its newest
+        // record, which that compaction may already have removed. So also raise the revision to `scheduled` if needed.
         if scheduled > finished { try machine.store.compact(advancingTo: Revision(scheduled)) }
         machine.auth = auth
         machine.alarms = alarms

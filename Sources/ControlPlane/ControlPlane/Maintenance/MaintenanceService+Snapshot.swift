@@ -46,8 +46,7 @@ extension MaintenanceService {
         let machine: ControlMachine = try await EtcdError.asStatus {
             try await member.read(linearizable: false) { machine in machine }
         }
-        // The snapshot records the index of the last applied log entry. The node has kept running since `machine` was
-        // read, so this index may be newer than `machine`, but never older.
+        // `status` is read after `machine`, so the log index in the snapshot is at least as new as the data.
         let status = try await member.node.status
         let database = MachineDatabase(
             machine: machine, index: status.appliedIndex.rawValue, term: status.raft.standing.term.rawValue)

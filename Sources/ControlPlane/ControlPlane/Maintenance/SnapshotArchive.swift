@@ -120,7 +120,7 @@ public enum SnapshotArchive {
 }
 
 extension KVStore {
-    /// Whether the store's history has a key under `apus/`, the prefix of Apus's own locks and settings. Deleted keys
-    /// count too, because a released lock leaves no live key.
+    /// Whether Apus's own locks or settings (keys under `apus/`) appear to use this store. It searches the history too,
+    /// because a released lock leaves only a deleted key.
     fileprivate var hasPlatformKeys: Bool { history.contains { $0.kv.key.hasPrefix("apus/") } }
 }

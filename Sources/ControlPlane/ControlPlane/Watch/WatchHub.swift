@@ -262,8 +262,8 @@ final class WatchHub: @unchecked Sendable {
                 let bytes = sendResponse(next, on: stream)
                 guard WatchResponseBytes.isLarge(bytes, share: shareBytes) else { continue }
                 responseBytes.hold(bytes, for: stream)
-                // The bytes are taken off the memory budget when a full buffer drains. If the buffer did not fill up,
-                // that will not happen, so take them off now.
+                // The response counts against the memory budget until the stream reports that its full buffer has
+                // drained. If the buffer is not full, no such report will come, so release the memory now.
                 if stream.recheckRoom(shareBytes) { responseBytes.release(stream) }
             }
         }
@@ -345,8 +345,8 @@ final class WatchHub: @unchecked Sendable {
         return .now() + .nanoseconds(interval + .random(in: 0...interval / 10))
     }
 
-    /// Returns whether the watch has no events left to send, up to and including `revision`. A watch that starts after
-    /// `revision` is not synced yet. One that has ended counts as synced.
+    /// Returns whether the watch has caught up with `revision`: it starts at or before that revision, and has sent all
+    /// events up to it. A watch that has ended counts as caught up.
     private func isSynced(_ watch: WatchStream.Watch, on stream: WatchStream, at revision: Revision) -> Bool {
         guard let watcher = watch.watcher else { return true }
         return watch.start <= revision && stream.unsent.isEmpty && set.progress(of: watcher) == revision

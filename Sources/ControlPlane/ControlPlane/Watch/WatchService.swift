@@ -20,8 +20,8 @@ struct WatchService: Sendable {
         _ requests: GRPCMessages<ByteBuffer>, _ replies: GRPCMessageWriter<ByteBuffer>, _ head: GRPCRequestHead
     ) async throws {
         let (stream, outbox) = hub.makeWireStream { responses in
-            // Try to send the responses directly; false means that they must be queued. If the stream has ended,
-            // `offer` throws, and the responses are dropped.
+            // Try to send the responses directly. Returning false makes the hub queue them instead. If the stream has
+            // ended, `offer` throws, and the responses are dropped.
             (try? replies.offer(contentsOf: responses)) ?? true
         }
         defer { hub.eventLoop.execute { hub.close(stream) } }

@@ -81,8 +81,8 @@ final class WatchStream: @unchecked Sendable {
         return nextID
     }
 
-    /// Returns whether the stream buffers less than `share` bytes. A full buffer notifies the `WatchHub` once it
-    /// drains.
+    /// Returns whether the stream buffers less than `share` bytes. If not, the `WatchHub` is notified when there is
+    /// room.
     func hasRoom(_ share: Int) -> Bool {
         if knownRoom > 0 { return true }
         deliver()

@@ -79,8 +79,8 @@ extension Driver {
                 metrics.applied(waiter, at: applyingAt)
                 finish(waiter) { machine.apply(command, at: index, term: term, for: $0) }
             case .duplicate:
-                // The command was sent twice, and the first copy has already taken effect. Its proposer can still be
-                // waiting if this node skipped that copy by installing a snapshot. The result is then lost.
+                // The command was sent twice, and the first copy has already taken effect. If this node received that
+                // effect in a snapshot, it never saw the command's result. A local caller may still be waiting for it.
                 if isOwn, let waiter = outstanding.remove(header.sequence) {
                     finish(waiter) { $0.fail(answerLost()) }
                 }

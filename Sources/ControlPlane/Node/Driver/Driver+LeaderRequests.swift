@@ -119,9 +119,9 @@ extension Driver {
         sendRequests()
     }
 
-    /// Handles a leader change. It fails the application's requests that were sent to the old leader, and sends unsent
-    /// requests to the new one. Membership changes and leadership transfers keep waiting, because the old leader can
-    /// still respond to them.
+    /// Handles a leader change. Unsent requests go to the new leader. Requests of the kind `.application` that the old
+    /// leader has not responded to fail. The other kinds keep waiting, because the old leader can still respond to
+    /// them.
     func redirectRequests() {
         endRequests("the leader changed before it responded") {
             $0.target != raft.standing.leader && $0.kind == .application

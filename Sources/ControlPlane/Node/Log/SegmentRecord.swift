@@ -29,8 +29,8 @@ enum SegmentRecord {
         let recordBytes = buffer.count
         buffer.withUnsafeMutableBytes { bytes in
             let content = UnsafeRawBufferPointer(rebasing: bytes[headerBytes...])
-            // Count the record's all-zero sectors; finding more of them later reveals a torn write. The header is still
-            // blank here, so set one of its bytes to keep its sector from being counted.
+            // After a torn write, the unwritten sectors read as zeros. To detect that, store how many all-zero sectors
+            // the record is supposed to have. The header is not filled in yet, so first make its sector non-zero.
             bytes[0] = UInt8.max
             let zeroSectors = DiskSectors.zeros(in: UnsafeRawBufferPointer(bytes), at: offset)
             bytes.store(UInt32(recordBytes), at: 0)

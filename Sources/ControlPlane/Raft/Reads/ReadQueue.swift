@@ -30,7 +30,7 @@ struct ReadQueue: Sendable {
     private(set) var round: UInt64 = 0
     /// The tick at which each unconfirmed round of heartbeats was sent, with at most one entry per tick.
     private var starts: Deque<(round: UInt64, tick: UInt64)> = []
-    /// The start of the read lease: when the latest heartbeat that a majority has acknowledged was sent.
+    /// The start of the read lease. It is the send time of the latest heartbeat that a majority has acknowledged.
     private(set) var confirmedTick: UInt64?
     /// Whether this leader has asked another node to take over. If so, it has no read lease for the rest of the term.
     var isLeaseForfeited = false

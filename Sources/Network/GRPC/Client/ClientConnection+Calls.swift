@@ -92,8 +92,8 @@ extension ClientConnection {
     func send(_ call: ClientStream, _ pipe: MessagePipe) {
         guard call.phase == .open, let stream = call.stream else { return }
         let outgoing: [MessagePipe.Outgoing] = pipe.takeOutgoing()
-        // With nothing to send, `isFull` would stay false, and the writers would be woken although the queue may be
-        // full.
+        // Return early if there is nothing to send. Otherwise `pipe.sent(isFull: false)` below would wake the blocked
+        // writers, even if HTTP/2's send buffer is still full.
         guard !outgoing.isEmpty else { return }
         var isFull = false
         for item in outgoing {

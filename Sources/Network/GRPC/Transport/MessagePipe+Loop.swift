@@ -6,9 +6,9 @@ import NIOCore
 extension MessagePipe {
     /// Takes the complete messages from `decoder`, to which `count` bytes have just been added.
     ///
-    /// In HTTP/2, the peer can send more only when we grant it flow-control credit for the bytes received. To slow the
-    /// peer down, we delay that credit until the queued messages are read. With an empty queue we grant it all, because
-    /// the peer may need it to finish an incomplete message.
+    /// In HTTP/2, the peer can send more only when we grant it flow-control credit for the bytes received. Credit is
+    /// normally delayed until the application has read the messages, which slows the peer down. If no message is
+    /// waiting to be read, credit is granted immediately, so that the peer can finish an incomplete message.
     ///
     /// - Returns: the credit to grant now, in bytes.
     func feed(_ decoder: inout MessageDecoder, _ count: Int) throws(GRPCError) -> Int {

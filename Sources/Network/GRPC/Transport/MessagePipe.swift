@@ -61,7 +61,7 @@ final class MessagePipe: Sendable {
 
     let state = Locked(State())
     let port: any MessagePort
-    /// How many bytes the reader must consume before the event loop is notified. This saves wake-ups.
+    /// The event loop grants new flow-control credit only after this many bytes were read, which saves wake-ups.
     private let creditBytes: Int
 
     /// - Parameter window: the stream's flow-control window, in bytes.

@@ -124,8 +124,8 @@ final class Admission: Sendable {
         if let retry = connection?.retry, retry.client == client, retry.time > start {
             try await time.sleep(until: min(retry.time, halfway))
         }
-        // The queue serves clients round-robin. Critical requests are queued together, under the special key 0. So they
-        // do not wait behind their client's other requests, and a flood of them cannot starve other clients.
+        // The queue serves clients round-robin. All critical requests count as one extra client, with the ID 0. So they
+        // do not wait behind their sender's other requests, and a flood of them cannot starve other clients.
         if terms.priority >= .normal,
             let permit = try await permit(of: terms.priority == .critical ? 0 : client, until: deadline, on: time)
         {
@@ -139,7 +139,7 @@ final class Admission: Sendable {
         try await reject(client, on: connection, delayingUntil: halfway, on: time)
     }
 
-    /// Rejects a request with 503. It is not inlined, to keep the async frame of every queued request small.
+    /// Rejects a request with 503. Inlining this method would increase the memory that every waiting request holds.
     @inline(never)
     private func reject(
         _ client: Int, on connection: ConnectionControl?, delayingUntil halfway: MonotonicTime, on time: TimeSource

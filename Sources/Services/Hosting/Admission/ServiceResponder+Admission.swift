@@ -43,10 +43,10 @@ extension ServiceResponder {
         ) { try await routed(request, context) }
     }
 
-    /// Waits until a request that bypasses Hummingbird's request loop is admitted, and then calls `reply` with nil. If
-    /// the request is rejected, `reply` gets the error instead.
+    /// Waits in the admission queue, and then calls `reply` with nil, or with the error if the request was rejected.
+    /// This is for requests that bypass Hummingbird's request loop.
     ///
-    /// The callback keeps queued requests small: the memory that `reply` needs is allocated only after the wait.
+    /// The work after the wait is in a separate closure, so that a waiting request does not yet hold the memory for it.
     @inline(never)
     func whenAdmitted(
         _ request: DirectRequest, on channel: any Channel, _ control: ConnectionControl,

@@ -46,7 +46,7 @@ extension RequestGate {
     func close(context: ChannelHandlerContext, mode: CloseMode, promise: EventLoopPromise<Void>?) {
         // Hummingbird closes the output side after its last response. End the connection gracefully then.
         if mode == .output, exchange == nil { finish(context) }
-        // Without a graceful close in progress, this call means an aborted response or a cancellation. Close now.
+        // Unless a graceful close is in progress, the response was aborted or cancelled, so close immediately.
         guard isFinishing else { return abort(context, promise: promise) }
         if mode != .output, lingeringSince == nil { expire(in: limits.lingerTimeout, context) }
         promise?.succeed()

@@ -35,7 +35,7 @@ extension RequestGate {
         guard var open = exchange else { return }
         switch part {
         case .head(let head):
-            // Do not reuse the connection if the request has not been read to its end, which `.paused` indicates.
+            // Reuse the connection only if the request has been read to its end, in which case `reading` is `.paused`.
             if isDraining || reading != .paused { open.isReusable = false }
             write(head, answering: &open)
             exchange = open

@@ -52,7 +52,7 @@ final class ServiceChannel: ServerChildChannel {
     private let connections: OpenConnections
     private let logger: Logger
 
-    /// Whether handlers start on the event loop. `directRoutes` is set only when they must run on the global pool.
+    /// Whether handlers start on the event loop. If they start on the global pool instead, `directRoutes` is non-nil.
     var startsOnEventLoop: Bool { directRoutes == nil }
 
     init(

@@ -37,8 +37,8 @@ public final class ReloadHandler: Service {
         self.init(name, isWatched: false, action: action)
     }
 
-    /// - Parameter isWatched: whether the configuration is also reloaded without SIGHUP. If true, the handler records
-    ///   no gauge for the result of the last reload, because it does not see every reload.
+    /// - Parameter isWatched: whether other code also reloads the configuration when its files change. The handler then
+    ///   does not know the result of the latest reload, so it records no gauge for it.
     package init(_ name: String, isWatched: Bool, action: @escaping @Sendable () async throws -> Void) {
         self.name = name
         self.isWatched = isWatched

@@ -96,8 +96,8 @@ public final class ActorHost: Service {
         let (address, kind) = (call.address, try kind(for: call))
         let (signal, isFirst) = try enter(address)
         defer { leave(address, signal) }
-        // Check ownership only after `enter` has registered the actor. If the actor moves to another instance after
-        // this check, `run` then finds it and retires it.
+        // Check ownership only after `enter` has registered the actor. If ownership moves to another instance after
+        // this check, the host's background loop then sees the actor and retires it.
         guard owns(address) else {
             let problem = Self.rejection("\(address) does not live on \(instance).", policy: "actor-placement")
             retire(address)

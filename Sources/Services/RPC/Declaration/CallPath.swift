@@ -52,10 +52,11 @@ extension RPCSignature {
 }
 
 extension RPCService {
-    /// A copy of this service that rejects calls from a gateway that hides `/internal`.
+    /// A copy of this service that cannot be called from outside through a gateway.
     ///
-    /// The copy checks each call against the gateway's rules, using the path "/internal/Service/Method". The check is
-    /// skipped only if the gateway has an explicit route for the method's REST path.
+    /// The copy treats each call as a request for "/internal/Service/Method", and applies the gateway's path rules to
+    /// it. By default, those rules deny `/internal`. An explicit gateway route to a method's REST path still exposes
+    /// it.
     package var internalOnly: RPCService {
         replacingBodies { method, body in
             let paths = [CallPath(method: "POST", path: "/internal/\(method.service)/\(method.method)", isREST: false)]

@@ -6,8 +6,8 @@ import ApusPatterns
 /// The rules refer to REST paths. But a client can call an RPC method without using its REST path, for example over
 /// gRPC. Only the service host knows the REST path of each method, so the host checks such calls.
 ///
-/// The header may have several values, each with a list of rules. A call must pass all of the lists, so a client gains
-/// nothing by sending the header itself.
+/// A client could send this header too, but gains nothing. The gateway appends its own list of rules as another value,
+/// and a call must pass every list.
 package struct GatewayRules: Sendable {
     private typealias Rule = GatewayRulesHeader.Rule
 
@@ -68,8 +68,9 @@ package struct GatewayRules: Sendable {
         let first = list.first { rule, regex in
             guard rule.methods.isEmpty || rule.methods.contains(call.method) else { return false }
             if let regex { return path.withUnsafeBytes(regex.matches) }
-            // Each call is checked under its REST path and under "/Service/Method". A rule for "/" must skip the
-            // latter. Otherwise the rules "allow /cart, deny /" would deny even a call to /cart.
+            // A call has two paths, its REST path and "/Service/Method", and is denied if either one is denied. So
+            // rules for "/" apply only to the REST path. Otherwise "allow /cart, deny /" would deny even a call to
+            // /cart.
             guard call.isREST || rule.path.count > 1 else { return false }
             let foldsCase = call.isREST && !rule.isAllowed
             guard path.starts(with: rule.path, by: { $0 == $1 || foldsCase && $0 | 0x20 == $1 | 0x20 }) else {

@@ -167,7 +167,7 @@ final class FrameServerHandler: ChannelDuplexHandler, @unchecked Sendable {
         let queue = try? found.get().batchQueue
         queue?.hold()
         defer { queue?.release() }
-        // A call that starts on this event loop runs synchronously up to the queue, and so joins the held batch.
+        // Start batched calls on this event loop, so that they enter the queue synchronously, while it is still held.
         let onEventLoop = server.settings.handlersOnEventLoop || queue != nil
         for (offset, call) in calls.enumerated() {
             // `&+` avoids a trap on overflow. If the call ID wraps around, `admits` rejects it as out of order.

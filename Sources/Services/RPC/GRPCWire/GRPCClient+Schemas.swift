@@ -33,8 +33,9 @@ extension GRPCClient {
         return try await unary(raw: method.signature.path, named, options: options)
     }
 
-    /// Encodes a stream message as protobuf, preceded by a JSON copy for a server with a different schema. The copy is
-    /// sent in advance because a stream cannot be retried. Large and protoc-generated messages go without it.
+    /// Encodes a stream message as protobuf, preceded by a JSON copy in case the server's schema differs. A unary call
+    /// sends such a copy only in a retry after a mismatch, but a stream cannot be retried. Large messages and
+    /// protoc-generated ones get no copy.
     static func streamMessage(_ value: some Encodable, _ coding: MessageCoding) throws -> ByteBuffer {
         let protobuf: ByteBuffer = try coding.encode(value)
         guard case .shaped = coding, protobuf.readableBytes <= maxNamedStreamBytes else { return protobuf }

@@ -132,7 +132,7 @@ protocol GobReadableMap {
 
 extension Dictionary: GobReadableMap where Key: Decodable, Value: Decodable {
     static func read(_ reader: GobReader, _ keyID: Int, _ valueID: Int, _ count: Int) throws -> [Key: Value] {
-        // Count double the entries' size against the memory budget, because a hash table may be half empty.
+        // Charge twice the entries' size to the memory budget, because a hash table may be half empty.
         try reader.charge(count, 2 * (MemoryLayout<Key>.stride + MemoryLayout<Value>.stride))
         var map: [Key: Value] = [:]
         map.reserveCapacity(count)

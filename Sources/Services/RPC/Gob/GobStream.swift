@@ -30,7 +30,8 @@ struct GobInput {
         if buffer.readableBytes == 0 {
             buffer = bytes
         } else {
-            // Copy just the unread bytes. Earlier `GobValue`s may share the storage, so compacting would copy it all.
+            // Once most of the buffer has been read, move the unread rest to a new buffer, so that it does not keep
+            // growing.
             if buffer.readerIndex > buffer.readableBytes { buffer = ByteBuffer(buffer: buffer.slice()) }
             buffer.writeImmutableBuffer(bytes)
         }

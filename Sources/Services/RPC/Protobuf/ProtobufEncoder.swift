@@ -1,6 +1,6 @@
 struct ProtobufEncoder: Encoder {
     let writer: ProtobufWriter
-    /// The layout of the message or single value that is being encoded.
+    /// Describes the field that is being encoded, including its type, which may be a message.
     let field: ProtobufField.Pointer
 
     var codingPath: [any CodingKey] { [] }

@@ -13,8 +13,9 @@ final class ProtobufKeys: Sendable {
     /// The address of the `Table` for the first suitable key type that was used, or 0 before that. It is never freed.
     private let table = Atomic<UInt>(0)
 
-    /// Returns a table that finds a key's index in `fields` quickly. It is indexed by the key's one-byte value. Only
-    /// the first one-byte key type that is used gets a table. For any other type, the result is nil.
+    /// Returns the lookup table that maps a coding key, by its single byte in memory, to its index in `fields`.
+    ///
+    /// There is only one table. It is built on the first call with a one-byte `Key`. Any other key type gets nil.
     func fieldIndices<Key: CodingKey>(
         of type: Key.Type, _ fields: UnsafeBufferPointer<ProtobufField>
     ) -> UnsafeMutablePointer<Int16>? {

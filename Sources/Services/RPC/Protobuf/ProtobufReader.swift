@@ -131,8 +131,8 @@ final class ProtobufReader {
                 debugDescription: "it is not written as \(field.pointee.schema.word)."))
     }
 
-    /// Decodes a message that has been scanned onto the reader's stack. `own` is the index of the message's own entry
-    /// there. Its fields follow from `own + 1`.
+    /// Decodes a message whose fields have been pushed onto the reader's stack. `own` is the stack index of the message
+    /// itself, and its fields start at `own + 1`.
     private func fields<Value: Decodable>(
         _ type: Value.Type, _ field: ProtobufField.Pointer, _ own: Int
     ) throws -> Value {

@@ -71,8 +71,8 @@ package struct MultipartParser {
             let line: Substring? = lines.first { $0.prefix(name.count).lowercased() == name }
             return line?.dropFirst(name.count).trimmingCharacters(in: .whitespaces)
         }
-        // Undo only the three escapes that browsers and curl apply to names. They leave a literal percent sign as it
-        // is.
+        // Browsers and curl escape only these three characters in names, and do not escape `%`. Full percent-decoding
+        // would therefore corrupt a name that contains a percent sign.
         let parameters: [String: String] = HeaderValue(field("content-disposition:") ?? "").parameters.mapValues {
             $0.replacing("%22", with: "\"").replacing("%0D", with: "\r").replacing("%0A", with: "\n")
         }

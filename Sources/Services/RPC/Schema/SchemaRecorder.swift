@@ -51,8 +51,8 @@ final class SchemaRecorder {
         } catch let error as TypeSchema.Unknown {
             throw TypeSchema.Unknown(place: "\(recorder.name).\(error.place)", reason: error.reason)
         } catch {
-            // Decoding stopped early, so some fields were not examined. Assume that one of them is a class. In-process
-            // calls then copy the value by encoding it, instead of sharing the object.
+            // In-process calls pass a value without encoding it, unless it contains a class, which both sides could
+            // mutate. Decoding stopped early here, so an unexamined field might be a class. Assume that it is.
             Self.hasMetClass?.withLock { $0 = true }
             let example = (type as? any SchemaExample.Type)?.schemaExample
             guard example != nil || recorder.schema == .array(.json) && !needsValue else {
@@ -173,8 +173,8 @@ extension SchemaRecorder: Decoder {
         func decodeIfPresent<Value: Decodable>(_ type: Value.Type, forKey key: Key) throws -> Value? {
             try absent(type, key)
         }
-        // These overloads record primitive optionals, and return nil for them. Without them, Swift's default
-        // implementations would call `decode`, and get a placeholder such as 0.
+        // These overloads record each optional field as optional, and decode it as nil. Swift's default implementations
+        // would call `decode` instead, and get a placeholder such as 0.
         func decodeIfPresent(_ type: Bool.Type, forKey key: Key) throws -> Bool? { try absent(type, key) }
         func decodeIfPresent(_ type: String.Type, forKey key: Key) throws -> String? { try absent(type, key) }
         func decodeIfPresent(_ type: Double.Type, forKey key: Key) throws -> Double? { try absent(type, key) }

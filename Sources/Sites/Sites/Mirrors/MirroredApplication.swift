@@ -67,7 +67,7 @@ struct MirroredApplication: Sendable {
     ///
     /// - Parameters:
     ///   - others: the other sites' latest settings, by full key.
-    ///   - wasWatched: false if changes to the store may have been missed. It affects their timestamps.
+    ///   - wasWatched: false if the store was not watched all the time, so that the time of a change is uncertain.
     func next(
         site: String, others: [Bytes: SharedSetting], at now: SharedClock.Reading, wasWatched: Bool
     ) throws -> TxnRequest? {

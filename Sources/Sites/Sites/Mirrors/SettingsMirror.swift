@@ -11,8 +11,8 @@ struct SettingsMirror: Sendable {
     private struct State {
         var fetched: [String: FeedExchange.Fetched] = [:]
         var uncopied: [String] = []
-        /// Whether the local store was unavailable at some point since the last merge. If so, it may have been restored
-        /// from a backup, and the next merge must not mistake old values for fresh edits.
+        /// Whether the local store was unavailable at some point since the last merge. A merge normally treats every
+        /// changed value as a new edit. After a gap, a changed value may instead be an old one from a restored backup.
         var hasGap: Bool = false
     }
 

@@ -17,8 +17,8 @@ public struct DrillReport: Sendable, Codable {
     public var previousDrillMilliseconds: Int64?
     /// The time until all other responding sites saw the site's new `SiteCondition`; nil on timeout.
     public var agreedMilliseconds: Int64?
-    /// The time until replication had caught up. A drained site must have sent all its changes by then, and a returning
-    /// site must also have received those of the others. It is nil on timeout, and for a `.fail` drill.
+    /// The time until the site had replicated all its changes. When a site returns to service, this also includes
+    /// receiving the other sites' changes. It is nil on timeout, and for a `.fail` drill.
     public var copiedMilliseconds: Int64?
     /// The keys that the site had not yet replicated to another site when the drill command took effect.
     public var delayed: [Keys] = []

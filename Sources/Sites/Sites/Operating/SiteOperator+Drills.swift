@@ -93,8 +93,8 @@ extension SiteSurvey {
             ? "\(left) of \(sites.count) sites would be left, which is not a majority" : nil
     }
 
-    /// Lists the sites that have not yet noticed the effect of `drill` on `site`. Declaring a site down takes a
-    /// majority. So if too few sites are alive, the expected effect of a `.fail` drill is `unknown`.
+    /// Lists the sites that have not yet noticed the effect of `drill` on `site`. After a `.fail` drill, they should
+    /// report the site as `.down`. That takes a majority, so with too few live sites they report `.unknown` instead.
     fileprivate func disagreeing(with drill: SiteDrill?, at site: String) -> [String] {
         let hasQuorum = alive.count > sites.count / 2
         let expected: SiteCondition =

@@ -16,7 +16,7 @@ public final class SiteActivity: Sendable {
         fileprivate let lastStart: Locked<MonotonicTime> = Locked(MonotonicTime(nanoseconds: .min))
 
         /// Waits until data has changed at some site, as `SiteActivity.wait` does, and then runs `work`. If `work`
-        /// throws, this process's loops are woken, so that a prompt retry does not have to wait.
+        /// throws, a prompt retry runs without waiting for another change.
         ///
         /// - Throws: the error of `work`, or `CancellationError`.
         public func run(_ work: () async throws -> Void) async throws {
@@ -67,8 +67,8 @@ public final class SiteActivity: Sendable {
     /// Returns a gate that suspends a background loop while the sites are idle. Each loop needs its own gate.
     public func makeGate() -> Gate { Gate(activity: self) }
 
-    /// Pauses a background loop until data changes at any site, or until `resyncInterval` has passed. Returns
-    /// immediately if the last change is newer than `start` minus the `linger` period.
+    /// Pauses a background loop until data changes at any site, or until `resyncInterval` has passed. After a change,
+    /// the loop keeps running for a short time (`linger`) before this method pauses it again.
     ///
     /// - Parameter start: when the loop's last iteration began, on `TimeSource.continuous`.
     /// - Throws: `CancellationError`.
@@ -94,7 +94,7 @@ public final class SiteActivity: Sendable {
         }
     }
 
-    /// Whether this process has changed data recently. The value is sent to other sites with each health probe.
+    /// Whether this process has changed data recently. Each outgoing health probe carries this flag.
     var hasOwnChange: Bool { state.withLock { time.now() - $0.recorded < linger } }
 
     /// Whether any process has changed data recently. An endpoint announces this in its replies to health probes.

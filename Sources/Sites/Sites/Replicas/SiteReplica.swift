@@ -88,11 +88,11 @@ public final class SiteReplica: Service {
         }
     }
 
-    /// Returns a service that replicates the `CRDTStore`, and pauses while no site changes any data. Run this service
-    /// instead of running the store itself.
+    /// Returns a service that replicates the `CRDTStore`. The service pauses while no site changes any data. Run this
+    /// service instead of running the store itself.
     ///
-    /// An update in this process resumes replication immediately. To notice updates that other processes make to the
-    /// same store, include this replica's `State.progress` in the `SiteReport`, the site's health report.
+    /// An update in this process resumes replication immediately. If other processes update the same store, include
+    /// this replica's `State.progress` in the site's `SiteReport`. Replication then resumes when that value changes.
     public func replication() -> any Service {
         sleepsWhenIdle.withLock { $0 = true }
         return ClosureService(replicate)

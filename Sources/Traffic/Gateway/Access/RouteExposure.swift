@@ -42,7 +42,8 @@ final class RouteExposure {
         let target = traffic.pathAtService(rule.match.path)
         own = table.guards[rule.route]
         isCatchAll = target?.isSpecific != true
-        /// Returns a header entry for `path`. If this route rewrites the path, also returns one for the new path.
+        /// Returns the rule for `path` that is sent to the service. If the route rewrites `path`, adds a second rule
+        /// for the rewritten path.
         func spellings(_ path: TextMatch) -> [GatewayRulesHeader.Rule] {
             var spellings = [GatewayRulesHeader.Rule(path)]
             if traffic.pathRewrite != nil, let target, path.bytes.count > rule.match.path.bytes.count,
@@ -62,8 +63,8 @@ final class RouteExposure {
             let isRewritten = route.pathRewrite != nil
             let isSameService: Bool = route.clusters.contains(where: traffic.clusters.contains)
             let protectsSpecificPath: Bool = !isOpen && path.isSpecific
-            // A route that rewrites paths for another service says nothing about this service, so it gets no entry in
-            // the header. To be safe, a route that protects a specific path gets an entry anyway.
+            // The entries describe the paths of this route's service. So skip `other` if its path is rewritten for a
+            // different service. As a precaution, never skip a route that protects a specific path.
             if isRewritten, !isSameService, !protectsSpecificPath { continue }
             var conditions = RequestMatch(path: .any)
             conditions.conditions = other.match.conditions.filter { $0.subject != .method && $0.subject != .path }
@@ -90,10 +91,10 @@ final class RouteExposure {
         }
     }
 
-    /// Returns the header that lists the paths which this client may and may not use, for the service to enforce.
+    /// Returns the header that tells the service which paths this client may use.
     ///
-    /// Returns nil if the request cannot bypass the gateway's own checks. Only two kinds of request can: a POST, which
-    /// may be an RPC call, and a request that matched a catch-all route.
+    /// Only a POST, or a request on a catch-all route, can reach an RPC method whose path the gateway has not checked.
+    /// Any other request needs no header, so the result is nil.
     func header(for request: Request) -> String? {
         guard isCatchAll || request.head.method == .post else { return nil }
         return fixed

@@ -63,9 +63,9 @@ struct CacheFilter: RequestFilter {
         guard request.head.method == .get, left > .zero, waits < Self.maxWaits, !control.has("no-cache"),
             control.seconds("max-age") != 0
         else { return forward(request, lookup) }
-        // One request fetches the response while the others wait for it to be cached. A conditional request must not be
-        // the one to fetch, because it could get a 304 with no body. It may if the cache has a stale copy with
-        // validators: the gateway then sends those instead, and a 304 refreshes the copy.
+        // One request fetches the response while the others wait for it to be cached. That fetch must yield something
+        // to cache, but a client's conditional request could yield a bare 304. So a conditional request may fetch only
+        // if the cache has a stale copy to revalidate, which a 304 would refresh.
         let mayFetch =
             lookup.stored?.conditions.isEmpty == false || Self.conditions.allSatisfy { request.header($0) == nil }
         let key = lookup.key

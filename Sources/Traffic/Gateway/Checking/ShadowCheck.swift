@@ -16,7 +16,7 @@ struct ShadowCheck {
 
     init(_ policy: GatewayPolicy) { self.policy = policy }
 
-    /// The warnings about unreachable or bypassed rules. "Unreachable" must hold on every listener and host.
+    /// The warnings about rules that can be bypassed, and about rules that no listener or host can reach.
     var findings: [(route: Int, message: String)] {
         rules.compactMap { rule in
             (reachable.contains(rule) ? bypassed[rule] : unreachable[rule]).map { (rule.route, $0) }

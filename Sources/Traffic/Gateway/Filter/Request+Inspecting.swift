@@ -46,8 +46,8 @@ extension Request {
         }
     }
 
-    /// Whether the `X-Forwarded-*` headers in `head` can be trusted. They can if a trusted proxy sent them. They also
-    /// can after an edit (`received` is then set), because editing removes untrusted headers.
+    /// Whether the `X-Forwarded-*` headers in `head` can be trusted. That is the case if a trusted proxy sent them, or
+    /// if `edit` has rebuilt the head, which drops any that came from an untrusted peer.
     var trustsForwarded: Bool { received != nil || isFromTrustedProxy }
 
     private func rewritten(by edits: HeadEdits) -> ByteBuffer {

@@ -73,8 +73,8 @@ final class CanaryStorage: Sendable {
                 if own.supersedes(stored) { try await write(JSONCoding.encode(own)) }
             } catch {
                 failure = "\(canary.id): \(error)"
-                // After a failed read, the canary's stored state is unknown, so do not count it as loaded. "Permission
-                // denied" is the exception: a gateway without access to the store cannot have stored any state there.
+                // If the read failed, the stored progress is still unknown. But treat "permission denied" like an empty
+                // store: a gateway without access cannot have saved any progress there.
                 if !hasRead, (error as? CoordinationError)?.code.rawValue != "permission denied" { isRead = false }
             }
         }

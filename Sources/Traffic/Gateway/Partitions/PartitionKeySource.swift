@@ -18,7 +18,7 @@ public struct PartitionKeySource: Sendable, Hashable, CustomStringConvertible {
     /// Uses the user that the route's access policy has verified, or else the bearer token's unverified `sub` claim.
     public static let tokenSubject: PartitionKeySource = PartitionKeySource(header: nil)
 
-    /// Takes the key from the first header with this name (case-insensitive), after the route's header changes.
+    /// Takes the key from the first header with this name (case-insensitive). The route's header edits apply first.
     public static func header(_ name: String) -> PartitionKeySource { PartitionKeySource(header: name.lowercased()) }
 
     public var description: String { header.map { "the header \($0)" } ?? "the subject of the token" }

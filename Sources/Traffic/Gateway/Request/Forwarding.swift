@@ -16,8 +16,8 @@ final class Forwarding {
     var timeout: TimeAmount?
     var limits: RouteLimits.Resolved
     var retries = RetryPlan()
-    /// True if the configuration defines other services in the namespace, but not the route's service. If that service
-    /// has no endpoints either, requests get 500 ("does not exist") instead of 503 ("unavailable").
+    /// True if the route's service is known not to exist, because the configuration lists the services of its namespace
+    /// without it. A request that finds no endpoint then gets 500 instead of 503.
     var isUndefined: Bool = false
     var cors: CORSPolicy?
     var partitionKey: PartitionKeySource?

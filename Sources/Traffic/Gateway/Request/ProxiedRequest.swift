@@ -44,8 +44,8 @@ final class Request {
     var downstream: (any Downstream)?
     var exchange: Exchange?
     var observers: [any ExchangeObserver] = []
-    /// How many `observers` at the end of the array get no further response events. Responses visit the observers from
-    /// last to first. If one of them replaces the response, only the observers after it in that order see the
+    /// The number of `observers` that are finished with the response. A response passes through the array from last to
+    /// first. If an observer replaces the response, it and those that came before it are finished, and do not see the
     /// replacement.
     var passedObservers = 0
     var replacement: LocalReply?
@@ -138,9 +138,8 @@ final class Request {
         if let editFault { return reject(editFault) }
         switch verdict {
         case .reply(let response):
-            // Before any filter runs (`nextFilter == 0`), the request is checked against other routes that its path
-            // could also mean. If one of those responds 401, send 403 instead, because the client did not ask for that
-            // route.
+            // An ambiguous path must also pass the access checks of other routes (while `nextFilter` is 0). If one of
+            // them fails with 401, send 403, so that the client is not asked to log in to an unrelated route.
             respond(response.status == 401 && nextFilter == 0 ? .forbiddenReading : response)
         case .later: downstream.dueChanged(due)
         case .pass:

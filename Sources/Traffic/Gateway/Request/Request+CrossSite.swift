@@ -2,8 +2,8 @@ import ApusHTTP
 import ApusJSON
 
 extension Request {
-    /// Applies `CrossSiteGuard` where it is needed. Returns a 403 reply, or nil if the request may pass. Services
-    /// behind the gateway rely on this check, and skip their own when they see the gateway's `Via` header.
+    /// Guards against requests from malicious web pages. Returns a 403 reply, or nil if the request may pass. A service
+    /// behind the gateway does not repeat this check for requests with the gateway's `Via` header.
     func crossSiteRejection(_ decision: Router.Decision?) -> LocalReply? {
         // Check only requests that a web page could send. A page cannot use a mesh certificate, gRPC or CONNECT.
         guard peer.mutual?.identity == nil, !isGRPC, head.method != .connect else { return nil }

@@ -29,8 +29,9 @@ extension RouteTable {
         func checkStrictly(_ view: RequestView, needsRoute: Bool = true) {
             if case .rule(let other) = rules.match(view) { addChecks(other) } else if needsRoute { isUnrouted = true }
         }
-        // A service may treat `/ADMIN` as `/admin`, so add the checks of the route that matches when case is ignored.
-        // Skip routes with lower precedence than the request's own, so that a protected catch-all blocks nothing.
+        // A service may treat `/ADMIN` as `/admin`. So match the path again, ignoring case, and add the access checks
+        // of that route too. Do so only if that route takes precedence over the one already chosen. Otherwise the
+        // checks of a catch-all route would also apply to more specific public routes.
         func checkLeniently(_ view: RequestView) {
             if case .rule(let other)? = guardedRules?.match(view), other < index { addChecks(other) }
             guard guardedRules != nil, view.path.contains(where: { ASCII.lowercase($0) != $0 }) else { return }
@@ -62,8 +63,8 @@ extension RouteTable {
                 paths($0)
             }
         }
-        // `isUnrouted` rejects a request if a service could interpret its path as one that has no route. Some services
-        // read `/a;v=1` as `/a`, so a rule with a `;` in its path could never be used. Exempt such rules.
+        // Some services read `/a;v=1` as `/a`. If `/a` has no route, `isUnrouted` is set and the request is rejected.
+        // Make an exception if the matched rule itself contains a `;`, or that rule would reject all its requests.
         if isUnrouted, own.match.path.bytes.contains(UInt8(ascii: ";")), overrides.isEmpty { isUnrouted = false }
         guard !isUnrouted, !others.contains(where: { guards[$0].rejectsAll }) else {
             return .reply(.forbiddenReading, route: own.route)
@@ -88,9 +89,9 @@ extension RouteTable {
         return paths.compactMap { path in
             guard case .rule(let index) = view.withPath(path, guardedRules.match) else { return nil }
             let (other, route) = (rules.rules[index].match.path, traffic[rules.rules[index].route])
-            // Ignore protected routes that match `/` or the rewrite's target prefix itself. If `/public/*` is rewritten
-            // to `/api/*`, the checks for `/api/admin` must apply, but those for `/api/*` would defeat the public
-            // route.
+            // Suppose that the public route `/public/*` is rewritten to `/api/*`. A request that ends up at
+            // `/api/admin` must pass the checks of a route for that path. But ignore general routes such as `/api/*` or
+            // `/*`, whose checks would apply to every request and so make the public route private.
             let isGeneral =
                 rewriteTarget.withUnsafeBytes(other.matches) || Array("/".utf8).withUnsafeBytes(other.matches)
             let isSameService = route.clusters.contains(where: traffic[own.route].clusters.contains)

@@ -45,7 +45,7 @@ struct RoutingPath {
             || decoded.contains { $0 < ASCII.space || $0 == Self.backslash }
     }
 
-    /// Returns whether the path `reading` has the same segments as this normalized path, ignoring empty segments.
+    /// Returns whether another form of the path has the same segments as the normalized one, ignoring empty segments.
     func isEquivalent(to reading: [UInt8]) -> Bool {
         Self.merged(Self.matchable(reading)) == Self.merged(Self.withSlashes(bytes))
     }

@@ -25,10 +25,10 @@ extension Exchange {
         restartInstanceTimeouts(at: now)
     }
 
-    /// During a stalled upload, restarts the timeout of the side that is only waiting. That side is the client if the
-    /// instance has stopped reading, and otherwise the instance.
+    /// When one side stalls an upload, this keeps the other side from timing out. If the instance has stopped reading,
+    /// it restarts the client's timeout. Otherwise it restarts the instance's timeouts.
     ///
-    /// - Returns: true if an upload is in progress and has not timed out.
+    /// - Returns: true if an upload is in progress and the stalling side has not timed out yet.
     func excusesWaitingSide(at now: NIODeadline) -> Bool {
         guard isUploading else { return false }
         if holdsRequest { bodyDue = now + forwarding.limits.body } else { restartInstanceTimeouts(at: now) }

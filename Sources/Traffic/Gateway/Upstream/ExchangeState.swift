@@ -125,8 +125,8 @@ struct ExchangeState: Hashable {
             phase = .finished
             return .truncate
         case (.connecting, _):
-            // If this attempt was only a reconnect after the instance had closed a connection, do not count it. With
-            // `resendsForFree`, it was not counted in the first place.
+            // A failed reconnect to an instance that had closed its connection does not count toward `maxAttempts`. So
+            // undo the increment, unless `resendsForFree` has skipped it.
             if isReconnecting, !resendsForFree, attempts > 1 { attempts -= 1 }
             isReconnecting = false
             guard attempts < maxAttempts, retriesConnects else { return noInstanceAvailable() }

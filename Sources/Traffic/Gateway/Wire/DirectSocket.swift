@@ -9,7 +9,7 @@ import NIOCore
     import Darwin
 #endif
 
-/// A channel handler whose socket can be read by a `ReadBatch`, without waiting for NIO.
+/// The handler that consumes a `DirectSocket`'s input. `takesInput` says whether it wants more input now.
 protocol BatchReader: AnyObject {
     var takesInput: Bool { get }
 }
@@ -97,8 +97,8 @@ final class DirectSocket: ChannelOutboundHandler, BatchWriter {
         batch.reads?.add(self)
     }
 
-    /// Removes the socket from the epoll set of the `ReadBatch`. Call this before closing the descriptor if a `dup` of
-    /// it stays open, because closing would then not remove it.
+    /// Removes the socket from the epoll set of the `ReadBatch`. Closing normally does this automatically, but not
+    /// while a `dup` of the descriptor stays open.
     func leaveReadBatch() {
         if isInReadBatch { batch.reads?.unregister(self) }
     }

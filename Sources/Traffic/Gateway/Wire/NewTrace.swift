@@ -1,10 +1,10 @@
 import ApusObservability
 import ApusPrimitives
 
-/// The IDs of the span that the gateway creates for a request.
+/// The IDs of the span that the gateway creates for a request. With telemetry on, they are sent to the service.
 ///
-/// With telemetry on, the IDs are sent to the service. With telemetry off, they are created only for requests without a
-/// `traceparent` header, so that an error response can be matched to its log line.
+/// With telemetry off, a trace ID is still needed to match an error response to its log line. The IDs are then created
+/// only if the request has not brought its own in a `traceparent` header.
 struct NewTrace {
     private let high, low, span: UInt64
     /// The parent span's ID; 0 for none.

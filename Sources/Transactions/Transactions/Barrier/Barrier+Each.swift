@@ -32,8 +32,8 @@ extension SQLConnection {
         try barrier(each: calls, prepare: { _ in }, accept: accept)
     }
 
-    /// - Parameter prepare: runs before the first `accept`, for example to load data in bulk. It gets the indices of
-    ///   the calls that will probably pass the barrier. An earlier call in the batch can still affect a later one.
+    /// - Parameter prepare: runs once before `accept`, for example to load data in bulk. It gets the indices of the
+    ///   calls for which `accept` is expected to run. The list is only an estimate, since calls can affect each other.
     package func barrier(
         each calls: [BranchCall], prepare: ([Int]) throws -> Void, accept: (Int) throws -> Bool
     ) throws -> [BarrierOutcome] {

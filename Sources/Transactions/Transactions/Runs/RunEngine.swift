@@ -17,7 +17,7 @@ package enum RunKind: String, Sendable, Codable, CaseIterable {
     case saga, workflow
 }
 
-/// The HTTP paths, header and keys that the web console uses to reach the sagas and workflows of an app.
+/// The constants of the HTTP API through which the web console reaches the sagas and workflows of an app.
 package enum RunAPI {
     /// Takes a `RunQuery` and returns a `RunListing`.
     package static let listPath: String = "/internal/apus/runs/list"

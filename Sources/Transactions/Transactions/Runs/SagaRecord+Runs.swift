@@ -75,12 +75,12 @@ extension SagaRecord {
             }
         }
         for index in open where steps[index].phase == .running || steps[index].hasCompensation {
-            // Assume that the step may have run, so that it gets compensated. The exception is a step that has not
-            // begun and is unknown to this program version, which would have no code to compensate it.
+            // An earlier process may have started even a pending step, so mark it as uncertain to get it compensated.
+            // Skip a pending step that this program version does not define, because its compensation is missing too.
             steps[index].isUncertain = steps[index].phase != .pending || plans[steps[index].name] != nil
             steps[index].end(.failed, at: now)
-            // Keep the error of a stuck saga's step. It may say that the saga was stopped for crashing the process. The
-            // coordinator looks for that message to reset the saga's crash count.
+            // Keep the step's error if the saga was stuck. If the error reports repeated process crashes, `readCrashes`
+            // needs it to give the resumed saga a fresh start.
             if !wasStuck || steps[index].error == nil { steps[index].error = Self.cancellation }
         }
         phase = .compensating

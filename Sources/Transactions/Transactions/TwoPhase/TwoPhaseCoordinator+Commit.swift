@@ -124,8 +124,8 @@ extension TwoPhaseCoordinator {
                     if isLive { return true }
                     self.giveUp(run)
                     // The log no longer accepts this coordinator's writes. Check whether an earlier write stored the
-                    // decision. If no decision is found, the outcome is unknown, because recovery deletes a decision
-                    // after carrying it out.
+                    // decision. Finding none proves nothing, because recovery may already have carried out the decision
+                    // and deleted it.
                     return try await !self.log.view(of: decisions.map(\.branch)).decided.isEmpty
                 }
                 try await self.time.sleep(for: Self.decisionRetryInterval)

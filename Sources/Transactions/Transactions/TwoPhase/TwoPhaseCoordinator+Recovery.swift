@@ -81,9 +81,9 @@ extension TwoPhaseCoordinator {
 
     private func settle(_ participant: TwoPhaseParticipant) async throws {
         let run = try await currentRun()
-        // Read the commit decisions first, and list the prepared branches second. A decision is later deleted if its
-        // branch is not in the prepared list. In the opposite order, a branch that is prepared and decided in between
-        // would be missing from that list, and would lose its decision before it has committed.
+        // The order matters: read the commit decisions first, then list the prepared branches. Recovery deletes each
+        // decision whose branch is no longer prepared. If the list were older than the decisions, it could lack a newly
+        // prepared branch, whose decision would then be deleted too early.
         var decided: Result<[TwoPhaseLog.Decision], any Error>
         do {
             let identity = participant.lastIdentity

@@ -43,8 +43,8 @@ struct TwoPhaseDoubts {
     ///
     /// - Parameters:
     ///   - run: the number under which the branch's coordinator is registered in the log.
-    ///   - isOwn: whether this coordinator began the branch's transaction, and had finished with it before `view` was
-    ///     read. In that case, `view` has the transaction's decision if there is one.
+    ///   - isOwn: whether this coordinator left the branch behind, in a transaction that ended before `view` was read.
+    ///   - view: a snapshot of the decision log.
     mutating func step(
         for branch: String, of run: Int64, isOwn: Bool, view: TwoPhaseLog.View, takeOverAfter: Duration,
         at now: MonotonicTime

@@ -23,10 +23,10 @@ struct TwoPhaseLog: Sendable {
     /// The maximum number of rows that are read, and of branches that are recovered, in one pass.
     static let batch = 1_000
 
-    // Recovery revokes a coordinator's right to commit by clearing `apus_two_phase_runs.run`. It must not miss a
-    // decision that the coordinator is still inserting. On PostgreSQL, two constraints ensure that. The foreign key
-    // makes the insert lock the coordinator's row. And because `run` is UNIQUE, an update of it has to wait for that
-    // lock.
+    // The foreign key and the UNIQUE constraint exist for their locks. Recovery revokes a coordinator by clearing
+    // `apus_two_phase_runs.run`, and must not miss a decision that the coordinator is still inserting. In PostgreSQL,
+    // the insert takes a key-share lock on the referenced row, and that lock blocks updates of the row's UNIQUE
+    // columns.
     static let migrations = [
         SQLMigration("1 log", group: "apus.two-phase") { connection in
             let statements: [SQLQuery] = [

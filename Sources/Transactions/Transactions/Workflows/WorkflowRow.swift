@@ -115,8 +115,8 @@ struct WorkflowRow {
 
     /// Consumes the oldest signal called `name`. Signals sent after the deadline `until` are left for a later wait.
     ///
-    /// Without a signal, the run is suspended if the deadline is still ahead. Otherwise the wait has timed out, which
-    /// is recorded as an event without a value.
+    /// If there is no signal, the run is suspended until the deadline. Once the deadline has passed, the result is an
+    /// event without a value, which stands for a timeout.
     func takeSignal(_ name: String, until: Int64) throws -> Transition {
         let oldest = try connection.queryOne(
             """

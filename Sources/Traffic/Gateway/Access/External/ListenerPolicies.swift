@@ -49,7 +49,7 @@ private struct PolicyFilter: RequestFilter {
             ? .pass : .reply(LocalReply(.forbidden("RBAC: access denied")))
     }
 
-    /// Returns the request attributes that policies look at; nil if it is malformed. Also normalizes the path.
+    /// Returns the attributes that policies look at, or nil if the request is malformed. Also normalizes the path.
     private func facts(of request: Request) -> RequestFacts? {
         var described = MeshRequest(request)
         var path: RequestPath?

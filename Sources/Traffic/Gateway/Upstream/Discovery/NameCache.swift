@@ -38,7 +38,7 @@ final class NameCache: Sendable {
         self.logger = logger
     }
 
-    /// Returns the last known addresses: nil during the first lookup, and empty if no lookup has succeeded yet.
+    /// Returns the last known addresses. The result is nil until the first lookup ends, and empty if all have failed.
     func addresses(of name: String, settings: GatewaySettings) -> [IPAddress]? {
         let now: NIODeadline = .now()
         let interval = TimeAmount(settings.dnsRefreshInterval)
