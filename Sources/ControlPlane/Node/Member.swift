@@ -1,7 +1,7 @@
 import ApusPrimitives
 public import ApusRaft
 
-/// A node of a cluster and where it listens for the others.
+/// A node of a cluster, with the address at which other nodes reach it.
 public struct Member: Hashable, Sendable, CustomStringConvertible {
     public let id: NodeID
     /// The address in the transport's format: `host:port` for TCP.

@@ -1,7 +1,7 @@
 import ApusText
 
 extension GRPCMetadata {
-    /// The bytes that each field counts towards the header size limit besides its name and value (RFC 9113, 6.5.2).
+    /// The overhead per header field, in bytes, that counts towards the header size limit (RFC 9113, 6.5.2).
     static let entryOverhead = 32
 
     static func isReserved(_ name: String) -> Bool {

@@ -9,7 +9,7 @@ import NIOCore
 
 /// Wraps every RPC call, like `ServiceResponder` for HTTP: tracing, deadline, admission, errors, metrics and logs.
 final class CallResponder: MethodMiddleware {
-    /// The protocol name (`wire`) that the metrics use for calls from within the same process.
+    /// The protocol label in the metrics for calls from within the same process.
     static let inProcess = "local"
 
     private let method: RPCSignature
@@ -58,13 +58,13 @@ final class CallResponder: MethodMiddleware {
     private func newSpan() -> TraceContext {
         // For a call over the network, the protocol's server has begun the span. An in-process call needs its own.
         var span = wire == Self.inProcess ? TraceContext.next() : TraceContext.current ?? .root()
-        // For JSON-RPC, the current span covers a whole batch of calls. Give each call its own trace instead.
+        // For JSON-RPC, the current span covers a whole batch of unrelated calls. Start a new trace for each.
         if wire == "json-rpc" { span = .root() }
         span.origin = metrics.origin
         return span
     }
 
-    /// Records a call that has failed, and returns the error for its caller.
+    /// Records a call that has failed, and returns the error to send to the client.
     @inline(never)
     private func failed(with error: any Error, in span: TraceContext, since start: MonotonicTime) -> any Error {
         if Task.isCancelled, error is CancellationError {

@@ -121,11 +121,11 @@ public struct HostSettings: Sendable {
     /// Replaces the explanation in the 403 for a request from another origin.
     package var foreignOriginDetail: String?
 
-    /// The body size limits and timeouts of individual routes. Build each key, such as `GET /users/*`, with
-    /// `RequestRules.key`. Do not combine this setting with `requestsOnEventLoop`.
+    /// The body size limits and timeouts of individual routes, keyed by `RequestRules.key` (such as `GET /users/*`).
+    /// This setting does not work together with `requestsOnEventLoop`.
     package var routeLimits: [String: (maxBodyBytes: Int?, timeout: Duration?)] = [:]
-    /// Whether HTTP/1 requests for RPC methods bypass Hummingbird's request loop, which makes connections much cheaper.
-    /// Middleware must then not call Hummingbird's `consumeWithInboundCloseHandler`: it would report a false
+    /// Whether HTTP/1 requests for RPC methods bypass Hummingbird's request loop. Bypassing makes connections much
+    /// cheaper, but middleware must then not call `consumeWithInboundCloseHandler`, which would report a false
     /// disconnect.
     package var servesMethodsDirectly: Bool = false
     package var hasMillisecondDates: Bool = false

@@ -74,9 +74,8 @@ extension ServiceHost {
         all.append(registration)
         do {
             let group: ServiceGroup = ServiceGroup(configuration: .init(services: all.named, logger: logger))
-            // The task-local `PartitionRoute.current` directs a task's calls to one partition. If the task that runs
-            // the host has set it, every handler would inherit it. So reset it to nil. Skip that if it is nil already,
-            // because each `withValue` makes it more expensive to create a task.
+            // Keep handlers from inheriting the task-local `PartitionRoute.current`, which would direct all their calls
+            // to one partition. Avoid a needless `withValue`, because it makes every new task more expensive.
             if PartitionRoute.current == nil {
                 try await group.run()
             } else {
@@ -143,7 +142,7 @@ extension ServiceHost {
         let inProcess =
             requestFactory != nil && directRoutes == nil && tls == nil && settings.mesh == nil
             ? InProcessListener(channel, all: connections, logger: logger) : nil
-        // Accept only a few connections at a time, because `maxConnections` is checked only between batches.
+        // NIO accepts connections in batches. Keep them small, because a batch can overshoot `maxConnections`.
         let accepts: Int = min(max(settings.maxConnections / 64, 4), Self.maxAcceptsPerTick)
         let server = Server(
             childChannelSetup: channel,
@@ -192,7 +191,7 @@ extension ServiceHost {
 private struct OwnedService: Service, CustomStringConvertible {
     let service: any Service
     let origin: SharedOrigin
-    /// The service mesh to wait for before `service` starts, because its first call needs the mesh's certificate.
+    /// The service mesh to wait for before `service` starts, because outgoing calls need the mesh's certificate.
     var after: HostMesh?
 
     var description: String { service.logName }

@@ -23,7 +23,7 @@ public struct ServiceHost: Service {
     public let id: String
     /// The settings that the host starts with; see `currentSettings`.
     public let settings: HostSettings
-    /// The config center client that the host runs. Changes in it update the host's limits, log level and `policy`.
+    /// The host's client for dynamic configuration, which can change the host's limits, log level and `policy`.
     public let config: ConfigCenter
     /// The checks of `/livez` and `/readyz`; add your own.
     public let health: HealthRegistry

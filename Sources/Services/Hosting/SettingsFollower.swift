@@ -37,7 +37,7 @@ struct SettingsFollower: Service {
             }
         }
         guard valid != before else { return }
-        // Update the policy only if its settings changed, because doing so overwrites a `policy.update` by user code.
+        // Skip this if the policy's settings are unchanged, so that it does not undo a `policy.update` by user code.
         if policy(valid) != policy(before) { host.policy.update(policy(valid)) }
         let settings = settings(valid)
         host.live.update(settings, logLevel: valid[.logLevel] == nil ? nil : settings.logLevel)

@@ -22,7 +22,7 @@ final class ClientCall: @unchecked Sendable {
     }
 
     struct Tries {
-        /// The first instance tried. It is not in `others`, so that a call with one attempt allocates no array.
+        /// The first instance tried. Keeping it apart from `others` saves an array allocation for most calls.
         private var first: EndpointTable.ID?
         private var others: [EndpointTable.ID] = []
         var failure: Attempt.Failure?

@@ -93,7 +93,7 @@ extension ServiceClient {
         return withTries(of: call) { Swift.exchange(&$0.isCounted, with: true) } ? .ignored : .failure
     }
 
-    /// Returns whether `error` is the policy's per-attempt timeout. The instance may have run the request anyway.
+    /// Returns whether `error` is the policy's per-attempt timeout.
     private static func isTimeout(_ error: any Error) -> Bool {
         (error as? ResilienceError)?.code == .attemptTimedOut
     }

@@ -1,9 +1,9 @@
 import ApusPlacement
 
-/// Calls that send and expect JSON.
+/// The methods that send and receive JSON.
 ///
-/// A 5xx `Problem` thrown by these methods names the failed service in `failedService`. If a handler rethrows such an
-/// error response, that name is passed on in a response header, so the original caller learns where the failure began.
+/// A 5xx `Problem` thrown by these methods names the failed service in `failedService`. If a handler rethrows that
+/// `Problem`, that name is passed on in a response header, so the original caller learns where the failure began.
 extension ServiceClient {
     /// Sends a GET request for `path` to `service`, and decodes the JSON response.
     ///

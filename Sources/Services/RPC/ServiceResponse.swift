@@ -17,9 +17,11 @@ public struct ServiceResponse: Sendable {
     /// call. B may relay C's error body, but B has started its work, so A must not see the mark.
     public static let unprocessedHeader = Problem.unprocessedHeader
 
-    /// The header that names the downstream service that caused a 5xx. If A calls B, and B fails because C did, B's
-    /// response names C. A then does not count the failure against B. Nor does A retry, since retries at every level
-    /// multiply the load on C. B omits the header if it could not reach C at all, as the fault may then be B's own.
+    /// The header that names the downstream service that caused a 5xx.
+    ///
+    /// Suppose that A calls B, and B's call to C fails. B's response then names C, and A does not blame B. Nor does A
+    /// retry, since retries at every level multiply the load on C. B omits the header if it could not reach C at all,
+    /// as the fault may then be B's own.
     public static let failedServiceHeader = "apus-failed-service"
 
     /// The first header of that name, case-insensitively.

@@ -3,7 +3,7 @@ import ApusKV
 import ApusPrimitives
 import ApusResilience
 
-/// Keeps each other site's latest `SiteReport`, so that an operator can still see which keys a dead site had not
+/// Keeps the latest `SiteReport` of every other site, so that an operator can still see which keys a dead site had not
 /// replicated. A report is persisted when its site stops responding.
 struct ReportCache: Sendable {
     private struct Stored: Codable {

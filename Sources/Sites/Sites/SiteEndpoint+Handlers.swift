@@ -64,7 +64,7 @@ extension SiteEndpoint {
         return sites
     }
 
-    /// Runs `body`, and turns an error of the store into a 503 that shows its text, instead of an opaque 500.
+    /// Runs `body`. A store error becomes a 503 with the error's message, instead of an opaque 500.
     private func usingStore<Value>(_ body: () async throws -> Value) async throws -> Value {
         do {
             return try await body()

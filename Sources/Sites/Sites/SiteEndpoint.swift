@@ -85,7 +85,7 @@ public final class SiteEndpoint: Service {
         }
         defer { network.announce(nil, drill: state.withLock { $0.drill?.drill }, of: endpoint) }
         try await runUntilShutdown { [self] in
-            // Load any running failover drill first, so that a restart during a simulated outage does not end it early.
+            // Load the stored failover drill first, so that a restart does not end a simulated outage early.
             try? await readDrill()
             announce()
             try await withThrowingDiscardingTaskGroup { group in

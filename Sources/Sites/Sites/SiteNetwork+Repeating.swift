@@ -7,8 +7,8 @@ extension SiteNetwork {
         await repeating(what, every: interval) { try await gate.run(work) }
     }
 
-    /// Repeats `work` until the task is cancelled, and logs when it starts failing and when it recovers. It needs no
-    /// backoff, because calls to a site that the health probes cannot reach fail without any network traffic.
+    /// Repeats `work` until the task is cancelled, and logs when it starts failing and when it recovers. No backoff is
+    /// needed: while a site is unreachable, calls to it fail locally, without any network traffic.
     func repeating(_ what: String, every interval: Duration? = nil, _ work: () async throws -> Void) async {
         let task = PeriodicTask(what, time: time, logger: logger) { [settings] _ in interval ?? settings.interval }
         // Do not log a 503, which means that a site is unavailable: `LinkProber` has already logged the reason.

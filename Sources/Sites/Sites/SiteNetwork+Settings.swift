@@ -9,7 +9,7 @@ public struct SiteSettings: Sendable {
     /// The interval at which an endpoint checks its site's health and fetches the other sites' reports and changes.
     /// While all sites are responsive and no data changes, fetching slows to once a minute.
     public var interval = Duration.milliseconds(500)
-    /// The maximum number of settings or instances in one response to another site; at least 1.
+    /// The maximum number of replicated settings or service instances in one response to another site; at least 1.
     public var pageEntries = 256
     /// A response to another site gets no further entries once it has reached this size, in bytes.
     public var pageBytes = 128 * 1024

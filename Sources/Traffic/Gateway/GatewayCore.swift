@@ -91,7 +91,7 @@ final class GatewayCore: Sendable {
             body: Array(report.json.utf8))
     }
 
-    /// The lines about DNS names and health checks on the admin listener's `/traffic` page.
+    /// The state of DNS lookups and health checks, as text for the `/traffic` admin page.
     var upstreamReport: String { (names.report + endpointHealth.report).map { $0 + "\n" }.joined() }
 
     func exposition() -> LocalReply {

@@ -112,8 +112,8 @@ public struct GatewaySettings: Sendable {
     /// these headers on. If false, the gateway replaces these headers. Enable this only behind another proxy. If
     /// `AddressRules.trustedProxies` lists any networks, only peers in those networks are trusted.
     public var trustForwarded: Bool = false
-    /// The CORS policy for routes without their own, and for the gateway's own responses. Nil: the gateway adds no CORS
-    /// headers, and services can add their own.
+    /// The default CORS policy, which also applies to responses from the gateway itself. If it is nil, the gateway adds
+    /// no CORS headers, and leaves that to the services.
     public var cors: CORSPolicy?
     /// Additional domain names to accept in the `Host` header. To prevent DNS rebinding, the gateway checks `Host` in
     /// plaintext requests over the loopback; see docs/guides/network/security.md. `*` matches any text.

@@ -54,10 +54,10 @@ struct ActiveSagas: Sendable {
         return session
     }
 
-    /// Queues a new saga for running, once the caller has tried to store it. The saga must have a slot from `admit`.
+    /// Queues a new saga for running, if `isCreated` says that it was stored. The saga must have a slot from `admit`.
     ///
-    /// The slot is freed instead if the saga was not created, or if the coordinator has stopped since `admit`. In the
-    /// second case the saga is not lost: it is claimed from the database later.
+    /// If the saga was not stored, its slot is freed. The slot is also freed if the coordinator has stopped since
+    /// `admit`; the saga is then claimed from the database later.
     ///
     /// - Returns: whether the caller has to wake the coordinator's main loop.
     mutating func hand(over saga: ClaimedSaga, isCreated: Bool, of session: Int) -> Bool {

@@ -83,7 +83,7 @@ final class SagaAttempt: Sendable {
         try await TelemetryRecorder.isOn ? runInSpan(in: task) : runMeasured(in: task)
     }
 
-    /// Logs and returns the outcome of this attempt after a body passed to `SagaContext.atCommit` has thrown.
+    /// Logs and returns the outcome of this attempt when one of its `SagaContext.atCommit` closures has thrown.
     func writesFailed(with error: any Error) -> SagaMachine.Outcome {
         let outcome = failure(error)
         logFailure(outcome)

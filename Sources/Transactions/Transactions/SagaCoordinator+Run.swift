@@ -134,7 +134,7 @@ extension SagaCoordinator {
     }
 
     /// Saves each saga whose progress has been unsaved for `maxUnsavedTime`, so that its stored status stays current.
-    /// It runs once per poll interval, which limits these extra saves even if overload makes every saga slow.
+    /// It is called only once per poll interval, so that these extra saves add little load.
     private func saveSlowSagas(in group: inout ThrowingDiscardingTaskGroup<any Error>) {
         let limit = clock.now() - settings.maxUnsavedTime.milliseconds
         for progress in active.withLock({ Array($0.sagas.values) }) {

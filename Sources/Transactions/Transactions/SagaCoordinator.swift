@@ -38,9 +38,8 @@ public final class SagaCoordinator: Service {
         /// The default allows 10 retries a second, plus two for each successful attempt. So a service that is down gets
         /// only 10 retries a second for a step, however many sagas wait.
         public var retryBudget: RetryBudget.Configuration? = RetryBudget.Configuration(share: 2, floorPerSecond: 10)
-        /// How long a compensation may keep failing, from its first attempt, before it is reported as overdue and
-        /// listed for an operator. The retries continue. It also applies to the confirm and cancel of
-        /// try-confirm-cancel.
+        /// How long a compensation, confirm or cancel may keep failing, counted from its first attempt. After that, it
+        /// is reported as overdue and listed for an operator, and the retries continue.
         public var overdueAfter: Duration = .seconds(60)
         /// How long a saga's progress may stay unsaved. The coordinator checks this once per `pollInterval`, and saves
         /// the progress of slow sagas that do not save after every step (see `Saga.checkpoints`).
@@ -185,7 +184,8 @@ public final class SagaCoordinator: Service {
     /// Returns the status of a saga that this coordinator is running, without querying the database. Returns nil for
     /// any other saga, such as one that is queued, is waiting for a retry or has ended.
     ///
-    /// The status may include unsaved steps, which a crash would repeat. A final phase is shown only once it is saved.
+    /// The status may include unsaved steps, which would run again after a crash. A final phase is shown only once it
+    /// is saved.
     public func runningStatus(of id: String) -> SagaStatus? {
         active.withLock { $0.sagas[id] }?.status(owner: owner)
     }

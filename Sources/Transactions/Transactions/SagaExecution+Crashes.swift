@@ -10,7 +10,7 @@ extension ClaimedSaga {
 }
 
 extension SagaExecution {
-    /// Returns the process crashes that this saga has caused. The crash log is read only if a step was interrupted.
+    /// Returns the history of the crashes that this saga has caused. It is read only if a step was interrupted.
     func readCrashes() async -> CrashLog.History {
         let (log, steps): (CrashLog, [SagaStepRecord]) = (coordinator.store.crashes, saga.record.steps)
         if steps.contains(where: \.isUnderWay) { return await log.history(of: saga.crashName) }

@@ -3,7 +3,7 @@ public import ApusSQL
 /// Lets tools read the status of stored sagas without having their definitions. An inspector never runs a saga: its
 /// `retry` method only reschedules pending retries, which a coordinator then runs.
 ///
-/// A `SagaCoordinator` eventually reports a saga as stuck if it lacks the saga's definition. An inspector does not.
+/// Unlike a `SagaCoordinator`, an inspector does not report a saga as stuck just because its definition is missing.
 public struct SagaInspector: Sendable {
     private let store: SagaStore
     private var known: Set<String>?

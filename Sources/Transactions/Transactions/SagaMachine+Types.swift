@@ -91,7 +91,7 @@ extension SagaMachine {
     /// saves.
     enum Skipping: Sendable {
         case nothing
-        /// Skips the save after a step while its parallel steps are still running. The last of them to finish saves.
+        /// Within a group of parallel steps, saves only after the last one has finished.
         case branches
         /// Also skips the save between two consecutive steps, if they can be compensated.
         case steps

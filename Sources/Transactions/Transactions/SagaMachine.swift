@@ -341,8 +341,8 @@ struct SagaMachine: Sendable {
         for index in record.steps.indices where record.steps[index].isUnderWay {
             if record.steps[index].phase == .running { record.steps[index].isUncertain = true }
             record.steps[index].error = reason
-            // A step that is under way and has no retry scheduled looks as if a crash interrupted it. Schedule one, so
-            // that resuming the saga does not count as yet another crash.
+            // When the saga is loaded again, a step that is under way without a `retryAt` looks as if a crash had
+            // interrupted it. Set `retryAt`, so that resuming the saga does not count as another crash.
             record.steps[index].retryAt = now
         }
         return markStuck(reason)

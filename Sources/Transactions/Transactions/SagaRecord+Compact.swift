@@ -3,8 +3,8 @@ import ApusSQL
 /// The compact text of a saga's steps: a base time, and for each step
 /// `;name,flags,attempts,compensationAttempts,startedAt,endedAt,mustEndSince`.
 ///
-/// Times are relative to the base time, and a nil time is an empty field. The format cannot hold errors, retries or
-/// operator actions. If any step has those, all steps are stored as JSON instead, which is recognized by a leading `[`.
+/// Times are relative to the base time, and a nil time is an empty field. The format cannot hold errors, retry times or
+/// operator actions. If any step has those, all steps are stored as a JSON array instead.
 extension [SagaStepRecord] {
     init(stored text: String) throws {
         guard text.utf8.first != UInt8(ascii: "[") else {

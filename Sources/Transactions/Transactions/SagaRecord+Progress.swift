@@ -12,7 +12,7 @@ extension SagaRecord {
         return steps.indices.filter { steps[$0].needsCompensation && (stage.contains($0) || steps[$0].role == .try) }
     }
 
-    /// Returns the range of the step at `index` and all steps that run in parallel with it.
+    /// Returns the indices of the group of parallel steps that contains the step at `index`.
     private func stage(of index: Int) -> Range<Int> {
         let start = steps[...index].lastIndex { $0.isParallel != true } ?? 0
         return start..<(steps[(index + 1)...].firstIndex { $0.isParallel != true } ?? steps.count)
@@ -34,7 +34,7 @@ extension SagaRecord {
         return record
     }
 
-    /// The earliest time at which any step that is still being undone or confirmed became overdue; nil if none has.
+    /// The earliest `overdueAt` of the steps that are still being undone or confirmed; nil if none is overdue.
     var overdueAt: Int64? { steps.lazy.filter(\.mustEnd).compactMap(\.overdueAt).min() }
 
     /// Retries or resolves the step `name` for an operator. Throws `notFound` or `wrongPhase` if that is impossible.
@@ -91,7 +91,7 @@ extension SagaStepRecord.Intervention {
 }
 
 extension SagaStepRecord {
-    /// Whether the step is being compensated, cancelled or confirmed, and so is retried until it succeeds.
+    /// Whether the step is in an operation that is retried until it succeeds: undoing it, or confirming it.
     var mustEnd: Bool { phase == .compensating || phase == .running && role == .confirm }
 
     /// Whether the step was saved as "may have run" before it started (see `SagaMachine.recordToSave`).

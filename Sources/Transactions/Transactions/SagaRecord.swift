@@ -1,4 +1,4 @@
-/// The stored record of a saga. It omits which coordinator has claimed the saga. Times are in milliseconds since 1970.
+/// The stored state and progress of a saga. Times are in milliseconds since 1970.
 struct SagaRecord: Hashable, Sendable {
     let id: String
     let name: String
@@ -29,7 +29,7 @@ struct SagaStepRecord: Hashable, Sendable, Codable {
     var phase: SagaStepPhase = .pending
     var attempts = 0
     var compensationAttempts = 0
-    /// Whether an attempt may have taken effect without reporting success.
+    /// Whether an attempt may have taken effect although it did not succeed, as after a timeout.
     var isUncertain = false
     var error: String?
     var startedAt: Int64?

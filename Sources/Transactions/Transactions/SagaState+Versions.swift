@@ -1,8 +1,8 @@
 import ApusJSON
 import ApusSQL
 
-/// Several program versions can share a saga, so its stored JSON may have fields that this version does not know.
-/// These functions keep such fields when the state is saved again.
+/// During a rolling upgrade, a saga's stored JSON may have fields that this version does not know. These functions keep
+/// such fields when the state is saved again.
 extension SagaState {
     /// Returns the JSON to save for a changed state, keeping any stored fields that `State` does not know. Unchanged
     /// numbers are kept as stored too, because decoding may have rounded them.

@@ -36,7 +36,7 @@ public enum SagaStepPhase: String, Hashable, Sendable, Codable {
 
 /// The role of a step that is not an ordinary action.
 public enum SagaStepRole: String, Hashable, Sendable, Codable {
-    /// The try of a try-confirm-cancel (TCC) branch. Its compensation is the branch's cancel.
+    /// The first phase of a try-confirm-cancel (TCC) step, which reserves something. Compensating it runs the cancel.
     case `try`
     /// The confirm of a try-confirm-cancel (TCC) branch.
     case confirm

@@ -30,8 +30,8 @@ extension SagaStep {
     /// Waits for a signal, which may also be sent before the saga gets here. The waiting saga occupies no task.
     ///
     /// - Parameters:
-    ///   - timeout: counted from the start of this step; nil waits forever. A signal that has arrived by the time a
-    ///     coordinator checks is accepted, however late it came.
+    ///   - timeout: counted from the start of this step; nil waits forever. A signal that comes after the timeout is
+    ///     still accepted if no coordinator has noticed the timeout yet.
     ///   - receive: puts the payload into the state. If it throws, the saga is compensated.
     ///   - onTimeout: runs instead when no signal came; nil compensates the saga.
     public static func wait<Payload>(

@@ -59,7 +59,7 @@ extension SagaStore {
         }
     }
 
-    /// The form of a save's UPDATE statement. Having few forms lets PostgreSQL run many saves as one statement.
+    /// The form of a save's UPDATE statement. On PostgreSQL, saves of the same form are batched into one statement.
     ///
     /// `kept` keeps the coordinator's claim on the saga, and `released` gives it up. `other` is for the rare saves that
     /// need extra SQL, because a step is overdue or awaits a signal.
@@ -182,7 +182,7 @@ extension SagaStore {
                     ended_at_ms = \(record.endedAt), overdue_at_ms = \(record.overdueAt)\(release)
                 WHERE id = \(record.id) AND token = \(token) AND run = \(run)
                 """
-        // These two cases are the common ones. Each is one literal, so that its SQL is not assembled for every save.
+        // The common cases have their own complete statements, so that no SQL has to be concatenated for them.
         case (_, .kept):
             return """
                 UPDATE apus_sagas SET phase = \(record.phase.rawValue), state = COALESCE(\(state), state),

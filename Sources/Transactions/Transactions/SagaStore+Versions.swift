@@ -50,8 +50,8 @@ extension SagaStore {
     func skip(_ row: SQLRow, because reason: String, at now: Int64, in connection: any SQLConnection) throws {
         let earlier = SkipMark(try row.decode("run", as: String?.self))
         let stored: Int64 = try row.decode("due_at_ms")
-        // A skipped saga is shown as stuck 30 s after its due time. The first skip sets the due time to now, which
-        // gives other processes those 30 s to take the saga. Later skips leave it unchanged.
+        // A skipped saga is shown as stuck 30 s after its due time. Reset the due time at the first skip only, so that
+        // other processes get those 30 s to take the saga.
         let due: Int64 = earlier == nil && stored != Self.never ? now : stored
         let mark: String = SkipMark.text(adding: run, to: earlier, reason: reason)
         try connection.execute(

@@ -37,9 +37,9 @@ final class ClaimedSaga: Sendable {
     var attributes: [TelemetryAttribute] { [.init("saga.name", record.name), .init("saga.id", record.id)] }
 }
 
-/// Stores sagas. The column `due_at_ms` is the time from which any coordinator may claim a saga: now, the time of its
-/// next attempt, the expiry of its claim, or `never` if it has ended or is stuck. Queries on that column also test
-/// `ended_at_ms IS NULL`, so that they can use the partial index that `compactMigration` creates.
+/// Stores sagas. The column `due_at_ms` says when a coordinator may next claim a saga. For a claimed saga, that is the
+/// claim's expiry; for an ended or stuck one, it is `never`. Queries on that column also test `ended_at_ms IS NULL`, so
+/// that they can use the partial index that `compactMigration` creates.
 final class SagaStore: Sendable {
     static let never = Int64.max
     static let clockTable = "apus_saga_clock"
@@ -230,8 +230,8 @@ final class SagaStore: Sendable {
 
     /// Extends the claims on `ids`, the sagas that are executing.
     ///
-    /// Renewing all of this coordinator's claims would be wrong. It may hold one without knowing, if the database's
-    /// response was lost. Such a claim must expire, so that the saga can be claimed again.
+    /// Do not renew all of this coordinator's claims. If the response to a claim query was lost, the coordinator holds
+    /// claims that it does not know about. Those must expire, so that the sagas can be claimed again.
     func renew(_ ids: [String], until expiry: Int64) async throws {
         try await database.transaction { [self] connection in
             try connection.execute(each: ids) {

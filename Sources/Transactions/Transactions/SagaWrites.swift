@@ -4,8 +4,9 @@ public import ApusSQL
 
 /// A database write that many sagas perform as one batch.
 ///
-/// A coordinator saves the progress of several sagas in one commit. Create one instance, and pass it to
-/// `SagaContext.atCommit` from every saga. It then receives the inputs of all sagas in a commit together.
+/// A coordinator saves the progress of several sagas in one commit. To batch their writes too, create one `SagaWrites`,
+/// and let each saga pass it to `SagaContext.atCommit` with an input. Its body then gets all inputs of a commit at
+/// once.
 public struct SagaWrites<Input: Sendable>: Sendable {
     let body: SagaWrite.Body
 
@@ -68,7 +69,7 @@ struct SagaWrite: Sendable {
     }
 
     struct Collector: Hashable, Sendable {
-        /// The uncommitted writes of all running attempts of the saga. `ticket` identifies those of this attempt.
+        /// The uncommitted writes of all running attempts of the saga. This attempt's writes are marked with `ticket`.
         var list: Locked<[SagaWrite]>?
         var ticket = 0
 
@@ -80,7 +81,7 @@ struct SagaWrite: Sendable {
             } ?? []
         }
 
-        // A collector is a field of `SagaContext`. It always compares equal, so that contexts are compared without it.
+        // Always equal, so that this field of `SagaContext` is ignored when contexts are compared.
         static func == (_: Self, _: Self) -> Bool { true }
         func hash(into _: inout Hasher) {}
     }

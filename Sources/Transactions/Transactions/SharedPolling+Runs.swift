@@ -7,7 +7,7 @@ extension SharedPolling {
     /// Calls `wake` after each poll that finds a due saga or workflow run in `table`, until the task is cancelled.
     ///
     /// The poll looks only for runs that became due in the last 10 s, because searching all due times can be slow.
-    /// `waitForMaintenance` notices runs that became due earlier.
+    /// Older runs are found by a separate search (see `waitForMaintenance`).
     func whenDue(in table: String, by clock: SteadyClock, _ wake: () -> Void) async {
         while !Task.isCancelled {
             await wait { hasDue(in: "\($0).\(table)", "BETWEEN \(clock.now() - 10_000) AND \(clock.now())") }

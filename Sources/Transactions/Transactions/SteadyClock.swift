@@ -1,8 +1,8 @@
 import ApusPrimitives
 import ApusSQL
 
-/// A clock for due times, in milliseconds since 1970. If the wall clock is set back by more than a second, this clock
-/// continues from its last reading, and so runs ahead of the wall clock.
+/// The clock for scheduling sagas and workflows, in milliseconds since 1970. If the wall clock is set back by more than
+/// a second, this clock continues from its last reading, and so runs ahead of the wall clock.
 ///
 /// The latest reading is stored in the database, so the clock also continues after a restart. All processes that share
 /// the database follow the clock that is furthest ahead.

@@ -78,7 +78,7 @@ struct Probes: Sendable {
     /// Decides whether the callee has recovered. The result is `.undecided` only while the outcomes of the remaining
     /// probes could still change it.
     func finding(_ settings: CircuitBreaker.Configuration) -> Finding {
-        // `all` is the total number of probes to evaluate. It exceeds `limit` only if `limit` was lowered meanwhile.
+        // `all` is the number of probes to evaluate. It exceeds `limit` only if `limit` was lowered while probes ran.
         let all = max(limit, ended.calls)
         if let verdict = settings.verdict(on: ended, of: all) { return .failing(verdict) }
         let missing = all - ended.calls

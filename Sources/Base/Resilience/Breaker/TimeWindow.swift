@@ -71,8 +71,8 @@ struct TimeWindow<Count: AdditiveArithmetic & Sendable>: Sendable {
         }
     }
 
-    /// Returns a copy of this window with another length. The exact time of each count is not known, so the copy treats
-    /// it as added at the end of its old bucket. That way, no count expires too early.
+    /// Returns a copy of this window with another length. The exact time of each event is unknown, so events are dated
+    /// to the end of their old bucket. That way, none expires too early.
     func resized(to length: Duration, buckets count: Int, at now: MonotonicTime) -> TimeWindow {
         var other = TimeWindow(length, buckets: count)
         for (last, count) in contents(at: now) { other.add(count, at: last) }

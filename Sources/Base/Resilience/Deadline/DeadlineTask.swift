@@ -43,7 +43,7 @@ package final class DeadlineTask: Sendable {
         }
     }
 
-    /// Whether the caller of `run(_:)` was cancelled. Unlike `Task.isCancelled`, an expired deadline does not set it.
+    /// Whether the caller of `run(_:)` was cancelled. It stays false if only a deadline has cancelled the task.
     package var isCallerCancelled: Bool { state.withLock { $0.isCallerCancelled } }
 
     /// Whether the task is cancelled or about to be. Read this inside the task, between calls of `run(until:...)`.

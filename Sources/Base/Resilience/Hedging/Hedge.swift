@@ -3,8 +3,8 @@ public import ApusPrimitives
 /// Sends an extra call when the first is unusually slow, and takes the first response.
 ///
 /// These are the hedged requests of J. Dean and L. Barroso, "The Tail at Scale" (CACM 56, 2013). Hedging after the 95th
-/// percentile of latency adds about 5 % of load, and a budget caps the extra load even when every call is slow. Hedge
-/// only calls that may run twice. This pure value makes the decisions, and `Locked<Hedge>.run` makes the calls.
+/// percentile of latency adds about 5 % of load, and a budget caps the extra load even when every call is slow. Use
+/// hedging only for idempotent calls. This type only decides; `Locked<Hedge>.run` makes the calls.
 public struct Hedge: Sendable {
     /// When `latencies` holds this many samples, all of its counts are halved, so that old samples lose weight.
     private static let memory = 2_000
@@ -41,7 +41,7 @@ public struct Hedge: Sendable {
         }
     }
 
-    /// Counts a new original call. Each one earns a fraction of an extra call for the hedging budget.
+    /// Records the start of a call, which adds a little to the budget for duplicate (hedged) calls.
     ///
     /// - Returns: the delay after which to call `startExtraCall`; nil if the call is not to be hedged.
     public mutating func begin() -> Duration? {
@@ -72,7 +72,7 @@ public struct Hedge: Sendable {
         if quantile == nil || latencies.count % Self.lookup == 0 { updateQuantile() }
     }
 
-    /// Replaces the settings and keeps the latencies and what is left of the budget.
+    /// Replaces the settings, but keeps the recorded latencies and the remaining budget.
     public mutating func reconfigure(_ configuration: Configuration, at now: MonotonicTime) {
         self.configuration = configuration
         credit = min(credit, configuration.burst * Self.oneCall)

@@ -20,7 +20,7 @@ public struct LatencyHistogram: Sendable {
         count += 1
     }
 
-    /// Returns the latency that a share `rank` (0 to 1) of the calls stayed under; nil if nothing was recorded.
+    /// Returns a latency quantile, such as the median for a `rank` of 0.5; nil if nothing was recorded.
     public func quantile(_ rank: Double) -> Duration? {
         guard count > 0 else { return nil }
         let position = min(max(rank, 0), 1) * Double(count)

@@ -3,7 +3,7 @@ import ApusPrimitives
 /// Limits concurrent calls, so that one slow service cannot take all of its callers' threads, memory and connections
 /// (M. Nygard, "Release It!", 2007).
 ///
-/// Further calls wait in a FIFO queue of limited length and waiting time, and are rejected beyond those limits.
+/// Further calls wait in a FIFO queue. A call is rejected if the queue is full, or if it has waited too long.
 ///
 /// ```swift
 /// let bulkhead = Bulkhead("payment", configuration: .init(maxConcurrent: 20, maxWaiting: 50))

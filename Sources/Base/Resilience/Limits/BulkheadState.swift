@@ -46,7 +46,7 @@ struct BulkheadState<Waiter: Sendable>: Sendable {
     }
 
     /// Takes all free permits so that the caller can put them in the lock-free `PermitPool`, and returns their number.
-    /// Takes none if a call is waiting. Permits in that pool are included in `running`.
+    /// Takes none if a call is waiting. From then on, `running` counts these permits as taken.
     mutating func lend() -> Int {
         guard waiters.isEmpty, running < configuration.maxConcurrent else { return 0 }
         defer { running = configuration.maxConcurrent }
@@ -94,8 +94,8 @@ struct BulkheadState<Waiter: Sendable>: Sendable {
         discardSample()
     }
 
-    /// Forgets the last release's time. The time between releases is measured only while the bulkhead is full, so a
-    /// measurement must not span a period with free permits.
+    /// Forgets the last release's time. The interval between releases is used to estimate waiting times, and is only
+    /// meaningful while the bulkhead is full.
     mutating func discardSample() {
         lastReleased = nil
     }

@@ -6,8 +6,8 @@ import ApusPrimitives
 /// If calls were evenly spaced at the allowed rate, the next one would be due at `arrival`. Each admitted call moves
 /// `arrival` later. A call may come early, but only by as much as the burst allows.
 struct GCRA: Sendable {
-    /// The time at which the next call is due. Permits are `period / permits` nanoseconds apart, which may be a
-    /// fraction. To keep the arithmetic exact, this time is stored in nanoseconds multiplied by `permits`.
+    /// The time at which the next call is due, in nanoseconds multiplied by `permits`. This scaling keeps the interval
+    /// between calls, `period / permits`, a whole number.
     private var arrival: Int128
 
     init() {

@@ -37,8 +37,8 @@ struct LimitRate: Sendable {
         return Int64(clamping: rest > 0 ? whole + 1 : whole)
     }
 
-    /// Converts a token bucket's fill level after the rate has changed from `old` to this one. Levels are fixed-point
-    /// numbers, scaled by the rate's `period`. The result is clamped to the range that the new rate allows.
+    /// Converts a token bucket's fill level after the rate has changed from `old` to this one. A level is a number of
+    /// permits multiplied by the rate's `period`. The result is clamped to the range that the new rate allows.
     func level(_ level: Int128, under old: LimitRate) -> Int128 {
         let (whole, rest) = level.quotientAndRemainder(dividingBy: Int128(old.period))
         let converted = whole * Int128(period) + rest * Int128(period) / Int128(old.period)

@@ -10,7 +10,7 @@ struct LimiterTable: Sendable {
         var newer: Int
     }
 
-    /// `reuse` searches this many of the least recently used slots for an idle limiter to give to a new key.
+    /// How many of the least recently used limiters `reuse` checks when it looks for an idle one.
     static let maxReuseCandidates = 8
 
     @usableFromInline let name: String

@@ -2,8 +2,8 @@ package import ApusPrimitives
 
 /// Slows down password guessing for each account: after a few failures, each further one doubles the backoff.
 ///
-/// An attempt counts as failed from its start, so that concurrent attempts get no more guesses than sequential ones.
-/// This is a pure value whose owner passes in the time.
+/// An attempt counts as a failure until it succeeds, so that concurrent attempts get no more guesses than sequential
+/// ones. The type reads no clock; its owner passes in the time.
 public struct LoginThrottle: Sendable {
     /// How many logins may fail before an account has to wait between attempts, and how long those waits are.
     public struct Limits: Hashable, Sendable {
@@ -30,7 +30,7 @@ public struct LoginThrottle: Sendable {
     }
 
     private var records: [String: Record] = [:]
-    /// The accounts, oldest failure first. An entry is stale if its `order` differs from that in the account's record.
+    /// One entry per failure, oldest first. Only the entry whose `order` matches the account's record is current.
     private var queue: [(order: UInt64, account: String)] = []
     private var nextOrder: UInt64 = 0
 

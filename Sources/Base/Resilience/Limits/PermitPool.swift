@@ -40,8 +40,8 @@ struct PermitPool: ~Copyable, Sendable {
         return false
     }
 
-    /// Returns whether there have been spare permits since the last call, and resets that flag. The bulkhead uses this
-    /// to discard measurements that were not taken under full load.
+    /// Returns whether permits have been spare since this method was last called. The bulkhead uses this to discard
+    /// measurements that were not taken under full load.
     func takeLull() -> Bool {
         hadLull.load(ordering: .relaxed) && hadLull.exchange(false, ordering: .relaxed)
     }

@@ -3,7 +3,7 @@ public import ApusPrimitives
 extension QuotaShares {
     /// Takes `permits` from this instance's share, like `RateLimiter.acquire`. Returns how long the caller must wait.
     ///
-    /// - Parameter retryAfter: the `retryAfter` of the error if this instance has no share at all.
+    /// - Parameter retryAfter: the wait to suggest in the error, if this instance has no share at all.
     /// - Throws: a `ResilienceError` with the code `.rateLimited`.
     public mutating func acquire(
         _ permits: Int = 1, at now: MonotonicTime, until deadline: Deadline? = nil, retryAfter: Duration? = nil
@@ -24,7 +24,7 @@ extension QuotaShares {
             policy: name, retryAfter: retryAfter)
     }
 
-    /// Gives back reserved permits that will not be used, as `RateLimiter.giveBack` does.
+    /// Gives back unused permits that were reserved for the time `due`, like `RateLimiter.giveBack`.
     public mutating func giveBack(_ permits: Int = 1, due: MonotonicTime, at now: MonotonicTime) {
         limiter?.giveBack(permits, due: due, at: now)
     }

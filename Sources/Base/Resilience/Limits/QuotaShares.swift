@@ -163,7 +163,7 @@ public struct QuotaShares: Sendable {
         apply(at: now)
     }
 
-    /// Extends the grant until `expires`.
+    /// Keeps this instance's share valid until `expires`.
     public mutating func renewed(until expires: MonotonicTime, at now: MonotonicTime) {
         self.expires = expires
         apply(at: now)

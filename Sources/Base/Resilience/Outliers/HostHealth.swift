@@ -110,7 +110,8 @@ struct HostHealth: Sendable {
         consecutiveFailures = settings.consecutiveFailures - 1
     }
 
-    /// Clears the call counts after `count` intervals have ended. A healthy host's `ejections` drops by `count`.
+    /// Starts a new interval with no calls. `count` intervals have passed, and each forgives a healthy host one
+    /// ejection.
     mutating func intervalsEnded(_ count: Int64, at now: MonotonicTime, _ settings: OutlierConfiguration) {
         calls = 0
         successes = 0

@@ -8,7 +8,7 @@ struct PolicyCall: Sendable {
     private var expires: MonotonicTime?
     /// Whether `expires` comes from the caller's `Deadline.current`, and not from the policy's own time limit.
     private var isCallersDeadline = false
-    /// Whether the caller's deadline will cancel this task at `expires`, so that the policy needs no timer for it.
+    /// Whether the caller already has a timer that cancels this task at `expires`. If so, the policy needs none.
     private(set) var isEnforced = false
     /// The policy's settings; nil before the call arrives and after it ends.
     var settings: PolicySettings?
@@ -80,7 +80,7 @@ struct PolicyCall: Sendable {
     @usableFromInline
     struct Start: Sendable {
         @usableFromInline let attempt: ResiliencePolicy.Attempt
-        /// When the policy must cancel the attempt; nil if the caller's deadline cancels it, or if there is no limit.
+        /// The time at which the policy must cancel the attempt; nil if there is no limit or the caller enforces it.
         @usableFromInline let cutOff: Deadline?
         @usableFromInline let isHedged: Bool
     }
@@ -102,8 +102,8 @@ struct PolicyCall: Sendable {
             self.isOurs = isOurs
         }
 
-        /// Creates the cut-off of an attempt: `now + timeout` or the call's deadline `expires`, whichever is earlier.
-        /// Pass true for `isEnforced` if an existing timer already cancels the task at `expires`.
+        /// Creates the time limit of an attempt, which is the earlier of `now + timeout` and `expires`. Pass true for
+        /// `isEnforced` if an existing timer already cancels the task at `expires`.
         init(after timeout: Duration?, within expires: MonotonicTime?, isEnforced: Bool, from now: MonotonicTime) {
             let own = timeout.map { now + $0 }
             if let own, expires.map({ own < $0 }) ?? true {

@@ -1,7 +1,7 @@
 import ApusPrimitives
 
 extension PolicyState {
-    /// Replaces the settings. A component (such as the breaker) that stays enabled keeps its state; others start fresh.
+    /// Replaces the settings. A component (such as the breaker) that stays enabled keeps its state.
     ///
     /// - Returns: the breaker's transition and the new load-shedding limit, if they changed.
     mutating func reconfigure(
@@ -48,7 +48,8 @@ extension PolicyState {
 }
 
 extension PolicySlot {
-    /// Creates `part` with `make` if it is nil, or else updates it with `change`. Nil `settings` remove the part.
+    /// Creates the part with `make`, or updates the existing part with `change`. If `settings` is nil, removes the
+    /// part.
     mutating func update<Settings>(
         _ settings: Settings?, make: (Settings) -> Part, change: (inout Part, Settings) -> Void
     ) {

@@ -100,8 +100,8 @@ struct PolicyState: Sendable {
         return nil
     }
 
-    /// Takes a permit from each enabled breaker. If one rejects the call, the rejection's `cause` is `failure`, which
-    /// is the previous attempt's error.
+    /// Takes a permit from each enabled breaker.
+    /// - Parameter failure: the previous attempt's error, which becomes the `cause` of a rejection.
     mutating func askBreakers(
         after failure: (any Error)?, at now: MonotonicTime
     ) throws(PolicyRejection) -> PolicyCall.BreakerPermits {

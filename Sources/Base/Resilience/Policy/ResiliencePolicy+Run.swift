@@ -4,8 +4,8 @@ extension ResiliencePolicy {
     /// Calls `body` under the policy's limits, retries and timeouts.
     ///
     /// From the outside in, the call passes: deadline, rate limit, load shedding, bulkhead, retry with its budget,
-    /// hedge, breaker, attempt timeout. `Deadline.current` in `body` is the earliest of the caller's deadline, the
-    /// policy's and the attempt's. `body` begins on the caller's thread unless the policy hedges.
+    /// hedge, breaker, attempt timeout. `Deadline.current` in `body` is the earliest of all deadlines that apply.
+    /// `body` begins on the caller's thread unless the policy hedges.
     ///
     /// A rejection by the policy's own breaker is not retried, so calls fail immediately while it is open.
     ///
@@ -16,8 +16,8 @@ extension ResiliencePolicy {
     ///   - outcome: classifies an error for the breakers and the hedge: `.failure` if the callee is at fault (a refused
     ///     connection, a 500), `.success` if the callee rejected an invalid request (a 4xx), `.ignored` if the callee
     ///     never started the call.
-    /// - Throws: a `ResilienceError` that names the part that rejected or gave up on the call, with its counts and the
-    ///   time to retry; the error of `body` if it is not retried; `CancellationError`.
+    /// - Throws: a `ResilienceError` that says which mechanism ended the call, why, and when to retry; the error of
+    ///   `body` if it is not retried; `CancellationError`.
     @inlinable
     public func run<Value: Sendable>(
         _ safety: RetrySafety = .never, classify: ((any Error) -> RetryDecision)? = nil,

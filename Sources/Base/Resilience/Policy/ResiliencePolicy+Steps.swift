@@ -5,8 +5,8 @@ extension ResiliencePolicy {
     @usableFromInline
     func newCall() -> PolicyCall { PolicyCall(at: time.now()) }
 
-    /// Admits a call and starts its first attempt. Returns nil if the call must wait for the rate limit or the
-    /// bulkhead; the caller then continues with `enter`.
+    /// Admits a call and starts its first attempt, if that is possible without waiting. Returns nil if the call must
+    /// wait for the rate limit or the bulkhead, which the asynchronous `enter` then does.
     @usableFromInline
     func arrive(_ call: inout PolicyCall) throws -> PolicyCall.Start? {
         let now = call.started
@@ -119,8 +119,8 @@ extension ResiliencePolicy {
         return PolicyState.Failure(
             error: error, lateness: lateness,
             outcome: isExcused ? .ignored : Self.verdict(on: error, lateness, outcome), decision: decision,
-            // Some callers enforce their deadline by cancelling this task. If the error is `.deadlineExceeded`, report
-            // the call as failed, not as cancelled.
+            // A task that was cancelled because of its deadline has really timed out. So if the error is
+            // `.deadlineExceeded`, report the call as failed, not as cancelled.
             isCancelled: isCancelled && known?.code != .deadlineExceeded,
             isDropped: !isExcused && (lateness != .inTime || ConcurrencyLimit.Outcome.of(error) == .dropped))
     }

@@ -38,7 +38,7 @@ public final class ResiliencePolicy: Sendable {
     public var configuration: Configuration { state.withLock { $0.settings.configuration } }
 
     /// Replaces the settings for new calls; running calls keep the old ones. A feature that stays enabled, such as the
-    /// breaker or the rate limit, keeps its state within the new bounds. A newly enabled feature starts fresh.
+    /// breaker or the rate limit, keeps its state, adjusted to the new limits. A newly enabled feature starts fresh.
     public func update(_ configuration: Configuration) {
         let now = time.now()
         let (changed, settings) = state.withLock { state in

@@ -1,8 +1,8 @@
 import ApusPrimitives
 
 /// Decodes the fields of a configuration strictly. An unknown or invalid field throws a `DecodingError.dataCorrupted`
-/// that names the field, any invalid value, and what is valid. A missing field gets its default. In contrast, a
-/// configuration that is created in code clamps invalid values.
+/// that names the field and says what is valid. A missing field gets its default. In contrast, a configuration that is
+/// created in code clamps invalid values.
 struct StrictFields<Key: CodingKey & CaseIterable> {
     /// The maximum value of a duration setting: one year.
     static var longest: Duration { .seconds(31_536_000) }

@@ -3,8 +3,8 @@ import ApusPrimitives
 extension ConcurrencyLimit {
     /// The lower bound of the latency gradient. With 0.5, high latency can at most halve the limit's target value.
     private static let minGradient = 0.5
-    /// The minimum time between periodic probes, as a multiple of `baseline` (the latency without queueing). A probe
-    /// briefly halves the limit to measure `baseline`.
+    /// A probe briefly halves the limit to measure `baseline`, the latency without queueing. Periodic probes are at
+    /// least `baseline` times this factor apart.
     private static let latenciesBetweenProbes = 100.0
     /// If halving the limit cuts the latency below this fraction of its previous value, requests were queueing.
     private static let improvement = 0.8

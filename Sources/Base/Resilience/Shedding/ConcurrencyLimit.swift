@@ -166,7 +166,7 @@ public struct ConcurrencyLimit: Sendable {
         return ResilienceError(code: .overloaded, message: message, policy: name, retryAfter: roomAfter)
     }
 
-    /// The estimated wait until a rejected request would be admitted, assuming that `limit` requests end per `latency`.
+    /// The estimated wait until a rejected request would be admitted, given a throughput of `limit / latency`.
     private var roomAfter: Duration {
         let duration = latency ?? baseline ?? .milliseconds(100)
         let rounds = 1 + Double(max(window.rejected - 1, 0)) / Double(max(limit, 1))

@@ -109,7 +109,7 @@ extension AuthState {
     }
 
     /// Returns whether every key of `range` is in at least one of `sets`. Starting at the range's first key, it
-    /// repeatedly jumps to the furthest end of an interval that contains the current key.
+    /// repeatedly finds the intervals that contain the current key, and jumps to the highest of their ends.
     private static func cover(_ range: KeyRange, by sets: [KeyIntervals]) -> Bool {
         guard !range.start.isEmpty else { return false }
         // If the range is empty, check only its start key. Appending a zero byte gives the next possible key.

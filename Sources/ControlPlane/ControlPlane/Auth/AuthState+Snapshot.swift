@@ -52,7 +52,7 @@ extension AuthState {
 }
 
 extension ByteReader {
-    /// Reads a list's item count. Each item takes at least one byte, so a count above the remaining bytes throws.
+    /// Reads a list's item count. Throws if the remaining bytes cannot hold that many items.
     mutating func readCount() throws -> Int {
         let count = try readVariable(UInt64.self)
         guard count <= UInt64(remaining) else { throw AuthState.Malformed("\(count) items in \(remaining) bytes") }

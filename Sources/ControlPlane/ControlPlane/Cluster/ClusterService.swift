@@ -74,7 +74,7 @@ struct ClusterService: Sendable {
 
     private func remove(_ id: UInt64, _ caller: Caller?) async throws(EtcdError) -> [ClusterMembership.Member] {
         let membership = try await readMembership(for: caller)
-        // Even with the strict check off, the last voter cannot be removed: no member could commit its removal.
+        // Even with the strict check off, refuse to remove the last voter, because a cluster needs at least one.
         if member.settings.strictReconfigurationCheck || membership.voters.count == 1 {
             try membership.checkMayLeave(id)
             if membership[id]?.isLearner == false { try await checkHealth(of: membership.voters, without: id) }

@@ -5,8 +5,8 @@ import Logging
 
 /// A member's identity, and the members and addresses that it starts with.
 ///
-/// As in etcd, the plan comes from the data directory if a member has run there, and the cluster settings are ignored.
-/// Otherwise the member either creates a cluster with the members in the settings, or joins their existing cluster.
+/// As in etcd, an existing data directory determines the plan, and overrides the cluster settings. With an empty
+/// directory, the member creates or joins the cluster that the settings describe.
 struct ClusterPlan: Hashable, Sendable {
     let identity: ClusterIdentity
     /// The cluster's initial members. Every member starts its state machine with this list, then applies the log.

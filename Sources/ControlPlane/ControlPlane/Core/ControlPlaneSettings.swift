@@ -35,7 +35,7 @@ public struct ControlPlaneSettings: Sendable {
     /// The members of a new cluster, including this node. It is ignored if the data directory already has a member. An
     /// empty list makes this node the only member, with `initialAdvertisePeerURLs` as its peer URLs.
     public var initialCluster: [InitialMember] = []
-    /// Whether to create a cluster. If false, the node joins one, and `initialCluster` must list all of its members.
+    /// Whether to create a cluster. To join an existing one, set it to false and list all members in `initialCluster`.
     public var isNew = true
 
     public var listenClientURLs = ["http://localhost:2379"]

@@ -83,8 +83,8 @@ package struct DataFolder {
                 + "or to join as a new member, empty the directory \(path)")
     }
 
-    /// Checks, before a new member is created, that this directory, its parent and its subdirectories have no data of
-    /// etcd or of another member. Such data suggest a wrong `--data-dir` or an unfinished move.
+    /// Before a new member is created, looks for data from etcd or another member in this directory, its parent and its
+    /// subdirectories. Finding any suggests a wrong `--data-dir` or an unfinished move.
     ///
     /// - Throws: `ControlPlaneError` `.badData`, whose message says what to do.
     func checkIsFree(for settings: ControlPlaneSettings) throws(ControlPlaneError) {
@@ -188,7 +188,8 @@ extension ControlPlaneError {
                     + "To create an empty store, use another directory or remove those files")
         }
         // The error message suggests a shell command that converts etcd's data. The command normally moves etcd's
-        // directory aside first. A mount point cannot be moved, so its data are converted into a subdirectory instead.
+        // directory aside first. That is impossible if the directory is a mount point, so the command then writes to a
+        // subdirectory.
         let stays = !isSetAside && folder.isMountPoint
         let new = stays ? "\(folder.path)/apus" : folder.path
         var words = [

@@ -5,7 +5,7 @@ import SwiftProtobuf
 // Authentication of calls. A client may log in on one member and immediately use the token on another. If this member
 // has not applied that login from the log yet, the call waits for it instead of failing.
 extension LocalMember {
-    /// Authenticates the call and passes its caller (nil if anonymous) to `body`. If either throws, the call fails.
+    /// Authenticates the call and passes its caller (nil if anonymous) to `body`. Any error fails the call.
     func asCaller(
         _ head: GRPCRequestHead, _ answer: GRPCAnswer, _ body: @escaping @Sendable (Caller?) throws -> Void
     ) {

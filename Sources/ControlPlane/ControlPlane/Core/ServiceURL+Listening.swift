@@ -6,7 +6,8 @@ extension ServiceURL {
     /// Returns the address to bind, following etcd. For `localhost`, that is always `127.0.0.1`.
     ///
     /// `0.0.0.0` becomes `::` where the system supports that, so that both IPv4 and IPv6 clients can connect. But `::`
-    /// would conflict with a URL in `others` that binds an IPv6 address on the same port. In that case it is not used.
+    /// would conflict with a URL in `others` that binds an IPv6 address on the same port. In that case `0.0.0.0` is
+    /// kept.
     func listeningHost(beside others: [ServiceURL] = []) -> String {
         switch host.lowercased() {
         case "localhost": "127.0.0.1"

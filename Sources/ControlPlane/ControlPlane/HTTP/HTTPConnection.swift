@@ -71,7 +71,7 @@ final class HTTPConnection: ChannelDuplexHandler {
         decode(context)
     }
 
-    /// Stops reading if a pipelined request is buffered during a response, so that further input waits in the socket.
+    /// Stops reading while a response is in progress and the next request is already buffered. This bounds the buffer.
     func read(context: ChannelHandlerContext) {
         isReadHeld = if case .responding = state { reader.bufferedBytes > 0 } else { false }
         if !isReadHeld { context.read() }

@@ -59,7 +59,7 @@ struct JSONValueScanner {
         return false
     }
 
-    /// Reads the closing brackets after a value. If a comma follows, it advances to the container's next value.
+    /// Consumes the closing brackets after a value, and any comma (and key) before the next value.
     private mutating func close(_ isObject: inout [Bool]) throws(SyntaxError) {
         while let inObject = isObject.last {
             skipSpace()

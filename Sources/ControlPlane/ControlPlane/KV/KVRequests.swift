@@ -54,7 +54,7 @@ enum KVRequests {
         return read
     }
 
-    /// Decodes and validates a range request. Throws `GRPCError` if it is malformed, and `EtcdError` if it is invalid.
+    /// Decodes and validates a range request. Decoding throws `GRPCError`, and validation throws `EtcdError`.
     static func range(_ bytes: ByteBuffer) throws -> (RangeRequest, isSerializable: Bool) {
         struct Fields {
             var key = Bytes.empty

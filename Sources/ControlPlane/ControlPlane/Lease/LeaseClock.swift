@@ -18,7 +18,8 @@ struct LeaseClock: Sendable {
 
     private struct Entry: Sendable {
         var ends: MonotonicTime
-        /// The expiry under which this lease is sorted in `queue`. To keep renewals cheap, they update only `ends`.
+        /// The lease's sort key in `queue`. It can be earlier than `ends`, because a renewal does not re-sort the
+        /// queue.
         var queued: MonotonicTime
     }
 

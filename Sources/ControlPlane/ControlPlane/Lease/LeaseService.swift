@@ -63,7 +63,8 @@ struct LeaseService: Sendable {
         }
     }
 
-    /// Serves `LeaseTimeToLive`. The remaining time comes from the leader, and the rest from a linearizable read.
+    /// Serves `LeaseTimeToLive`. The remaining time comes from the leader, and the other fields from a linearizable
+    /// read.
     private func timeToLive(
         _ request: EtcdLeaseTimeToLiveRequest, _ head: GRPCRequestHead, _ answer: GRPCAnswer
     ) {

@@ -1,7 +1,7 @@
 import ApusKV
 
-/// Accumulates the events for the next response of a watch that is catching up. As in etcd, a response has up to 1,000
-/// revisions. `WatchHub` reads them from the store in several steps, and serves other watches between the steps.
+/// Collects the next response for a watch that is behind. As in etcd, a response has the events of up to 1,000
+/// revisions. `WatchHub` reads the events from the store in several steps, and serves other watches in between.
 struct GatheredEvents {
     private static let maximumRevisions = 1_000
 

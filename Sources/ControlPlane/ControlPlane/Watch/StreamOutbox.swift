@@ -3,8 +3,8 @@ import ApusPrimitives
 /// The send queue of a stream: an event loop adds elements without blocking, and a task takes and sends them. While
 /// nothing is queued, `add` first tries to send directly through the optional `offer` closure.
 ///
-/// `add` never rejects elements, so producers check `room` first and, if there is none, wait for `whenRoom`. Taken
-/// elements still count against `limitBytes` until the next call of `take`, so memory use stays near that limit.
+/// `add` never rejects elements, so producers check `room` first and, if there is none, wait for `whenRoom`. Elements
+/// that the task is still sending count against `limitBytes` too, until it calls `take` again.
 final class StreamOutbox<Element: Sendable>: Sendable {
     private struct State {
         var elements: [Element] = []

@@ -7,7 +7,7 @@ struct WatchEncoder {
     private struct Key: Hashable {
         let revision: Int64
         let key: Bytes
-        /// The key's version, which tells apart a put and a deletion of the same key in one revision.
+        /// The key's version; 0 for a deletion. It distinguishes a put from a deletion in the same revision.
         let version: Int64
         let hasPrevious: Bool
     }

@@ -21,7 +21,7 @@ final class WatchHub: @unchecked Sendable {
     /// The buffer space that is divided equally among the streams, within the two limits above.
     private static let allStreamsBytes = 128 << 20
     static let maximumWatches = 1 << 20
-    /// The most progress requests that one stream can have pending. Further requests get no response of their own.
+    /// The most progress requests that can await a response on one stream. Further ones are dropped.
     private static let maximumOwedProgress = 1_024
     /// How long to serve watchers before yielding the event loop.
     private static let slice = TimeAmount.milliseconds(2)

@@ -32,7 +32,7 @@ struct WatchService: Sendable {
                 }
             }
             group.addTask {
-                // The watches continue after the client half-closes the stream.
+                // This task ends when the client half-closes the stream. The other task goes on sending events.
                 while let bytes = try await requests.next() {
                     try await handle(try EtcdWatchRequest.decoded(bytes), on: stream, head)
                     await outbox.waitForRoom()

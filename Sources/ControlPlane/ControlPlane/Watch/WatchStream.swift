@@ -25,7 +25,7 @@ final class WatchStream: @unchecked Sendable {
         }
     }
 
-    /// One watch of a stream. As in etcd, a watch that was ended by compaction keeps its ID until the client cancels.
+    /// One watch of a stream. As in etcd, its ID stays in use until the client cancels it, even if compaction ended it.
     final class Watch {
         let id: Int64
         let start: Revision
@@ -35,7 +35,7 @@ final class WatchStream: @unchecked Sendable {
         var watcher: WatcherID?
         /// The events collected for the next response while this watch catches up on past revisions.
         var gathered = GatheredEvents()
-        /// Whether no event was sent in the current progress interval, so that a progress notification is due.
+        /// Whether the watch needs a progress notification, because it has had no event in the current interval.
         var isProgressDue = true
 
         init(id: Int64, start: Revision, wantsProgress: Bool, wantsFragments: Bool, watcher: WatcherID?) {

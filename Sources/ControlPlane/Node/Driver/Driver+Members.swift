@@ -42,7 +42,7 @@ extension Driver {
         }
     }
 
-    /// Reports the result of each waiting membership change that the newly applied `entry` decides.
+    /// Completes the waiting membership changes whose result is known now that `entry` has been applied.
     func settleChanges(_ entry: Entry) {
         changes.removeAll { change in
             // A different term at the change's index means that another leader has overwritten the change.

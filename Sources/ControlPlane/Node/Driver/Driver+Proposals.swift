@@ -121,7 +121,7 @@ extension Driver {
         isRepeatDue = !repeatProposals(sentBefore: 1)
     }
 
-    /// Resends the proposals that were forwarded to the leader and not applied within two election timeouts.
+    /// Resends forwarded proposals that are still unapplied after two election timeouts.
     func repeatProposals() {
         let timeout = UInt64(2 * settings.raft.electionTicks)
         guard now > timeout, raft.standing.leader != nil else { return }

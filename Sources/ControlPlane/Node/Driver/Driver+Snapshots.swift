@@ -17,7 +17,7 @@ extension Driver {
     private static let maximumBytesBetweenSnapshots = 256 << 20
     private static let ticksAfterFailedSnapshot: UInt64 = 100
 
-    /// Takes a snapshot for a follower that needs compacted entries, unless an attempt failed recently.
+    /// Takes a snapshot for a follower that is too far behind to use the log, unless an attempt failed recently.
     func takeNeededSnapshot() {
         guard now >= nextNeededSnapshot else { return }
         takeSnapshot { _ in }

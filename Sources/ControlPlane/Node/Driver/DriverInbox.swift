@@ -40,7 +40,7 @@ final class DriverInbox: Sendable {
 
     private let state = Locked(State())
     private let settings: NodeSettings
-    /// The limit on queued Raft messages, and the separate limit on queued peer calls. Any excess is dropped.
+    /// The capacity of the queue of Raft messages, and also of the queue of peer calls. Any excess is dropped.
     static let maximumMessages = 8_192
 
     init(settings: NodeSettings) {

@@ -60,7 +60,7 @@ struct SegmentReader {
 
     private enum Found {
         case whole(SegmentRecord.Header)
-        /// The size of an incomplete write, or 0 at a clean end.
+        /// There are no more records. The value is the number of partly written bytes that follow, which may be 0.
         case torn(Int)
     }
 

@@ -64,8 +64,8 @@ enum SegmentRecord {
 
     /// Returns whether a record with a wrong checksum was cut short by a crash, rather than corrupted.
     ///
-    /// Records are written over zeros, so an interrupted write leaves zeros behind: either in the record's last byte,
-    /// or as more all-zero sectors than its header lists.
+    /// Records are written over zeros, so an interrupted write leaves zeros behind. A complete record ends with a
+    /// non-zero byte, and has as many all-zero sectors as its header says.
     static func isTorn(_ record: UnsafeRawBufferPointer, _ header: Header, at offset: Int) -> Bool {
         record[record.count - 1] == 0 || DiskSectors.zeros(in: record, at: offset) > header.zeroSectors
     }

@@ -118,7 +118,7 @@ final class SnapshotStore: Sendable {
 
     func remove(keeping used: [SnapshotMetadata]) throws(DiskError) {
         let kept = (used + [newest].compactMap { $0 }).map(Self.name)
-        // Always keep the latest file (`dropLast`): it may have just been installed, before `newest` was updated.
+        // Never delete the last file (`dropLast`). It may have been installed just now, and not be recorded yet.
         try folder.installation.remove(try names().dropLast().filter { !kept.contains($0) })
     }
 

@@ -29,8 +29,8 @@ public final class SnapshotWriter {
 
     /// Appends data to the snapshot.
     ///
-    /// - Throws: `RaftLogError`: `.full` if the disk is full, including the space reserved for snapshots; `.failed` for
-    ///   any other disk error. If the log has already failed, throws that earlier error.
+    /// - Throws: `RaftLogError`: `.full` if the disk is full even after using the space reserved for snapshots;
+    ///   `.failed` for any other disk error. If the log has already failed, throws that earlier error.
     public func append(_ bytes: Bytes) throws(RaftLogError) {
         if let failure = shared.failure { throw failure }
         let end = file.bytes + UInt64(bytes.count)

@@ -18,8 +18,9 @@ public struct PersistentState: Hashable, Sendable {
         self.partialSnapshot = partialSnapshot
     }
 
-    /// Returns the initial state of a new cluster: an empty snapshot with `configuration`. Every founding member starts
-    /// with this state until it has a snapshot on disk. Nodes that join later start with an empty `PersistentState`.
+    /// Returns the initial state of a new cluster: an empty snapshot with `configuration`. A founding member uses this
+    /// state whenever it starts without a snapshot on disk. Nodes that join later start with an empty
+    /// `PersistentState`.
     public static func bootstrap(_ configuration: Configuration) -> PersistentState {
         PersistentState(snapshot: SnapshotMetadata(index: .zero, term: .zero, configuration: configuration))
     }

@@ -1,7 +1,7 @@
 public import ApusPrimitives
 
 /// A change of one or more members. It goes through a joint configuration (Raft, section 6) if it changes more than one
-/// voter, or if `leaving` is `.explicit`.
+/// voter. Setting `leaving` to `.explicit` also requests one.
 public struct ConfigurationChange: Hashable, Sendable {
     public enum Step: Hashable, Sendable {
         /// Adds a voter, or promotes a learner to a voter.

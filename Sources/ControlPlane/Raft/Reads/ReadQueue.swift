@@ -28,7 +28,7 @@ struct ReadQueue: Sendable {
     private(set) var waiting: [Origin] = []
     private var rounds: Deque<Round> = []
     private(set) var round: UInt64 = 0
-    /// The tick at which each unconfirmed round of heartbeats was sent, with at most one entry per tick.
+    /// The send times of the unconfirmed rounds of heartbeats. Rounds that are sent in the same tick share one entry.
     private var starts: Deque<(round: UInt64, tick: UInt64)> = []
     /// The start of the read lease. It is the send time of the latest heartbeat that a majority has acknowledged.
     private(set) var confirmedTick: UInt64?
@@ -73,8 +73,9 @@ struct ReadQueue: Sendable {
         return round
     }
 
-    /// Records that a majority acknowledged the heartbeats up to `round`, and returns the reads that this confirms.
-    /// Also forgets the send times of rounds before the tick `oldest`, which are too old to give a valid read lease.
+    /// Records that a majority acknowledged the heartbeats up to `round`, and returns the reads that waited for them.
+    /// - Parameter oldest: a tick. Heartbeats sent before it are too old for a read lease, so their send times are
+    ///   dropped.
     mutating func confirmed(through round: UInt64, oldest: UInt64) -> [Round] {
         while let start = starts.first, start.round <= round || start.tick < oldest {
             if start.round <= round { confirmedTick = start.tick }

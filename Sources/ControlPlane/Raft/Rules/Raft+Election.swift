@@ -15,8 +15,8 @@ extension Raft {
     /// Starts an election without a pre-vote, because the leader is handing over to this node (dissertation, 3.10).
     mutating func campaignForTransfer() {
         guard role == .follower, isPromotable else { return }
-        // A node denies votes to others while it considers the leader alive. The leader is stepping down, so treat the
-        // leader as timed out. If this election fails, this node can then vote for another candidate without waiting.
+        // If this election fails, this node should be free to vote for another candidate. It would refuse while it
+        // considers the old leader alive, so treat that leader as timed out.
         ticksSinceLeader = options.electionTicks
         startElection(isTransfer: true)
     }

@@ -13,7 +13,7 @@ extension Raft {
         }
         guard isWritable, unwrittenChunk == nil else { return }
         if incoming?.isOf(chunk) != true {
-            // This is the first chunk received of this snapshot. If it is not at offset 0, ask the leader to restart.
+            // This chunk belongs to a new snapshot. Unless it is the first chunk, ask the leader to send from offset 0.
             guard chunk.offset == 0 else { return send(.snapshotProgress(index: index, nextOffset: 0), to: sender) }
             incoming = IncomingSnapshot(of: chunk)
         }

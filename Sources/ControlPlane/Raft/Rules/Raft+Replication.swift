@@ -172,7 +172,7 @@ extension Raft {
         if isStuck || !peers[position].isReplicating { resend(position) }
     }
 
-    /// Recovers from an append that may have been lost. A follower in the `probe` state is sent the probe again.
+    /// Recovers from an append that may have been lost. In the `probe` state, the leader just sends that append again.
     ///
     /// A follower in `replicate` with unacknowledged entries is sent an empty append. If it has missed any of those
     /// entries, it rejects that append, and the rejection makes the leader resend them.

@@ -10,9 +10,9 @@ extension Raft {
 
     /// Reports that a local snapshot is on disk, and drops the log entries that it covers.
     ///
-    /// Slow followers may still need some of those entries, so two groups are kept: the last `trailingEntries`, and
-    /// those after an older snapshot that a follower is still receiving. If the log exceeds half of `maximumLogBytes`,
-    /// neither group is kept.
+    /// Slow followers may still need some of those entries, so the last `trailingEntries` are kept. If a follower is
+    /// still receiving an older snapshot, the entries after it are kept too. None are kept if the log exceeds half of
+    /// `maximumLogBytes`.
     public mutating func snapshotTaken(_ taken: SnapshotMetadata) {
         guard taken.index > snapshot?.index ?? .zero, taken.index <= appliedIndex,
             taken.index < log.compactedIndex || log.term(at: taken.index) == taken.term
@@ -79,7 +79,7 @@ extension Raft {
         send(.snapshot(chunk), to: request.to)
     }
 
-    /// Reports that the requested snapshot file is missing, corrupt or too short. The leader probes the follower again.
+    /// Reports that the requested snapshot file is missing, corrupt or too short. This aborts the transfer.
     public mutating func chunkUnavailable(_ request: Ready.ChunkRequest) {
         guard let position = peerPosition(asking: request) else { return }
         peers[position].probe(from: .zero)

@@ -6,7 +6,7 @@ extension Raft {
     public mutating func step(_ message: Message) {
         guard message.to == id, message.from != id, message.isPlausible else { return }
         switch message.body {
-        // A pre-vote request or grant carries the term of a possible future election, so this node must not adopt it.
+        // A pre-vote request or grant carries the term of a possible future election. Do not adopt that term.
         case .preVoteRequest(let lastIndex, let lastTerm):
             return handlePreVoteRequest(message, lastIndex: lastIndex, lastTerm: lastTerm)
         case .preVote(granted: true):

@@ -8,8 +8,8 @@ import NIOSSL
 final class ClientCore: Sendable {
     let settings: GRPCClientSettings
     let sslContext: NIOSSLContext?
-    /// An executor that runs tasks on `loop`. The pick-first policy keeps all connections on that event loop. A call
-    /// from such a task therefore reaches its connection without switching threads.
+    /// An executor that runs tasks on `loop`. With pick-first balancing (the default), the connection is on `loop` too,
+    /// so calls from this executor need not switch threads.
     let executor: LoopExecutor
     private let loop: any EventLoop
     private let group: any EventLoopGroup

@@ -102,7 +102,7 @@ final class ClientStream: @unchecked Sendable, MessagePort {
 
 struct PickedConnection: Sendable {
     let handle: ClientHandle
-    /// The balancer's record that this attempt is in flight; nil if the balancer keeps none. `release` ends the lease.
+    /// The lease by which the balancer counts this attempt as in flight, until `release`; nil if it does not count.
     private let lease: (core: ClientCore, lease: EndpointTable.Lease)?
 
     init(_ handle: ClientHandle) {
@@ -119,7 +119,7 @@ struct PickedConnection: Sendable {
         if let lease { lease.core.responded(lease.lease) }
     }
 
-    /// Reports the attempt's end to the balancer. `isRecorded` means that `responded` has already counted a success.
+    /// Reports the attempt's end to the balancer. Pass true for `isRecorded` if `responded()` has been called.
     func release(_ outcome: Result<HTTP2Headers, GRPCError>, isRecorded: Bool) {
         if let lease { lease.core.ended(lease.lease, outcome, isRecorded: isRecorded) }
     }

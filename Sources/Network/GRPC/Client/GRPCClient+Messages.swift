@@ -1,6 +1,6 @@
 public import SwiftProtobuf
 
-/// Calls whose requests and replies are swift-protobuf messages. `path` always has the form "package.Service/Method".
+/// The methods for swift-protobuf requests and replies. `path` always has the form "package.Service/Method".
 extension GRPCClient {
     /// Makes a unary call.
     ///

@@ -34,7 +34,7 @@ public struct GRPCClientSettings: Sendable {
     /// How long a connection may have no calls before it is closed; nil means no limit. The next call reopens it.
     public var maxIdle: Duration? = .seconds(1800)
     /// How long a server may be silent before it is pinged; nil disables pings. Most servers accept only one ping in
-    /// five minutes. If one complains, new connections double this interval (gRPC proposal A8).
+    /// five minutes. If a server complains, new connections double this interval (gRPC proposal A8).
     public var keepaliveInterval: Duration?
     /// The connection is closed if a ping gets no response within this time.
     public var keepaliveTimeout: Duration = .seconds(20)

@@ -10,7 +10,7 @@ public final class GRPCMetrics: GRPCServerMiddleware, GRPCClientInterceptor {
         let code: GRPCCode
     }
 
-    /// The maximum number of cached timers. Further methods are counted as "unknown".
+    /// The maximum number of timers, one per method and status code. Beyond it, the method is recorded as "unknown".
     private static let maximumTimers = 10_000
 
     private let label: String

@@ -54,8 +54,8 @@ public final class GRPCServer: Service {
     /// The number of open connections.
     public var connectionCount: Int { running.withLock { $0 }?.connectionCount ?? 0 }
 
-    /// Starts serving the HTTP/2 connections that waited because of `GRPCServerSettings.holdsConnections`, and all
-    /// later ones. Call it only after `boundAddress` has returned.
+    /// Starts serving HTTP/2 connections. With `GRPCServerSettings.holdsConnections`, they are accepted but left
+    /// waiting until this call. Call it only after `boundAddress` has returned.
     package func releaseConnections() { running.withLock { $0 }?.release() }
 
     /// Serves until graceful shutdown or cancellation, and then waits for all handlers. A graceful shutdown sends

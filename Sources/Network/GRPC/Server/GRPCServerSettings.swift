@@ -36,8 +36,8 @@ public struct GRPCServerSettings: Sendable {
     /// to its unread responses. Beyond the limit, calls fail with RESOURCE_EXHAUSTED.
     public var maxHeldBytes = 128 * 1024 * 1024
     /// The memory budget for the buffered requests and responses of all connections. Once it is exhausted, calls that
-    /// need buffering fail with RESOURCE_EXHAUSTED. A response below 1 MiB is still sent if no other is waiting on its
-    /// connection.
+    /// need buffering fail with RESOURCE_EXHAUSTED. A response below 1 MiB is still sent if its connection has no other
+    /// response queued.
     public var memory = GRPCMemoryBudget(limitBytes: 2 << 30)
     /// The compression of responses, for clients that accept it.
     public var compression = MessageEncoding.identity

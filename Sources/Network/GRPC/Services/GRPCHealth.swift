@@ -21,7 +21,7 @@ public final class GRPCHealth: Sendable {
 
     public init() {}
 
-    /// Sets the status of a service, or of the whole server for "".
+    /// Sets the status of a service. An empty `service` stands for the whole server.
     public func set(_ service: String, isServing: Bool) {
         change { state in
             guard state.serving[service] != nil || state.serving.count < Self.maximumServices else { return }

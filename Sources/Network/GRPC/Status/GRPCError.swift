@@ -26,14 +26,14 @@ public struct GRPCError: Error, Sendable {
     public var details: [Google_Protobuf_Any]
     /// The trailers that accompany the status.
     public var metadata: GRPCMetadata
-    /// How far the call got. It is never sent over the network, so a server's handler need not set it.
+    /// Whether the call reached the server. Only the client uses this property, so a server's handler need not set it.
     public var reach: Reach
     /// How long the server asked to wait before a retry; negative if it asked not to retry.
     public var retryPushback: Duration?
     /// The underlying error, if any. It is never sent.
     public var cause: (any Error)?
 
-    /// The size to which an outgoing message is truncated: 4 KiB.
+    /// The size to which the error's `message` text is truncated when it is sent: 4 KiB.
     public static let maximumMessageBytes = 4096
 
     public init(

@@ -35,8 +35,8 @@ extension MessagePipe {
         }
     }
 
-    /// A message is a slice of a read buffer, so a small queued message can keep a large buffer alive. This ratio
-    /// decides when a buffer is wasteful enough that the message is copied out of it.
+    /// A message is a slice of a read buffer, so a small queued message can keep a large buffer alive. The message is
+    /// copied if the buffer is larger by about this factor or more.
     static let storageRatio = 16
 
     /// Hands a message to the waiting reader and returns true, or queues the message and returns false. `count` is the

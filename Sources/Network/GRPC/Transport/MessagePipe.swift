@@ -37,8 +37,8 @@ final class MessagePipe: Sendable {
         var incomingEnd: Result<Void, GRPCError>?
         var reader: (id: UInt64, continuation: CheckedContinuation<ByteBuffer?, any Error>)?
         var credit = 0
-        /// The HTTP/2 flow-control credit, in bytes, that is being withheld for an incomplete message. It is granted
-        /// once the reader has taken all complete messages, so a slow reader slows the sender down.
+        /// The HTTP/2 flow-control credit, in bytes, for the received part of an incomplete message. To slow the sender
+        /// down, it is withheld while earlier messages are still unread.
         var heldOfPartial = 0
 
         var outgoing: [Outgoing] = []

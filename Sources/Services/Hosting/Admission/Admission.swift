@@ -8,7 +8,7 @@ final class Admission: Sendable {
     /// A category of requests. Each has its own concurrency limit and queue, so that none starves another.
     enum Kind: Hashable {
         case read, write, upload
-        /// The calls of one RPC method. Methods do not share a limit, because one method may wait for another.
+        /// The calls of one RPC method. With a shared limit, methods that call each other could deadlock.
         case call(String)
     }
 
@@ -133,7 +133,7 @@ final class Admission: Sendable {
                 record(.admitted(waited: time.now() - start))
                 return permit
             }
-            // The client closed its side while queued, so it has probably left. Return the permit and send a 503.
+            // The client closed its side while queued, so it has probably left. Release the permit and send a 503.
             release(permit, .ignored, isAbandoned: true, on: time)
         }
         try await reject(client, on: connection, delayingUntil: halfway, on: time)

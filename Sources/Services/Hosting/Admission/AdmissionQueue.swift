@@ -48,9 +48,9 @@ struct AdmissionQueue<Request: AnyObject> {
         return try? limit.acquire(priority, at: now)
     }
 
-    /// Adds a request. Returns nil instead if the queue is full or the request is expected to miss its deadline.
+    /// Adds a request, unless the queue is full or the request is expected to miss its deadline.
     ///
-    /// - Returns: the time at which the request expires, and another client's request if one was evicted to make room.
+    /// - Returns: when the request must stop waiting, and any request that was evicted for it; nil if it was not added.
     mutating func enqueue(_ request: Request, of client: Int, until deadline: MonotonicTime, at now: MonotonicTime)
         -> (expiry: MonotonicTime, evicted: Request?)?
     {
@@ -58,13 +58,13 @@ struct AdmissionQueue<Request: AnyObject> {
         let maxWait: Duration = remaining - min(max(remaining / 5, (limit.latency ?? .zero) * 2), remaining / 2)
         let own: Int = clients[client]?.count ?? 0
         let ahead: Int = servesNewest ? 0 : min(waiting, (own + 1) * clients.count)
-        // Reject the request if serving those ahead of it would take longer than `maxWait`. A recent stall can make
-        // that estimate too pessimistic, so apply it only if more requests are ahead than can run concurrently.
+        // Reject the request if its estimated wait exceeds `maxWait`. After a stall, `throughput` can be much too low,
+        // so skip this check while only a few requests are ahead.
         if let throughput, ahead > limit.limit, Double(ahead) > throughput * maxWait.seconds { return nil }
         var evicted: Request?
         if waiting >= maxWaiting {
             // The queue is full. Evict a request of the client with the longest queue, but only if that queue is longer
-            // than this client's by two or more. The first condition skips the search if no queue can be that long.
+            // than this client's by two or more. The guard's first clause only saves the search for that client.
             guard waiting - own - (clients.count - min(own, 1)) > own,
                 let longest = rotation.max(by: { clients[$0]?.count ?? 0 < clients[$1]?.count ?? 0 }),
                 let count = clients[longest]?.count, count > own + 1

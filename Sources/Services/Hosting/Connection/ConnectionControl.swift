@@ -4,8 +4,8 @@ import Hummingbird
 
 /// The state that an HTTP/1.1 connection or an HTTP/2 stream shares with the task that serves it.
 ///
-/// The channel runs on the event loop, and a handler on any thread. Everything that passes between them, apart from the
-/// stream of request parts, goes through this object.
+/// The channel runs on the event loop, while the request's task can run on any thread. Everything that passes between
+/// them, apart from the stream of request parts, goes through this object.
 final class ConnectionControl: Sendable {
     // Safe: `task` is used only under the lock, and that task clears the field under the lock before it ends.
     private struct State: @unchecked Sendable {

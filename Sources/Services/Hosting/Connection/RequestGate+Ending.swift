@@ -37,7 +37,7 @@ extension RequestGate {
     }
 
     /// Closes the connection immediately. While an HTTP/1.0 body of unknown length is being sent (`resetsOnClose`),
-    /// this skips the TLS shutdown, which would make the truncated body look complete to the client.
+    /// this skips the TLS shutdown. A clean shutdown would make the truncated body look complete to the client.
     func abort(_ context: ChannelHandlerContext, promise: EventLoopPromise<Void>? = nil) {
         let tls = resetsOnClose ? try? context.pipeline.syncOperations.context(handlerType: NIOSSLHandler.self) : nil
         (tls ?? context).close(mode: .all, promise: promise)

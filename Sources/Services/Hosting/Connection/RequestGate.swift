@@ -94,7 +94,8 @@ final class RequestGate: ChannelDuplexHandler {
     var exchange: Exchange?
     var direct: Direct?
     /// Whether a handler that started on the event loop has ever suspended on this connection. If so, later handlers
-    /// start on the global thread pool, because the event loop pays off only for handlers that never suspend.
+    /// start on the global thread pool, because starting on the event loop saves a thread switch only if the handler
+    /// never suspends.
     var hasWaited = false
     var idleWorker: IdleWorker?
     var isDraining = false

@@ -1,6 +1,6 @@
 import NIOCore
 
-/// The socket properties of a stream, which are those of its connection and cannot be changed.
+/// An HTTP/2 stream has no socket of its own, so it exposes its connection's socket properties, read-only.
 extension StreamChannel {
     var parent: (any Channel)? { connection }
     var allocator: ByteBufferAllocator { connection.allocator }

@@ -79,7 +79,7 @@ package struct HostMesh: Sendable {
     /// Authorizes a call synchronously, or returns nil if the asynchronous `decide` is needed.
     let check: @Sendable (Call) -> Verdict?
     let decide: @Sendable (Call) async -> Verdict
-    /// One RPC method can be reached by several HTTP paths. This closure throws if the policy denies any of them.
+    /// Checks every HTTP path of an RPC method, so that a rule for one path cannot be bypassed through another.
     package var checkPaths: @Sendable (Call, [CallPath]) async throws -> Void = { _, _ in }
 
     package init(

@@ -53,7 +53,7 @@ public final class ReloadHandler: Service {
         }
     }
 
-    /// Creates a handler whose reload fails if any of `paths` has changed, to show that the process needs a restart.
+    /// Creates a handler for files that cannot be reloaded. If one has changed, it reports that a restart is needed.
     package convenience init(needingRestart paths: [String]) {
         let contents: [Data?] = paths.map { FileManager.default.contents(atPath: $0) }
         self.init("startup files") {

@@ -7,8 +7,8 @@ import Foundation
 import Logging
 public import ServiceLifecycle
 
-/// Hosts distributed actors. Each is created at its first call, and dropped when it is idle or when its key hashes to
-/// another instance.
+/// Hosts distributed actors. Each is created at its first call. It is dropped when it is idle, or when another service
+/// instance becomes responsible for it.
 ///
 ///     let actors = ActorHost(system, instance: id, kinds: [ActorKind(Cart.self) { _ in Cart(actorSystem: system) }])
 ///     let host = ServiceHost("carts", id: id, store: store, services: [actors], rpc: [actors.rpc])

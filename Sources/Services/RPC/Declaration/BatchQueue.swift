@@ -20,7 +20,8 @@ struct BatchCountError: Error, CustomStringConvertible {
 }
 
 /// Groups calls into batches for a batch handler. The first call schedules a task, and later calls join the batch until
-/// that task starts. No timer delays the task. It starts late only if the executor is busy or a caller used `hold()`.
+/// that task starts. There is no timer, so batches grow only while the executor is busy or the queue is paused by
+/// `hold()`.
 package final class BatchQueue<Input: Sendable, Output: Sendable>: BatchHolding {
     package typealias Handler = @Sendable ([RPCCall<Input>]) async throws -> [Result<Output, any Error>]
 

@@ -15,6 +15,6 @@ public struct RPCCall<Input: Sendable>: Sendable {
     /// The time at which the caller stops waiting; nil if there is none.
     public let deadline = Deadline.current
 
-    /// Makes a call with the context of the current task.
+    /// Creates a call with the context of the current task.
     public init(_ input: Input) { self.input = input }
 }

@@ -6,7 +6,7 @@ public struct RPCSignature: Hashable, Sendable {
         case safe
         /// Making the call twice has the same effect as making it once, so it may be retried.
         case idempotent
-        /// A repeated call may take effect twice, so it is retried only if it never began.
+        /// Making the call twice may have two effects, so it is retried only if the first attempt never began.
         case other
     }
 

@@ -12,7 +12,7 @@ public struct RPCValues<Value: Sendable>: AsyncSequence, Sendable {
     public func makeAsyncIterator() -> Iterator { Iterator(take: take) }
 }
 
-/// Sends values to the peer, and waits while the peer is not reading.
+/// Sends values to the peer. Sending suspends while the peer is not reading.
 public struct RPCSender<Value: Sendable>: Sendable {
     let give: @Sendable (Value) async throws -> Void
 

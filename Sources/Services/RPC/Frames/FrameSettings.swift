@@ -12,7 +12,7 @@ public struct FrameSettings: Sendable {
     public var maxHeldBytes = 64 * 1024 * 1024
     /// A server closes the connection if the client reads nothing of its pending output for this long.
     public var stalledOutputTimeout = Duration.seconds(60)
-    /// A server closes a connection that has had no calls for this long. Closing may take up to twice this duration.
+    /// A server closes a connection that has had no calls for this long, or at the latest after twice this time.
     public var idleTimeout = Duration.seconds(60)
     /// The maximum number of open connections on a server. Further ones are closed immediately.
     public var maxConnections = 10_000

@@ -2,10 +2,10 @@ import ApusPrimitives
 import Foundation
 import NIOCore
 
-/// A value in a frame: a format byte, then raw bytes, protobuf, or JSON if protobuf cannot represent the type.
+/// A value in a frame. Its first byte gives the format: raw bytes, protobuf, or JSON if protobuf cannot hold the type.
 ///
-/// Protobuf field numbers are only safe if client and server have the same schemas. If they differ, the client sets
-/// `byNameFlag` in the format byte, and both sides use JSON, which identifies fields by name.
+/// Protobuf field numbers are only safe if client and server have the same schemas. If the schemas differ, the client
+/// sets `byNameFlag` in the format byte, and both sides use JSON, which identifies fields by name.
 struct FrameValue: RPCPayload {
     private enum Format: UInt8 {
         case bytes, protobuf, json

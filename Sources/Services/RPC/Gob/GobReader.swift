@@ -14,8 +14,8 @@ final class GobReader {
     let types: GobTypes
     /// The stack of values being decoded, with one entry for each nested `init(from:)` call in progress.
     @exclusivity(unchecked) var frames: [Frame] = []
-    /// The byte offset of each field found so far, for a type that decodes its fields out of wire order. The entries
-    /// form a stack: those of a nested structure follow those of its parent.
+    /// The byte offset of each field found so far, for a type that reads its fields in a different order than they were
+    /// sent. The entries form a stack: those of a nested structure follow those of its parent.
     @exclusivity(unchecked) var positions: [(field: Int, position: Int)] = []
     @exclusivity(unchecked) var depth = 0
     private var memory: Int
@@ -130,7 +130,7 @@ final class GobReader {
         depth += 1
     }
 
-    /// Moves the cursor to the end of the value in `frames[level]`, and skips whatever `init(from:)` did not read.
+    /// Ends the decoding of the value at nesting depth `level`: moves the cursor past any part that was not read.
     private func finish(_ level: Int) throws {
         if frames[level].structure != nil {
             while try advance(level) {}

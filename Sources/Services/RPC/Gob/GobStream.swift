@@ -19,7 +19,7 @@ struct GobInput {
     let maxBytes: Int
     private(set) var types = GobTypes()
     private var buffer = ByteBuffer()
-    /// A value that has only partly arrived. Gob can split a value over several messages to define types in between.
+    /// A value that has only partly arrived. Gob splits a value if it has to send a type definition in the middle.
     private var open: (value: GobValue, scanner: GobScanner, position: Int)?
     /// The cached results of `GobTypes.containsInterface`, by type ID. It is cleared when a message defines a new type.
     private var withInterfaces: [Int: Bool] = [:]

@@ -3,7 +3,7 @@ import NIOCore
 struct JSONRPCMethod: Sendable {
     let signature: RPCSignature
     private let call: @Sendable (any RPCPayload) async throws -> ByteBuffer
-    /// The input's schema, or nil if it cannot be inferred. Without a schema, `params` is decoded unchanged.
+    /// The input's schema, if it can be inferred. It is used to map positional `params` to fields.
     private let schema: TypeSchema?
 
     /// Returns nil for a streaming method, which JSON-RPC does not support.

@@ -7,7 +7,7 @@ struct OpenAPISchemas {
     /// The structures that are currently being described, outermost first. A recursive `.reference` is looked up here.
     var around: [TypeSchema.Structure] = []
 
-    /// Converts `schema` to JSON Schema. Nil means that no schema could be inferred, and allows any JSON value.
+    /// Converts `schema` to JSON Schema. If `schema` is nil, the result allows any JSON value.
     mutating func schema(_ schema: TypeSchema?) -> JSONValue {
         switch schema {
         case nil, .json: [:]

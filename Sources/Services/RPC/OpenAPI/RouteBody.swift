@@ -42,7 +42,7 @@ public struct RouteBody: Sendable {
         return RouteBody(contentTypes: ["multipart/form-data"], kind: .other(schema: schema))
     }
 
-    /// Throws `Problem` 415 unless a request may have this `Content-Type`.
+    /// Throws `Problem` 415 unless this body accepts the given `Content-Type`.
     package func check(_ contentType: String?) throws {
         let given: String = HeaderValue(contentType ?? Self.binary).essence
         let patterns: [String] = [given, "\(given.prefix { $0 != "/" })/*", "*/*"]

@@ -86,8 +86,8 @@ struct ProtoFileBuilder {
     // MARK: Messages
 
     private mutating func message(_ shape: ProtobufShape.Pointer) -> String {
-        // The key lists only this message's own fields, not the fields of nested messages. Two messages can contain
-        // each other, so a recursive key would depend on which one was visited first.
+        // `key` identifies a message that was already emitted. It leaves out the fields of nested messages, because
+        // messages can contain each other in a cycle.
         let key = "\(shape.pointee.name):" + shape.pointee.fields.map(\.layout).joined(separator: ",")
         if let name = known[key] { return name }
         let name = name(for: shape.pointee.name)

@@ -10,7 +10,7 @@ final class ProtobufKeys: Sendable {
         let fieldIndices: UnsafeMutablePointer<Int16>
     }
 
-    /// The address of the `Table` for the first suitable key type that was used, or 0 before that. It is never freed.
+    /// The address of the lookup table, which is never freed; 0 until the table is built.
     private let table = Atomic<UInt>(0)
 
     /// Returns the lookup table that maps a coding key, by its single byte in memory, to its index in `fields`.

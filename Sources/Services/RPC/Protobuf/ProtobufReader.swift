@@ -182,8 +182,8 @@ final class ProtobufReader {
         return try body(own)
     }
 
-    /// Checks that one occurrence of a message field is well-formed by itself. Once the occurrences are concatenated,
-    /// a truncated field could go unnoticed, because the bytes of the next occurrence would complete it.
+    /// A nested message can arrive in several parts, which are then concatenated. This checks that one part is complete
+    /// by itself, since the next part's bytes could otherwise hide that it was truncated.
     private func check(_ part: UnsafeRawBufferPointer, _ shape: ProtobufShape.Pointer) throws {
         var scanner = ProtobufScanner(part)
         do {

@@ -20,8 +20,8 @@ package struct MultipartParser {
     private let maxParts: Int
     private var state: State = .preamble
     private var parts: Int = 0
-    /// The unparsed input, preceded by two bytes that are never returned as content. Initially these are a CRLF, so
-    /// that a boundary at the very start of the body also matches `delimiter`, which begins with a CRLF.
+    /// The unparsed input, after two leading bytes that are not content. It starts as a CRLF, so that a boundary at the
+    /// very start of the body also matches `delimiter`, which begins with a CRLF.
     private var buffer: ByteBuffer = ByteBuffer(string: "\r\n")
     /// The number of leading bytes in `buffer` that have been searched without a match.
     private var searched: Int = 0

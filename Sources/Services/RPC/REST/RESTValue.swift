@@ -10,7 +10,7 @@ enum RESTValue {
         }
     }
 
-    /// Returns the element schema of a list that is written as a repeated parameter, or nil for anything else.
+    /// Returns the element schema if `schema` is a list of scalars, which a query writes as `?a=1&a=2`; otherwise nil.
     static func element(of schema: TypeSchema?) -> TypeSchema? {
         guard case .array(let element)? = schema, isPlain(element) else { return nil }
         return element

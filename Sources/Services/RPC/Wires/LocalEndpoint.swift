@@ -81,8 +81,7 @@ package final class LocalEndpoint: Sendable {
 
 private final class LocalMethods: Sendable {
     /// A method whose input and output are pure value types, so that they can be passed in memory without encoding.
-    /// `body` has the signature of an ordinary handler, but stores its output in the payload and returns an empty
-    /// buffer.
+    /// `body` has the signature that middleware expects. It stores the output in its argument, and returns no bytes.
     private struct Direct {
         let input: ObjectIdentifier
         let output: ObjectIdentifier

@@ -21,7 +21,8 @@ final class NetRPCWireConnection: WireConnection {
         -> any RPCPayload
     {
         let address = ServiceClient.authority(host, port)
-        // Try twice. If the server has closed the cached connection, nothing is sent and the second try reconnects.
+        // Try twice. If the server has closed the cached connection, the first try sends nothing, so it is safe to
+        // repeat.
         for isLast in [false, true] {
             let task = opened()
             let client: NetRPCClient

@@ -2,7 +2,7 @@ package import NIOCore
 
 /// The protocols other than HTTP/2 on an RPC port.
 package enum PlainWire: Sendable {
-    /// JSON-RPC 2.0: the first JSON text has the member `jsonrpc`, is a batch, or is malformed.
+    /// JSON-RPC 2.0: the first JSON text has a `jsonrpc` member or is a batch. Malformed JSON is handled here too.
     case jsonRPC
     /// Apus's own binary protocol (`RPCWire.frames`), whose first byte is zero.
     case frames

@@ -35,7 +35,7 @@ final class EndpointLink: Sendable {
     /// Connects in advance, so that the first call does not wait the three round trips that connecting takes.
     func prepare() { current().open() }
 
-    /// Retires the current connection, so that later calls get a new one.
+    /// Makes later calls use a new connection. Calls in flight finish on the old one.
     func renew() { connections.withLock { $0.last }?.retire() }
 
     /// Closes all connections, which fails the calls in flight. Later calls get a new connection.

@@ -1,7 +1,7 @@
 import ApusRPC
 import Foundation
 
-/// The single RPC method that carries all calls between sites, and its encoding.
+/// The wire format of calls between sites. All of them are wrapped in one RPC method.
 enum LinkMessage {
     private struct Failure: Codable {
         let problem: Problem

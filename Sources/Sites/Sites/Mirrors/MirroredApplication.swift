@@ -3,11 +3,11 @@ import ApusKV
 import ApusPrimitives
 import Crypto
 
-/// Synchronizes one application's settings between this site's store and the other sites. A `SettingRecord` in the
-/// store holds each setting's version.
+/// Synchronizes one application's settings between this site's store and the other sites. Each setting has a
+/// `SettingRecord` in the store, which holds its version.
 ///
-/// Several site endpoints may do this on the same store concurrently. That is safe, because each write is conditional:
-/// it fails if its keys have changed since they were read.
+/// Several processes may do this on the same store concurrently. That is safe, because each write is conditional: it
+/// fails if its keys have changed since they were read.
 struct MirroredApplication: Sendable {
     private struct Step {
         let entry: Bytes

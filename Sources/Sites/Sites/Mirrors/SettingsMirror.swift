@@ -19,8 +19,8 @@ struct SettingsMirror: Sendable {
     private struct Work {
         var applications: [MirroredApplication]
         var clock: SharedClock
-        /// For each other site, the position in its change feed that has been merged into the local store. It is nil
-        /// after a failed merge, which makes the next merge compare all settings again.
+        /// How far each other site's change feed has been merged into the local store. It is nil after a failed merge,
+        /// which makes the next merge compare all settings again.
         var settled: [String: ChangeFeed.Cursor]?
     }
 
@@ -103,7 +103,8 @@ struct SettingsMirror: Sendable {
         _ application: inout MirroredApplication, others: [Bytes: SharedSetting], lead: Int64, wasWatched: Bool
     ) async throws {
         for _ in 0..<Self.maxTransactions {
-            // Read the clock in every iteration, so that no change gets a timestamp from before it was made.
+            // Read the clock again in every iteration, since `refresh` may have found changes made after the last
+            // reading.
             let now = SharedClock.Reading(lead: lead)
             guard let request = try application.next(site: site, others: others, at: now, wasWatched: wasWatched) else {
                 return

@@ -21,7 +21,7 @@ public struct SiteMirror: Sendable {
     /// Load balancers do not read these keys, so no calls go to these instances.
     public static func instancePrefix(of site: String) -> Bytes { Bytes("apus/sites/services/\(site)/") }
 
-    /// Returns the last replicated instances of another site. They are kept while that site is down.
+    /// Returns the latest copy of another site's service instances. The copy is kept while that site is down.
     ///
     /// - Throws: `CoordinationError`.
     public static func instances(of site: String, in store: any CoordinationStore) async throws -> [ServiceInstance] {

@@ -18,7 +18,7 @@ public struct DoorStatus: Sendable, Codable {
     /// The health report of the endpoint's own site. It includes how far settings and service instances are replicated.
     public var report: SiteReport
     public var lastReports: [LastReport]
-    /// The error of the last probe, for each site that this endpoint currently fails to probe.
+    /// The error of the latest health probe, for each site whose probes are currently failing.
     public var failures: [String: String]
     /// The endpoint's use of the legacy (pre-TLS) handshake. Nil if the endpoint's version is too old to report this.
     var legacyHandshake: LegacyHandshakeStatus?

@@ -11,7 +11,7 @@ public struct DrillReport: Sendable, Codable {
     }
 
     public var site: String
-    /// The drill that was started; nil if the site was returned to service.
+    /// The drill that the command started; nil if the command ended a drill.
     public var drill: SiteDrill?
     /// How long the previous drill had lasted.
     public var previousDrillMilliseconds: Int64?
@@ -20,7 +20,7 @@ public struct DrillReport: Sendable, Codable {
     /// The time until the site had replicated all its changes. When a site returns to service, this also includes
     /// receiving the other sites' changes. It is nil on timeout, and for a `.fail` drill.
     public var copiedMilliseconds: Int64?
-    /// The keys that the site had not yet replicated to another site when the drill command took effect.
+    /// The data keys that the site had not yet replicated when the drill began or ended.
     public var delayed: [Keys] = []
     /// The site's unreplicated keys when this report was completed.
     public var uncopied: [Keys] = []

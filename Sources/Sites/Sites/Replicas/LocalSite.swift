@@ -46,8 +46,8 @@ public struct LocalSite: Sendable {
 
     /// Returns the name of the site that should handle requests for `key`, or nil if that is this site.
     ///
-    /// This is the site `home` as long as it is up. Otherwise a substitute is chosen by a hash of `key`, so that all
-    /// sites that agree on which sites are up choose the same substitute.
+    /// The result is `home` as long as that site is up. Otherwise a substitute is chosen by a hash of `key`, so that
+    /// all sites that agree on which sites are up choose the same substitute.
     public func destination(of key: String, home: String) -> String? {
         let candidates: [String] = (open + (isDraining ? [] : [name])).sorted()
         guard !candidates.isEmpty else { return nil }

@@ -98,7 +98,7 @@ public final class SiteReplica: Service {
         return ClosureService(replicate)
     }
 
-    /// The RPC services that the instance should serve: the store's replication, and `ID.state` and `ID.catchUp`.
+    /// The RPC services that the instance should serve. They replicate the store, and report and refresh its state.
     public var rpc: [RPCService] {
         let own: RPCService = RPCService(id.service) { service in
             service.on(id.state) { [self] _ in
@@ -126,8 +126,8 @@ public final class SiteReplica: Service {
 
     /// Fetches the changes of all reachable sites, within `timeout`.
     ///
-    /// Errors are ignored on purpose. Local services call this by RPC, and another site's outage must not open their
-    /// circuit breakers for this healthy instance.
+    /// Errors are ignored on purpose. Local services call this by RPC. If another site's outage made that call fail,
+    /// they would open their circuit breakers for this healthy instance.
     public func catchUp() async {
         let reachable = site.reachable
         await withDiscardingTaskGroup { group in

@@ -32,7 +32,7 @@ struct ACMESchedule: Codable, Sendable {
     }
 
     func isDue(at now: Int64) -> Bool {
-        // Ignore a wait that ends further in the future than any real wait can: it was stored under a wrong clock.
+        // Ignore a wait that is implausibly long. It must have been stored while the system clock was wrong.
         func waits(until end: Int64, atMost seconds: Int64) -> Bool { now < end && end <= now + seconds }
         return needsCertificate(at: now) && !waits(until: notBefore, atMost: Self.maxRetryAfter.components.seconds)
             && !waits(until: validity == nil ? replaceAfter : renewAfter, atMost: Self.day)

@@ -71,8 +71,8 @@ final class RequestCounter: Sendable {
             state.limit = limit
             guard let quota, state.sharing == nil else { return }
             let group = ServiceGroup(services: [quota], logger: logger)
-            // The quota must keep running after this configuration reload and during a shutdown, until `retire` stops
-            // it. A detached task allows that, because it does not inherit the caller's graceful shutdown.
+            // `quota` is a background service that must run until `retire` stops it. An ordinary task would stop
+            // earlier, because it inherits the caller's graceful shutdown signal. A detached task does not.
             state.sharing = (group, Task.detached { try await group.run() })
         }
     }

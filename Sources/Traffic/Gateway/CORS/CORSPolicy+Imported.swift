@@ -11,8 +11,8 @@ extension CORSPolicy {
         case forwarded
     }
 
-    /// Creates a policy with the semantics of Istio and the Gateway API: responses name the request's origin instead of
-    /// `*`, and wildcards can be combined with credentials.
+    /// Creates a policy with the semantics of Istio and the Gateway API: a response echoes the request's origin instead
+    /// of sending `*`, and wildcards can be combined with credentials.
     package init(
         matching patterns: [TextMatch], methods: [String], headers: [String], exposedHeaders: [String],
         allowsCredentials: Bool, maxAge: Duration, otherPreflights: OtherPreflights

@@ -14,7 +14,7 @@ public struct CORSPolicy: Sendable, Hashable {
     var patterns: [TextMatch] = []
     var otherPreflights = OtherPreflights.refused
     let allowsPrivateNetwork: Bool
-    /// The serialized header lines that are written after `Access-Control-Allow-Origin` in every response that has it.
+    /// The serialized header lines that accompany every `Access-Control-Allow-Origin` header.
     var responseFields: [UInt8]
     /// The value of `Access-Control-Allow-Methods` in a preflight response.
     let methods: String

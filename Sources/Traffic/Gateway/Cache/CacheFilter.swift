@@ -41,7 +41,7 @@ struct CacheFilter: RequestFilter {
     }
 
     /// - Parameters:
-    ///   - waits: how often the request has already waited for a `CacheFill`.
+    ///   - waits: the number of times that the request has already waited for another request's fetch.
     ///   - deadline: the time at which the request stops waiting for other requests' fetches.
     private func serve(
         _ request: Request, _ control: CacheControl, scope: String, waits: Int, until deadline: NIODeadline

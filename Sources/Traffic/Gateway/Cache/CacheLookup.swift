@@ -18,7 +18,7 @@ final class CacheLookup: ExchangeObserver {
     private let url: String
     private let scope: String
     private let version: Int
-    /// The header names in the `Vary` of the most recently stored response for this URL.
+    /// The names that were listed in the `Vary` header of the latest stored response for this URL.
     private let varies: [String]
     /// The request head at the time of the lookup, before `CacheFilter` replaces the client's conditional headers.
     private let head: RequestHead

@@ -8,7 +8,7 @@ public final class ResponseCache: Sendable {
         var fills: CacheFills = CacheFills()
         /// The total size of the response bodies that are still being received, and are not yet in `table`.
         var arrivingBytes = 0
-        /// How often each URL has been invalidated (by a successful POST, say), indexed by the URL's hash. A response
+        /// The number of invalidations of each URL (by a successful POST, say), indexed by the URL's hash. A response
         /// is not stored if its URL's count changed while it was being fetched, because it may already be outdated.
         var writes = [Int](repeating: 0, count: ResponseCache.writeCounters)
     }
@@ -90,7 +90,7 @@ public final class ResponseCache: Sendable {
         fill?.end(isReusable ? .repeatLookup : .uncacheable)
     }
 
-    /// Reserves memory for a body that is arriving. Returns false if such bodies would exceed `maxBytes` in total.
+    /// Reserves memory for an incoming body. Returns false if all incoming bodies together would exceed `maxBytes`.
     func reserve(_ bytes: Int) -> Bool {
         state.withLock { state in
             guard state.arrivingBytes + bytes <= maxBytes else { return false }

@@ -6,8 +6,8 @@ struct StoredResponse: Sendable {
 
     /// The statuses that are stored: no partial content and no server errors.
     private static let statuses: Set = [200, 203, 204, 300, 301, 302, 307, 308, 404, 405, 410]
-    /// The `Vary` values that prevent caching. `*` never matches a request, and the gateway adds the other two headers
-    /// only after the cache lookup, so the cache cannot compare their values.
+    /// The `Vary` values that prevent caching. `*` never matches a request. The gateway adds `X-Forwarded-For` and
+    /// `Client-Cert` only after the cache lookup, so the cache cannot compare their values.
     private static let unseen: Set = ["*", "x-forwarded-for", "client-cert"]
     /// The headers of the stored response that are included in a 304 response (RFC 9110, section 15.4.5).
     private static let repeated: Set = [

@@ -66,7 +66,8 @@ extension ClientHandler: Downstream {
     func sendEnd(_ trailers: Trailers?) {
         guard let context, let output = output.take() else { return }
         if responseIsChunked { output.appendLastChunk(trailers) }
-        // Flush before changing `state`: a flush can re-enter this handler, which must not start the next request yet.
+        // Flush before changing `state`. A flush can re-enter this handler, which would then start the next request
+        // early.
         output.flush(to: context, or: plaintextWriter)
         worker.giveBack(output)
         if !isWritable { worker.noteBuffered(context.channel, plus: 0) }

@@ -167,7 +167,7 @@ final class ClientHandler: ChannelDuplexHandler, AlarmTarget, BatchReader {
 
     // MARK: The connection
 
-    /// Whether more input can be read from the client. Reading continues while a response is pending, up to
+    /// Whether the gateway wants more input from the client. Reading continues while a response is pending, up to
     /// `maxPipelinedBytes`, because a disconnect can only be detected by reading.
     private var takesMore: Bool {
         switch state.phase {

@@ -24,7 +24,7 @@ final class Peer {
     /// Whether the gateway is waiting for the TLS ClientHello, whose server name decides between HTTP and a TCP route.
     var awaitsServerName: Bool = false
     var isTCP: Bool = false
-    /// The destinations of the connection's TCP route, if it has one. Choosing a destination resets this to nil.
+    /// The possible destinations of the connection's TCP route, until the gateway has picked one; otherwise nil.
     var tcpTarget: RouteTarget?
 
     /// The listener's role in a sidecar; nil in an ordinary gateway. The properties below apply only to sidecars.

@@ -114,8 +114,8 @@ final class HTTP2ClientStream: Downstream {
         connection.willSend()
         guard connection.http2.sendData(chunk, on: id) == .full else { return }
         isWritable = false
-        // A timer later checks whether the client is reading, by comparing the output position with the previous
-        // sample. Take a first sample now, or that check would report progress even if the client had read nothing.
+        // A timer later checks whether the client has read anything since the previous check. Do a first check now, so
+        // that the timer has something to compare with.
         _ = outputMoves(at: .now())
         connection.worker.noteBuffered(connection.channel, plus: connection.http2.queuedBytes)
     }

@@ -49,8 +49,8 @@ extension LocalReply {
 }
 
 extension Problem {
-    /// Creates the error for a request that failed upstream. It does not name the service, so that no internal address
-    /// leaks.
+    /// Creates the error for a request that failed upstream. It omits the service's name, which can be an internal
+    /// address.
     ///
     /// - Parameter budgetError: the retry budget's error, if it denied a retry.
     init(_ failure: ExchangeState.Failure, budgetError: ResilienceError? = nil) {

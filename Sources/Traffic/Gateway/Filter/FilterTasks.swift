@@ -12,8 +12,8 @@ final class FilterTasks: Sendable {
         cancellations.withLock { $0[id] = { promise.fail(CancellationError()) } }
         Task {
             let value = await work()
-            // At shutdown, `abandon` takes this lock and removes all entries, and then the event loop stops. Call
-            // `execute` while holding the lock, so that the loop cannot stop between the check and that call.
+            // At shutdown, `abandon` removes all entries, and then the event loop stops. So as long as this entry
+            // exists, the loop is running. Keep holding the lock until `execute` has been called.
             cancellations.withLock {
                 guard $0.removeValue(forKey: id) != nil else { return }
                 promise.futureResult.eventLoop.execute { promise.succeed(value) }

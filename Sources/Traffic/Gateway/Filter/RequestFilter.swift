@@ -17,7 +17,7 @@ enum Verdict {
 /// Receives the events of one request, and may change its response. Observers see a response in reverse order, so the
 /// observer that was added last sees it first.
 protocol ExchangeObserver: AnyObject {
-    /// Whether a forwarded request must continue if its client disconnects now.
+    /// Whether this observer still needs the response if the client disconnects now.
     var outlivesClient: Bool { get }
 
     func requestContinued(_ chunk: ByteBuffer)

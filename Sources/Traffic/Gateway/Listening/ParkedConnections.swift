@@ -14,7 +14,7 @@ import NIOPosix
 final class ParkedConnections {
     /// How long a connection is idle before it is parked.
     static let delay = TimeAmount.seconds(1)
-    /// Replaces `delay` for a connection that was parked before. It is longer because restoring a channel is expensive.
+    /// The longer idle time for parking a connection a second time, because restoring a channel is expensive.
     static let laterDelay = TimeAmount.seconds(15)
     /// The most connections that are parked in one iteration of the event loop.
     private static let batch = 64

@@ -15,8 +15,8 @@ extension Request {
 
     func endSpan(took: TimeAmount) -> TraceContext? {
         guard TelemetryRecorder.isOn, let forwarding, var span = (exchange?.newTrace ?? makeSpan())?.context,
-            // A span that is not sampled is still recorded if it failed or was slow. A stream stays open for long, so
-            // it would always look slow. So record a stream only if it is sampled or has failed.
+            // An unsampled span is still recorded if it failed or was slow. Long-lived streams would always look slow,
+            // so record a stream only if it is sampled or has failed.
             !isStream || span.isSampled || callStatus >= 500
         else { return nil }
         span.origin = worker.core.origin

@@ -15,7 +15,7 @@ public struct PartitionKeySource: Sendable, Hashable, CustomStringConvertible {
     /// The name of the header; nil uses the subject of the token.
     private let header: String?
 
-    /// Uses the user that the route's access policy has verified, or else the bearer token's unverified `sub` claim.
+    /// Takes the key from the authenticated user, or else from the bearer token's unverified `sub` claim.
     public static let tokenSubject: PartitionKeySource = PartitionKeySource(header: nil)
 
     /// Takes the key from the first header with this name (case-insensitive). The route's header edits apply first.

@@ -9,7 +9,7 @@ final class Forwarding {
     /// The connections to the service; nil if a filter responds instead.
     let pool: UpstreamPool?
     let metrics: RouteMetrics
-    /// The destination service's name in a sidecar's metrics for outbound calls. A subset suffix like `/v1` is omitted.
+    /// The service name that a sidecar uses in its metrics. For `orders/v1`, it is `orders`.
     var peer: String
     var filters: [any RequestFilter] = []
     /// The time limit for the response to begin. If it is nil, `streamIdleTimeout` applies.

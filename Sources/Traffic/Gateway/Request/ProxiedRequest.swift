@@ -19,12 +19,12 @@ final class Request {
     var isFromTrustedProxy = true
     /// The original client, as reported by a trusted proxy; nil if the peer itself is the client.
     var forwarded: ForwardedClient?
-    /// The request ID; nil until a header template that contains the ID is first expanded.
+    /// The request ID. It is generated lazily, when a configured header first needs it.
     var id: String?
-    /// The access checks of other routes that could also match this request, if the service reads the path differently
-    /// from the gateway. The request must pass these checks before this route's own filters run.
+    /// If the path is ambiguous, the access checks of the other routes that it might refer to. The request must pass
+    /// these checks before this route's own filters run.
     var otherGuards: [any RequestFilter] = []
-    /// Builds the header that passes the gateway's path restrictions on to the service; nil in a sidecar.
+    /// The source of the header that tells the service which paths are restricted; nil in a sidecar.
     var exposure: RouteExposure?
     /// The OAuth scopes of the token or API key with which the request was authenticated.
     var scopes: [String] = []

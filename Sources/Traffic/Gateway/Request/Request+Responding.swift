@@ -10,7 +10,7 @@ extension Request {
         responseEnded(nil)
     }
 
-    /// Begins the response. Returns false if an observer has replaced the response, whose body must then be discarded.
+    /// Begins the response. Returns false if an observer has replaced it; the original body must then be discarded.
     func responseBegan(_ head: ResponseHead, isOwn: Bool) -> Bool {
         var response = Response(head: head, isOwn: isOwn)
         for index in (0..<listeningObservers).reversed() {

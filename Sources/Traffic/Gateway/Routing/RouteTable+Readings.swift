@@ -95,7 +95,7 @@ extension RouteTable {
             let isGeneral =
                 rewriteTarget.withUnsafeBytes(other.matches) || Array("/".utf8).withUnsafeBytes(other.matches)
             let isSameService = route.clusters.contains(where: traffic[own.route].clusters.contains)
-            // The protected route is relevant only if it sends the same path, unchanged, to the same service.
+            // The other route's checks matter only if it forwards this path, unchanged, to the same service.
             return !isGeneral && route.pathRewrite == nil && isSameService ? index : nil
         }
     }

@@ -17,7 +17,7 @@ struct RoutingPath {
     let literal: [[UInt8]]
     /// Whether servers may split the path differently, because it has `%2F`, `//`, `..`, a backslash or the like.
     let isIrregular: Bool
-    /// The path with slashes merged and dot segments resolved, but with only `%2F` and `%2E` decoded.
+    /// The path with slashes merged and dot segments resolved. Percent escapes are kept, except for `%2F` and `%2E`.
     private let escaped: [UInt8]
 
     /// Normalizes the path `sent`. Returns nil if it needs no normalization, as is the case for nearly every path.

@@ -7,7 +7,7 @@ import NIOCore
 /// Where a sidecar sends its service's outgoing traffic for one requested host name.
 package struct OutboundDestination: Hashable, Sendable {
     package enum Kind: Hashable, Sendable {
-        /// A service in the registry, or one of its instances. The case says whether it speaks HTTP or plain TCP.
+        /// A registered service, or one of its instances, that speaks HTTP or plain TCP.
         case http, tcp
         /// A host outside the mesh. Its traffic is passed on unchanged.
         case foreign

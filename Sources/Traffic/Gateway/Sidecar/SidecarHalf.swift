@@ -8,8 +8,8 @@ package import Logging
 package struct SidecarHalf: Sendable {
     package enum Direction: Sendable {
         case inbound(admit: @Sendable (InboundCall) -> InboundVerdict)
-        /// Handles the local service's outgoing traffic. `resolve` gets a lowercased host that has no configured route,
-        /// and returns its destination, or nil to forbid the call. A destination is cached for one second.
+        /// Handles the local service's outgoing traffic. If no configured route matches, `resolve` is called with the
+        /// lowercased host. It returns the destination, which is cached for one second, or nil to forbid the call.
         case outbound(resolve: @Sendable (_ host: String, _ port: Int) -> OutboundDestination?)
     }
 
@@ -47,7 +47,7 @@ package enum SidecarRole: Hashable, Sendable {
     /// destinations outside the mesh speak HTTP. Connections to their other ports are forwarded as raw TCP.
     case redirected(httpPorts: Set<Int>)
 
-    /// A placeholder address for raw TCP connections, which have no HTTP request to route by. The gateway makes up a
+    /// A placeholder address for raw TCP connections, which have no HTTP request to route by. The gateway synthesizes a
     /// CONNECT request to this address, and then handles the connection like any other HTTP tunnel.
     static let tunnelAuthority = "sidecar:1"
 }

@@ -56,8 +56,8 @@ extension Exchange {
     }
 
     func streamReset(_ code: HTTP2ErrorCode) {
-        // If a gRPC call cannot be retried, forward the reset to the client, which derives the call's status from
-        // `code`. In all other cases, treat the reset as a lost connection, which may lead to a retry.
+        // Normally treat the reset as a lost connection, which may lead to a retry. For a gRPC call that cannot be
+        // retried, forward the reset instead, because the client derives the call's status from `code`.
         guard request.isGRPC, state.phase == .responding || !state.mayRetryElsewhere || !state.retriesResets else {
             return upstreamLost(.closedBeforeResponse)
         }

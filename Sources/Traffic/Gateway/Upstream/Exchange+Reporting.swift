@@ -5,8 +5,8 @@ import ApusTraffic
 import Logging
 
 extension Exchange {
-    /// Returns the error response for a failure. The status normally depends only on `failure`, with two exceptions. A
-    /// route to a nonexistent service gives 500, and a lost connection gives the route's `statusAfterReset`.
+    /// Returns the error response for `failure`. The status is 500 if the route's service does not exist, and the
+    /// route's `statusAfterReset` if the connection was lost.
     func problem(for failure: ExchangeState.Failure, budgetError: ResilienceError?) -> Problem {
         let problem = Problem(failure, budgetError: budgetError)
         if failure == .unavailable, forwarding.isUndefined, pool.set.endpoints.allSatisfy({ $0.address == nil }) {

@@ -114,7 +114,7 @@ final class UpstreamHandler: ChannelDuplexHandler, UpstreamLink, BatchWriter, Ba
         exchange = nil
         guard phase != .closed else { return }
         phase = .closed
-        // Send the instance any last bytes from a client that has disconnected, such as a WebSocket close frame.
+        // Flush any last bytes from the disconnected client to the instance, such as a WebSocket close frame.
         if hasBatch { flushNow() }
         if inputIsShut { closeAfterWrites() } else { context?.channel.closeWithoutWaiting() }
         pool.connectionClosed()

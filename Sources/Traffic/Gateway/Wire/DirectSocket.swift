@@ -151,7 +151,7 @@ final class DirectSocket: ChannelOutboundHandler, BatchWriter {
         if promise == nil, unwrapOutboundIn(data).withUnsafeReadableBytes(append) { return }
         mayBeQueued = true
         guard !waiting.isEmpty else { return context.write(data, promise: promise) }
-        // Send the `waiting` bytes and `data` as one write. Between two writes, a callback could insert other bytes.
+        // Send the `waiting` bytes and `data` as one write, so that no callback can insert other bytes between them.
         var joined = ByteBuffer(bytes: batch.bytes(in: waiting))
         joined.writeImmutableBuffer(unwrapOutboundIn(data))
         waiting = 0..<0

@@ -35,7 +35,7 @@ extension Field {
     /// The span of the whole line, including its CR LF.
     var line: Span { Span(Int(name.start), Int(end)) }
 
-    /// Returns whether this field is hop-by-hop only in this message, as when the `Connection` header lists its name.
+    /// Returns whether the message has made this ordinary field hop-by-hop, such as by listing it in `Connection`.
     func isNominated(in bytes: UnsafeRawBufferPointer) -> Bool {
         kind == .hopByHop && FieldKind(bytes[name]) != .hopByHop
     }

@@ -54,8 +54,8 @@
 
         /// Reads the sockets that have new input, without waiting, and passes that input to their pipelines.
         ///
-        /// - Returns: the number of sockets that had input, or 0 if the caller should stop and leave the reading to
-        ///   NIO. That happens when there is no input, and also when a socket had more than its buffer could hold.
+        /// - Returns: the number of sockets that had input, or 0 if the caller should return to NIO. It is 0 when there
+        ///   is no input. It is also 0 when a socket filled its buffer, because NIO is better at bulk reads.
         func read() -> Int {
             for index in 0..<max(0, Int(epoll_wait(epoll, events, CInt(Self.maxSockets), 0))) {
                 let descriptor = Int(apus_epoll_socket(events + index))

@@ -10,7 +10,7 @@ struct ForwardedFacts {
     var instanceAuthority: String
     /// The milliseconds until the request's deadline, sent as `apus-timeout-ms`; nil omits that header.
     var timeLeft: Int64?
-    /// The gateway's span, which replaces the client's `traceparent` header; nil keeps the client's header.
+    /// The gateway's span, whose IDs are sent as the `traceparent` header; nil keeps the client's header.
     var traceparent: NewTrace?
     var isTLS = false
     var isHTTP2 = false
@@ -43,7 +43,8 @@ extension RequestHead {
         bytes.withUnsafeReadableBytes { out.writeBytes($0[target]) }
     }
 
-    /// Writes the request headers to forward, except for those that apply only to HTTP/1.1, such as `Upgrade`.
+    /// Writes the request headers that are common to HTTP/1.1 and HTTP/2. Headers such as `Upgrade` are added
+    /// separately.
     func writeFields(to out: inout HeadWriter, _ facts: ForwardedFacts) {
         let replacesChain = facts.forwardedFor != nil && !facts.isLocal
         bytes.withUnsafeReadableBytes { bytes in

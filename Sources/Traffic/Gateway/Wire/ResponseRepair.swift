@@ -69,7 +69,7 @@ struct ResponseRepair {
         return Array(parts.joined())
     }
 
-    /// Joins folded lines, removes blanks before a colon, and leaves out lines that name no valid field.
+    /// Joins continuation lines, removes blanks before a colon, and drops invalid lines. Returns nil if that is unsafe.
     private static func fields(_ lines: ArraySlice<Line>) -> [[UInt8]]? {
         var fields: [[UInt8]] = []
         var last: FieldKind?

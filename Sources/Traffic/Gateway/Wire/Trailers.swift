@@ -1,8 +1,8 @@
 import ApusHTTP
 import NIOCore
 
-/// The trailer fields that may be forwarded. Some recipients merge trailers into the head, so fields that frame, route
-/// or authenticate a message are dropped (RFC 9110, 6.5.1).
+/// The trailer fields that may be forwarded. Some recipients merge trailers into the head, so fields that affect
+/// framing, routing or authentication are dropped (RFC 9110, 6.5.1).
 struct Trailers {
     private static let forbidden = ["authorization", "cookie", "set-cookie", "content-type", "content-encoding"]
 

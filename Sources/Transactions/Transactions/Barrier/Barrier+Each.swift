@@ -22,8 +22,8 @@ extension SQLConnection {
     /// The result is the same as if each call ran `barrier(_:)` in its own transaction, in order. Several calls may
     /// belong to the same saga step or TCC branch. The database needs `Barrier.migrations`.
     ///
-    /// - Parameter accept: does the work of the call at the given index, for each call that passes the filter. Return
-    ///   false to decline a saga action or a TCC try. Do not decline other calls, because they must succeed.
+    /// - Parameter accept: is called with the index of each call that passes the filter, and does its work. Return
+    ///   false to decline a saga action or a TCC try. Compensations, confirms and cancels must succeed.
     /// - Returns: one outcome for each call.
     /// - Throws: `SQLError`, and what `accept` throws.
     public func barrier(

@@ -79,7 +79,7 @@ extension SQLConnection {
 extension BranchCall {
     var missingTry: BarrierError { BarrierError(.contradiction, "the \(self) follows no try") }
 
-    /// Returns why this call may not follow the recorded operation `last`, or nil if the call is just a duplicate.
+    /// Returns the error for a call that arrives after the operation `last`. A harmless duplicate gives nil.
     func rejection(after last: String?) -> BarrierError? {
         switch (operation, last.flatMap(SagaOperation.init(wireName:))) {
         case (_, operation), (.try, .confirm): nil

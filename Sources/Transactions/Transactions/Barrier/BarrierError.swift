@@ -1,4 +1,4 @@
-/// The reason why the barrier rejected a call. Let this error roll back the transaction; a retry cannot help.
+/// The reason why `SQLConnection.barrier` rejected a call. Let it roll back the transaction; a retry cannot help.
 public struct BarrierError: Error, Hashable, Sendable, CustomStringConvertible {
     /// The kind of error. Later versions may add codes.
     public struct Code: RawRepresentable, Hashable, Sendable {

@@ -39,10 +39,10 @@ extension SagaCoordinator {
         }
     }
 
-    /// Advances this coordinator's `clock` to the time stored in another database, which `connection` belongs to.
+    /// Prepares for a resharding that moves sagas here from the database of `connection`.
     ///
-    /// A resharding moves sagas here from that database. Their due times were computed from that database's time. If
-    /// `clock` were behind it, those sagas would run late.
+    /// Each database stores the latest time of its saga clock. If that database's clock is ahead, this advances the
+    /// coordinator's `clock` to match, so that the moved sagas do not run late.
     package func followClock(of connection: any SQLConnection, tables: some Sequence<String>) throws {
         if tables.contains(SagaStore.clockTable) { try clock.synchronize(in: connection, isNeeded: false) }
     }

@@ -21,7 +21,7 @@ package enum RunKind: String, Sendable, Codable, CaseIterable {
 package enum RunAPI {
     /// Takes a `RunQuery` and returns a `RunListing`.
     package static let listPath: String = "/internal/apus/runs/list"
-    /// Takes a `RunReference` and returns an array with one `RunDetail`, or none.
+    /// Takes a `RunReference`. Returns an array with one `RunDetail`, or an empty array if the run is unknown.
     package static let detailPath: String = "/internal/apus/runs/detail"
     /// Takes a `RunRequest` and returns no content.
     package static let actionPath: String = "/internal/apus/runs/action"

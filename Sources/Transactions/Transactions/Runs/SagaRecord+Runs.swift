@@ -14,8 +14,8 @@ extension SagaRecord {
         case .retry where phase == .stuck:
             try requireResumption()
         case .retry where isSkipped:
-            // A process has skipped this saga because it could not run it. Merely saving the record makes the saga
-            // eligible again, so it is not an error if no step is waiting for a retry.
+            // A process has skipped this saga because it could not run it. Saving the record clears that mark, which is
+            // useful by itself. So it is not an error if no step is waiting for a retry.
             try? retryWaitingSteps(.init(kind: .retried, by: request.by, reason: request.reason, at: request.at))
         case .retry:
             try retryWaitingSteps(.init(kind: .retried, by: request.by, reason: request.reason, at: request.at))

@@ -114,7 +114,7 @@ extension WorkflowWorker: RunEngine {
         return nil
     }
 
-    /// Validates a signal's payload by replaying the run with it. An undecodable payload would leave the run stuck.
+    /// Checks that the workflow's code can decode a signal's payload, by replaying the run with that signal.
     private func checkPayload(of request: RunRequest) async throws {
         let history: WorkflowHistory? = try await store.database.read { [self] connection in
             let row: WorkflowRow = row(request.run.id, connection)

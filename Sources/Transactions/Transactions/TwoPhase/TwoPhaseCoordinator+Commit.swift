@@ -115,8 +115,8 @@ extension TwoPhaseCoordinator {
         throw SQLError(.conflict, "the run of \(owner) was evicted before it could commit")
     }
 
-    /// Retries writing the commit decision. A rollback is not allowed, because the first write may have succeeded, or
-    /// may still be in flight.
+    /// Retries writing the commit decision after an error. Rolling back is no longer safe: the failed write may have
+    /// succeeded after all, and recovery would then commit some of the branches.
     private func retry(on decisions: [TwoPhaseLog.Decision], in run: TwoPhaseRun, after error: any Error) async throws {
         let isWritten = try? await within(settings.timeout, "the log") {
             while true {

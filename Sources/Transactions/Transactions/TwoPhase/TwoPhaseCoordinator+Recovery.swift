@@ -31,8 +31,8 @@ extension TwoPhaseCoordinator {
     /// - Returns: the `status` after the search.
     @discardableResult
     public func recover() async -> [TwoPhaseStatus] {
-        // A health check fails if the program never starts this coordinator. A program may call `recover` itself
-        // instead of `run`, so count this call as a start.
+        // A program may call `recover` itself instead of `run`. Count that as a start, or the health check would report
+        // that this coordinator is not running.
         monitor.markStarted()
         await withDiscardingTaskGroup { group in
             for participant in participants { group.addTask { await self.recover(participant) } }
@@ -126,8 +126,8 @@ extension TwoPhaseCoordinator {
         if let failure { throw failure }
     }
 
-    /// Commits or rolls back each in-doubt branch whose outcome the log determines. It continues with the next branch
-    /// after a `busy` or `permissionDenied` error, and returns the first such error.
+    /// Commits or rolls back the given prepared branches, as far as the log says what to do. It continues with the next
+    /// branch after a `busy` or `permissionDenied` error, and returns the first such error.
     private func end(
         _ branches: [(name: String, run: TwoPhaseRun)], in participant: TwoPhaseParticipant, own: TwoPhaseRun?
     ) async throws -> (any Error)? {

@@ -11,12 +11,12 @@ public import ServiceLifecycle
 /// Obermarck, "Transaction Management in the R* Distributed Database Management System", 1986).
 ///
 /// A *branch* is the part of a transaction in one database. Each branch is prepared, the decision to commit is written
-/// to the log, and then the branches are committed. A failure can leave branches prepared. `run()` recovers them, so it
-/// must be running while `transaction` is used.
+/// to a log database, and then the branches are committed. A failure can leave branches prepared. `run()` recovers
+/// them, so it must be running while `transaction` is used.
 ///
 /// Several coordinators can share a log. Each must be registered in the log to write decisions. Recovery may have to
 /// roll back the branch of another coordinator, which could be slow rather than dead. So it first evicts that
-/// coordinator's registration, which stops it from deciding to commit. Atomicity therefore depends on no clock.
+/// coordinator's registration, which stops it from deciding to commit. So a wrong guess cannot break atomicity.
 public final class TwoPhaseCoordinator: Service {
     public struct Settings: Sendable {
         /// The timeout for the body of one attempt, and separately for writing its decision.

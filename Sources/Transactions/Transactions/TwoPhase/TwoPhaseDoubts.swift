@@ -1,6 +1,6 @@
 import ApusPrimitives
 
-/// Tracks the in-doubt branches of one database, and decides what recovery does with each. It does no I/O.
+/// Tracks a database's branches that were left prepared, and decides what recovery does with each. It does no I/O.
 struct TwoPhaseDoubts {
     enum Step: Equatable {
         /// The branch's coordinator may still be working on it.
@@ -53,8 +53,8 @@ struct TwoPhaseDoubts {
         let isOrphan = isOwn || !view.liveRuns.contains(run)
         if view.decided.contains(branch) {
             doubts[branch]?.fate = .commit
-            // If the branch's coordinator is still registered, it may be committing the branch right now. One of two
-            // concurrent commits would fail, so leave the branch to that coordinator until the next recovery pass.
+            // If the branch's coordinator is still registered, it may be committing the branch right now. A second
+            // commit would fail harmlessly, but avoid that by waiting until the next recovery pass.
             return isOrphan || doubt.sightings > 1 ? .commit : .wait
         }
         guard isOrphan else { return now - doubt.since >= takeOverAfter ? .evict : .wait }

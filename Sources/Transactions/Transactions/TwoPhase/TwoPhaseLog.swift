@@ -1,6 +1,7 @@
 import ApusSQL
 
-/// Stores the decisions to commit, with a row for each branch so that each database can be recovered independently.
+/// Stores the decisions to commit, with one row per participating database, so that each can be recovered
+/// independently.
 ///
 /// A coordinator must register here before it can store decisions. Each registration gets a number, called a "run".
 /// Recovery revokes ("evicts") the registration of a coordinator that seems to be dead.
@@ -20,7 +21,7 @@ struct TwoPhaseLog: Sendable {
         var decided: Set<String> = []
     }
 
-    /// The maximum number of rows that are read, and of branches that are recovered, in one pass.
+    /// The maximum number of decisions or branches that one recovery pass handles.
     static let batch = 1_000
 
     // The foreign key and the UNIQUE constraint exist for their locks. Recovery revokes a coordinator by clearing
@@ -96,8 +97,8 @@ struct TwoPhaseLog: Sendable {
 
     /// Returns a batch of the commit decisions for the database `name`, whose unique ID is `identity`.
     ///
-    /// If `name` once referred to a different database, a batch of that database's decisions is appended. Recovery
-    /// cannot carry those out, and only reports them.
+    /// If `name` once referred to a different database, the result also includes decisions for that old database.
+    /// Recovery cannot carry those out, and only reports them.
     func decisions(in name: String, identity: String?) async throws -> [Decision] {
         try await database.read { connection in
             let (named, identity): (SQLQuery, String) = (

@@ -31,7 +31,7 @@ extension Workflow {
     ///
     /// - Returns: the number of histories; at least 1.
     /// - Throws: `WorkflowError`: `cannotReplay` with a line for each run that fails; `invalid` if a `.json` file is
-    ///   not a history, or if the directory has no history of this workflow, so that a wrong path fails the check.
+    ///   not a history, or if the directory has no history of this workflow, which suggests a wrong path.
     @discardableResult public func replay(historiesIn folder: String) async throws -> Int {
         let files = (try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []
         var (count, failures) = (0, [String]())

@@ -47,9 +47,9 @@ public struct WorkflowSignal<Payload: Codable & Sendable>: Sendable {
 
 /// A handle to a workflow run that another run has started.
 public struct WorkflowChild<Output: Sendable>: Sendable {
-    /// The child's run ID, `<parent>/<createdAt>/<generation>/<workflow>/<n>`. The first three parts come from the
+    /// The child's run ID, `<parent>/<createdAt>/<generation>/<workflow>/<n>`. The first three parts are fields of the
     /// parent's `WorkflowStatus`. `<workflow>` is the child's workflow name. `<n>` counts the children that the parent
-    /// has started with that name. An ID of more than 1,000 bytes is replaced by its prefix and a hash.
+    /// has started with that name. An ID of more than 1,000 bytes is truncated, and gets a hash appended.
     public let id: String
     let coding: WorkflowCoding<Output>
     /// The child's name in the parent's history.

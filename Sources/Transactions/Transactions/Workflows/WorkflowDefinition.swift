@@ -6,8 +6,8 @@ struct WorkflowDefinition: Sendable {
         case completed(output: String)
         case failed(String)
         case startsOver(input: String)
-        /// The run has paused to wait, and has released its claim. A test replay that runs out of history also ends
-        /// this way.
+        /// The run is waiting, and no longer occupies a worker. A replay in a test also ends this way, at the end of
+        /// the history.
         case parked
         /// The worker is stopping, and another worker may continue the run immediately.
         case yields

@@ -10,13 +10,13 @@ extension WorkflowExecution {
     func playUnlessParked(_ definition: WorkflowDefinition) async throws -> WorkflowDefinition.Pass {
         let past: CrashLog.History = claim.fencingToken > 1 ? await crashes.history(of: crashName) : .init()
         let history: WorkflowHistory = try await worker.history(of: claim.id)
-        // A run that was stopped for repeated crashes must wait for an operator. Workers claim all stuck runs at
-        // startup, though, so mark such a run as stuck again instead of executing it.
+        // At startup, a worker claims all stuck runs to retry them. But a run that got stuck by crashing its process
+        // must wait for an operator, so it is marked as stuck again without being executed.
         let isParked: Bool =
             history.status.phase == .stuck && history.status.error.map(CrashLog.isParkingReason) == true
         if let reason = isParked ? history.status.error : past.parkingReason {
             try await worker.store.markStuck(claim, because: reason)
-            // Reset the crash count, so that the run is not parked again as soon as an operator resumes it.
+            // Reset the crash count, so that the run does not get stuck again as soon as an operator resumes it.
             await crashes.forget(crashName)
             logger.error("the workflow is stuck", metadata: ["error": "\(reason)"])
             return WorkflowDefinition.Pass(ending: .parked, unsaved: WorkflowProgress(position: history.events.count))

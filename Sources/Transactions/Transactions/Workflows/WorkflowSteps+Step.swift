@@ -11,8 +11,8 @@ extension WorkflowSteps {
     /// - Parameters:
     ///   - name: stored in the history; several steps may share a name.
     ///   - retry: the maximum number of attempts, and the backoff between them. No worker is occupied during a backoff.
-    ///     An interrupted attempt does not count toward the maximum. Nor does one whose call to a service could not be
-    ///     sent, unless that outage has lasted 60 s.
+    ///     An interrupted attempt does not count toward the maximum. Attempts that cannot reach their service start to
+    ///     count only after 60 s.
     ///   - timeout: the time limit of each attempt, which `body` sees as `Deadline.current`.
     /// - Returns: the result of `body`, encoded as JSON and decoded again, so that it is the same as in a replay.
     /// - Throws: `WorkflowError`: `stepAborted`, `stepFailed`.
@@ -47,7 +47,7 @@ extension WorkflowSteps {
         try await step(name, retry: retry, timeout: timeout, coding: .nothing) { _ in try await body() }
     }
 
-    /// - Parameter parks: if true, a step with no attempt left makes the run stuck until an operator acts.
+    /// - Parameter parks: if true, running out of attempts does not throw. The run waits for an operator instead.
     func step<Value>(
         _ name: String, retry: RetryPolicy, timeout: Duration, coding: WorkflowCoding<Value>, parks: Bool = false,
         _ body: @Sendable (WorkflowStepContext) async throws -> Value
@@ -89,8 +89,8 @@ extension WorkflowSteps {
         return try outcome(of: event, by: coding)
     }
 
-    /// Saves the attempt as pending before the step runs. The process may crash during the step, and restart with new
-    /// workflow code that omits the step. The pending record then shows that the step may already have taken effect.
+    /// Saves the attempt as pending before the step runs, so that the step's possible effect is on record after a
+    /// crash. A replay can then detect new workflow code that wrongly omits the step.
     private func beginAttempt(of name: String, key: String, in execution: WorkflowExecution) async throws
         -> WorkflowStepContext
     {

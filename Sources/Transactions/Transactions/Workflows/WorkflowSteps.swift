@@ -1,10 +1,10 @@
-/// The durable operations of a workflow: steps, timers, signals and children. Call it as a function to run a step.
+/// The durable operations of a workflow: steps, timers, signals and children. Call the object itself to run a step.
 ///
 /// It is not `Sendable`: a workflow does one thing at a time, and uses children for concurrent work.
 ///
 /// When a workflow has to wait, the waiting method throws an internal error to exit the workflow's code. The run is
-/// replayed later. So catch only `WorkflowError`. If the code catches the internal error too, every further method
-/// throws it again, and the workflow's result is ignored.
+/// replayed later. Let that error pass, by catching only `WorkflowError`. If the code catches the internal error too,
+/// every further method throws it again, and the workflow's result is ignored.
 public final class WorkflowSteps {
     typealias Event = WorkflowHistory.Event
 
@@ -148,8 +148,8 @@ public final class WorkflowSteps {
         return Interruption()
     }
 
-    /// Returns `ending` if the replay has consumed the whole history. Otherwise the code has changed, so the run is
-    /// stuck.
+    /// Returns `ending` if the replay has consumed the whole history. If events are left, the workflow's code no longer
+    /// matches its history, and the run gets stuck.
     func verified(_ ending: WorkflowDefinition.Ending) -> WorkflowDefinition.Ending {
         guard let next = upcoming else { return ending }
         return switch ending {

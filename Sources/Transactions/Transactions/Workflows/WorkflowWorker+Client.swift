@@ -51,8 +51,8 @@ extension WorkflowWorker {
             signal.name, payload: json, key: key, maxWaiting: settings.maxWaitingSignals)
     }
 
-    /// Ends a run immediately, even a stuck one. None of its code runs any more, so nothing is undone, and its children
-    /// continue. A running step is cancelled within a third of `claimTTL`.
+    /// Ends a run immediately, even a stuck one. The workflow gets no chance to undo anything, and its children keep
+    /// running. A step in progress is cancelled within a third of `claimTTL`.
     ///
     /// - Returns: false if the run had already ended.
     /// - Throws: `WorkflowError.Code.notFound`, `SQLError`.

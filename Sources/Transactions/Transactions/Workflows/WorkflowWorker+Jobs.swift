@@ -49,7 +49,7 @@ extension WorkflowWorker {
         wake()
     }
 
-    /// Cancels a run in the caller's transaction, and returns false if it has ended or does not exist.
+    /// Cancels a run in the caller's transaction, and returns false if the run has ended or does not exist.
     package func cancel(_ id: String, reason: String, in connection: any SQLConnection) throws -> Bool {
         guard try status(of: id, in: connection)?.phase.isFinal == false else { return false }
         _ = try row(id, connection).end(as: .cancelled, error: SagaState.message(reason))

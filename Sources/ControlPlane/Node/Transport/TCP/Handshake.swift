@@ -5,7 +5,7 @@ enum Lane: UInt8 {
     case messages = 1
     /// Snapshot chunks. They are large, and would delay heartbeats if they shared a connection with them.
     case snapshots = 2
-    /// Requests to the leader and their responses. A separate connection keeps them from queuing behind log entries.
+    /// Calls to the leader, with their responses. A separate connection keeps them from queuing behind log entries.
     case calls = 3
     /// A joining node's request for the cluster's description. The peer responds after the handshake, then disconnects.
     case inquiry = 4

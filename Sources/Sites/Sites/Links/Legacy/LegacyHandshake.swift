@@ -2,7 +2,7 @@ import ApusPrimitives
 import ApusSiteHealth
 import Logging
 
-/// Controls and logs the use of the legacy handshake, with which older releases encrypted site links instead of TLS.
+/// Controls and logs the use of the legacy handshake, which older releases used instead of TLS between sites.
 final class LegacyHandshake: Sendable {
     private struct State {
         /// The endpoints to which this process last connected with the legacy handshake.

@@ -7,8 +7,8 @@ enum LegacyMessage {
     struct Identity: Codable {
         var site: String
         var index: Int
-        /// Whether the endpoint supports TLS; nil in older releases. Callers use this legacy protocol only after TLS
-        /// has failed. So a true value suggests a downgrade attack, and the caller rejects the connection.
+        /// Whether the endpoint supports TLS; nil in older releases. A site falls back to this protocol only after TLS
+        /// has failed. If TLS should have worked, an attacker may be forcing the downgrade, so the site disconnects.
         var speaksTLS: Bool?
     }
 

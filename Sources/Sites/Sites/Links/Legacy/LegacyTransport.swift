@@ -15,7 +15,8 @@ struct LegacyTransport: LinkTransport {
     private let cipher: LinkCipher
     private let lastNumber = Locked<UInt64>(0)
 
-    /// Connects with the legacy handshake. Fails if the endpoint says that it supports TLS, to prevent a downgrade.
+    /// Connects with the legacy handshake, after TLS has failed. It refuses this downgrade if the endpoint supports
+    /// TLS.
     ///
     /// - Throws: `LinkFailure`, `CancellationError`.
     static func connect(to site: String, at address: SiteAddress, key: SiteKey) async throws -> LegacyTransport {

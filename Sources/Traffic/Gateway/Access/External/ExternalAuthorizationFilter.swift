@@ -60,9 +60,8 @@ struct ExternalAuthorizationFilter: RequestFilter {
             }.map { ExternalCheck.Header(name: head.text($0.name).lowercased(), value: head.text($0.value)) }
         }
         var headers = fields(of: request.head, trustsForwarded: request.trustsForwarded)
-        // Some headers are reserved for the authorization service to set, so an earlier filter removed them from the
-        // client's request. The authorization service may still need the client's values to make its decision. Copy
-        // them from the head as it was `received`.
+        // An earlier filter removed the headers that only the authorization service may set. That service may still
+        // need the client's values to make its decision, so copy them from the original request.
         if let received = request.received {
             headers += fields(of: received, trustsForwarded: false).filter {
                 check.reserves($0.name) && request.header($0.name) == nil

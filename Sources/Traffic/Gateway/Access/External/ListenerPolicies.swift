@@ -23,7 +23,7 @@ package struct ListenerPolicies: Sendable {
     /// Returns the names of the policies that apply to a listener, as `apus gateway explain` prints them.
     func summary(of listener: String) -> String? {
         guard let authorizer = authorizers[listener] else { return nil }
-        // Policy titles include Istio's root namespace, which the gateway adds internally. Remove it for display.
+        // The gateway prefixes policy names with Istio's root namespace for internal use. Remove it for display.
         return Set(authorizer.rules.map(\.policy) + authorizer.allowPolicies).sorted().joined(separator: ", ")
             .replacing(" \(MeshWorkload.rootNamespace)/", with: " ")
     }
@@ -62,7 +62,7 @@ private struct PolicyFilter: RequestFilter {
             if read.isChanged { request.edit(HeadEdits(target: read.normalized + (read.query.map { "?\($0)" } ?? ""))) }
             path = read
         }
-        // A policy's `remoteIpBlocks` tests the last entry of `X-Forwarded-For`. Make the client's address that entry.
+        // Istio's `remoteIpBlocks` rule reads the client's address from `X-Forwarded-For`, so put the address there.
         var client = MeshVerdict.Admission()
         client.removedHeaders = ["x-forwarded-for"]
         client.addedHeaders = [.init(name: "x-forwarded-for", value: request.provenClientAddress)]

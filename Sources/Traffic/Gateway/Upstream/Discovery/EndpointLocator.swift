@@ -47,9 +47,8 @@ final class EndpointLocator {
         let ipv6: [IPAddress] = all.filter { !$0.isIPv4 }
         let addresses: [IPAddress] = ipv6.count == all.count ? all : all.filter(\.isIPv4)
         if !plan.zoneShares.isEmpty, !addresses.isEmpty {
-            // The weights are set so that each zone gets its configured share of the traffic. Each address becomes an
-            // endpoint, so divide the weight among them. Otherwise more addresses would mean more traffic for this
-            // zone.
+            // This instance becomes one endpoint per address, so divide its weight among them. Otherwise its zone would
+            // get more than the configured share of the traffic.
             target.instance.weight = (instance.weight + addresses.count - 1) / addresses.count
         }
         return addresses.enumerated().compactMap { index, address in

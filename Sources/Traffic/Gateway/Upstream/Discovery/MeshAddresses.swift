@@ -3,7 +3,7 @@ import ApusHTTP
 import ApusPrimitives
 import NIOCore
 
-/// Finds the SPIFFE ID registered for an address, for routes that list addresses instead of naming a service.
+/// Looks up the SPIFFE ID of a registered instance by its address. Routes that list addresses need this.
 final class MeshAddresses: Sendable {
     /// How long the index is reused. Building it scans the whole registry, which is too slow to do for each lookup.
     private static let maxAge: TimeAmount = .milliseconds(250)

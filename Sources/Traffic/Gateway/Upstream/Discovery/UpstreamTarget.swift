@@ -3,7 +3,7 @@ import ApusPrimitives
 
 /// One endpoint of a pool: an instance, or one of the addresses of an instance whose host is a DNS name.
 struct UpstreamTarget: Hashable {
-    /// The instance. Its host stays the DNS name, which `Host`, SNI and the certificate check need.
+    /// The instance. It keeps its DNS name after resolution, because the `Host` header and TLS need the name.
     var instance: ServiceInstance
     /// The address that the name resolved to; nil if the host is not a DNS name.
     var address: IPAddress?

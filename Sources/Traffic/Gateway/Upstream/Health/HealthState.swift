@@ -1,7 +1,7 @@
 import ApusTraffic
 
 struct HealthState: Hashable, Sendable {
-    /// Whether the endpoint is healthy; nil until a probe has ended, unless the state was inherited from another check.
+    /// Whether the endpoint is healthy; nil while that is unknown.
     private(set) var isHealthy: Bool?
     private(set) var failure: String?
     /// How many probe results in a row have disagreed with `isHealthy`; nil before the first probe has ended.

@@ -29,7 +29,7 @@ final class HealthTable: Sendable {
     /// Returns the health of each endpoint in `scope`, keyed by `UpstreamTarget.location`.
     func states(in scope: Scope) -> [String: HealthState] { table.withLock { $0[scope] } ?? [:] }
 
-    /// Returns an endpoint's state under any health check that has a result for it. An unhealthy result wins.
+    /// Returns an endpoint's state, combined over all health checks that probe it. An unhealthy result wins.
     func anyState(at location: String) -> HealthState? {
         let states: [HealthState] = table.withLock { $0.values.compactMap { $0[location] } }
         return states.first { $0.isHealthy == false } ?? states.first { $0.isHealthy == true }
