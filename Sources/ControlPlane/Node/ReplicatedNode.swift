@@ -215,8 +215,8 @@ extension ReplicatedNode {
 public enum Beginning: Sendable {
     /// The node is one of the cluster's initial members. Every initial member must pass the same list.
     case founding([Member])
-    /// A new member of an existing cluster, added by `ReplicatedNode.change`. Pass some of the current members, because
-    /// the node needs the leader's address before the leader can send it the full membership.
+    /// A new member of an existing cluster, added by `ReplicatedNode.change`. Pass some of the current members. The
+    /// node uses their addresses until it has received the full membership from the leader.
     case joining([Member])
 }
 

@@ -72,7 +72,7 @@ public struct HostSettings: Sendable {
     ///
     /// There are separate queues for reads, for writes, for uploads and for each method of `rpcPort`. Each has its own
     /// concurrency limit. For uploads, that limit is fixed at a quarter of `maxConcurrentRequests`. For the others, it
-    /// varies up to `maxConcurrentRequests`, and falls when the latency rises above 250 ms.
+    /// varies up to `maxConcurrentRequests`, and falls when the latency rises. A latency below 250 ms never lowers it.
     public var maxWaitingRequests: Int = 0
     /// The rate limit, above which requests get 429 with Retry-After; nil for no limit.
     public var rateLimit: RateLimiter.Configuration?

@@ -48,7 +48,7 @@ struct SagaMachine: Sendable {
     ///
     /// After a crash, every step that may have run must be compensated, so a step is saved before it starts. To need
     /// fewer saves, the saved record marks several upcoming steps as "may have run" in advance. The in-memory `record`
-    /// has no such marks, so without a crash only the steps that really began are compensated.
+    /// has no such marks, so this process compensates only the steps that really began.
     var recordToSave: SagaRecord { record.marking(first: markedSteps) }
 
     /// - Parameter now: milliseconds since 1970.
@@ -240,7 +240,7 @@ struct SagaMachine: Sendable {
         case .aborted(let reason, _) where record.steps[index].mustEnd:
             backOff(work, because: reason, decision: .retry, at: now, using: &random)
         case .aborted(let reason, let isFinal):
-            // `isFinal` means that the step has had no effect and never will, so it needs no compensation. A `.try`
+            // `isFinal` means that this attempt has had no effect and never will, so there is nothing to undo. A `.try`
             // step is not final by default, because a delayed duplicate of its request could still reserve something.
             let isCertain: Bool = isFinal ?? (record.steps[index].role != .try)
             if !isCertain { record.steps[index].isUncertain = true }

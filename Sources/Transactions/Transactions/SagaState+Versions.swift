@@ -80,7 +80,7 @@ extension JSONFragment {
         return .object(sorted.map { (name: $0.key, value: $0.value) })
     }
 
-    /// Applies a change to the stored array `self`, keeping the elements' fields that this program does not know.
+    /// Applies a change to the stored array `self`. Unchanged elements keep the fields that this program does not know.
     ///
     /// `before` and `after` are the array before and after the change, without those fields. An element that is the
     /// same in both is taken from `self`.

@@ -13,8 +13,8 @@ public struct SagaSignal<Payload: Codable & Sendable>: Sendable {
 }
 
 extension SagaStep {
-    /// Returns a step that waits for `duration`, even across restarts or if the clock is set back. The waiting saga is
-    /// kept only in the database.
+    /// Returns a step that waits for `duration`, even across restarts or if the clock is set back. A saga that is only
+    /// waiting uses no memory.
     public static func sleep(_ name: String, for duration: Duration) -> SagaStep {
         timer(name) { _, waiting in waiting.since + duration.milliseconds }
     }
@@ -84,7 +84,7 @@ extension SagaStep {
 
     /// Returns a timer or signal step that runs `body`.
     ///
-    /// If a single attempt at the step takes too long (a `ResilienceError`), it is retried. Other errors are final.
+    /// If a single attempt at the step takes too long (a `ResilienceError`), it is retried.
     private static func waiting(
         _ name: String, as role: SagaStepRole,
         _ body: @escaping @Sendable (inout State, SagaContext.Waiting) throws -> Void

@@ -2,7 +2,7 @@ import ApusSQL
 
 /// A list of the processes that have skipped a saga or workflow run, because their program version cannot continue it.
 ///
-/// A listed process no longer fetches that run when it polls for due runs. Otherwise the same skipped runs would fill
+/// A listed process normally leaves that run out when it polls for due runs. Otherwise the same skipped runs would fill
 /// every poll, and crowd out the runs that the process can execute.
 ///
 /// The mark is stored as `skipped PROCESS,PROCESS REASON` in the `run` column of a saga, or the `awaits` column of a

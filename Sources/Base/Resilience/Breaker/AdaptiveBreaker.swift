@@ -51,7 +51,7 @@ public struct AdaptiveBreaker: Sendable {
     private var window: TimeWindow<Counts>
     /// When the last call was admitted; nil before the first.
     private var lastPass: MonotonicTime?
-    /// When the current run of successes began; nil if there has been no call, or the latest call failed.
+    /// When the current run of successes began; nil if there is no such run.
     private var healthySince: MonotonicTime?
 
     public init(_ name: String = "adaptive breaker", configuration: Configuration = Configuration()) {

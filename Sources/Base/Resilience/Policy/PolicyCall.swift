@@ -80,7 +80,7 @@ struct PolicyCall: Sendable {
     @usableFromInline
     struct Start: Sendable {
         @usableFromInline let attempt: ResiliencePolicy.Attempt
-        /// The time at which the policy must cancel the attempt; nil if there is no limit or the caller enforces it.
+        /// The time at which the policy must cancel the attempt; nil if it need not. Hedged calls use `hedgedCutOff`.
         @usableFromInline let cutOff: Deadline?
         @usableFromInline let isHedged: Bool
     }

@@ -1,7 +1,7 @@
 import ApusPrimitives
 
 extension ConcurrencyLimit {
-    /// The lower bound of the latency gradient. With 0.5, high latency can at most halve the limit's target value.
+    /// The lower bound of the latency gradient in `move(towards:)`, which keeps one step from cutting too deep.
     private static let minGradient = 0.5
     /// A probe briefly halves the limit to measure `baseline`, the latency without queueing. Periodic probes are at
     /// least `baseline` times this factor apart.

@@ -2,7 +2,7 @@ public import ApusPrimitives
 
 /// An adaptive limit on concurrent requests, which admits only as many as can run without long queueing.
 ///
-/// At first, each adjustment doubles the limit. Once requests have started to queue, each adjustment moves the limit
+/// Under load, the limit first grows by doubling. Once requests have started to queue, each adjustment moves the limit
 /// towards the value `limit × gradient + √limit`, where `gradient` is `tolerance × baseline ÷ current latency`, clamped
 /// to 0.5...1. The formula is that of Netflix's `Gradient2Limit` (2018).
 ///

@@ -13,7 +13,8 @@ extension Driver {
         takeSnapshot { _ in }
     }
 
-    /// The larger a snapshot is, the more log is collected before the next one. This caps that amount, in bytes.
+    /// The larger a snapshot is, the more log is collected before the next one. This caps that amount, in bytes,
+    /// because a restart has to replay it.
     private static let maximumBytesBetweenSnapshots = 256 << 20
     private static let ticksAfterFailedSnapshot: UInt64 = 100
 

@@ -42,7 +42,7 @@ struct RetryState {
     let policy: GRPCRetryPolicy
     /// The number of attempts that the server may have seen, including the current one.
     private(set) var attempts = 1
-    /// The number of backoffs so far, each longer than the last. A delay that the server dictates resets it.
+    /// The number of backoffs so far, which determines the next one. A delay that the server dictates resets it.
     private var waits = 0
     private var wasRefused = false
     private var unsent = 0

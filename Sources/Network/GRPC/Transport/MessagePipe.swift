@@ -61,7 +61,7 @@ final class MessagePipe: Sendable {
 
     let state = Locked(State())
     let port: any MessagePort
-    /// The event loop grants new flow-control credit only after this many bytes were read, which saves wake-ups.
+    /// The reader returns flow-control credit to the event loop in batches of this many bytes, to save wake-ups.
     private let creditBytes: Int
 
     /// - Parameter window: the stream's flow-control window, in bytes.

@@ -52,7 +52,7 @@ final class ServiceChannel: ServerChildChannel {
     private let connections: OpenConnections
     private let logger: Logger
 
-    /// Whether handlers start on the event loop. If they start on the global pool instead, `directRoutes` is non-nil.
+    /// Whether handlers may start on the event loop. That is not allowed if `directRoutes` is set.
     var startsOnEventLoop: Bool { directRoutes == nil }
 
     init(

@@ -52,11 +52,11 @@ extension RPCSignature {
 }
 
 extension RPCService {
-    /// A copy of this service that cannot be called from outside through a gateway.
+    /// A copy of this service that a gateway can block with a rule for `/internal`.
     ///
     /// The copy treats each call as a request for "/internal/Service/Method", and applies the gateway's path rules to
-    /// it. By default, those rules deny `/internal`. An explicit gateway route to a method's REST path still exposes
-    /// it.
+    /// it. `GatewaySettings` denies `/internal` by default; `apus gateway` does so only if its file says `hide`. An
+    /// explicit gateway route to a method's REST path still exposes the method.
     package var internalOnly: RPCService {
         replacingBodies { method, body in
             let paths = [CallPath(method: "POST", path: "/internal/\(method.service)/\(method.method)", isREST: false)]

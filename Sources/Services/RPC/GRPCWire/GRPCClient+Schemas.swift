@@ -34,7 +34,7 @@ extension GRPCClient {
     }
 
     /// Encodes a stream message as protobuf, preceded by a JSON copy in case the server's schema differs. A unary call
-    /// sends such a copy only in a retry after a mismatch, but a stream cannot be retried. Large messages and
+    /// adds such a copy only after a mismatch, and retries, but a stream cannot be retried. Large messages and
     /// protoc-generated ones get no copy.
     static func streamMessage(_ value: some Encodable, _ coding: MessageCoding) throws -> ByteBuffer {
         let protobuf: ByteBuffer = try coding.encode(value)

@@ -92,7 +92,8 @@ public final class SiteReplica: Service {
     /// service instead of running the store itself.
     ///
     /// An update in this process resumes replication immediately. If other processes update the same store, include
-    /// this replica's `State.progress` in the site's `SiteReport`. Replication then resumes when that value changes.
+    /// this replica's `State.progress` in the site's `SiteReport`. Replication then runs whenever that report shows
+    /// unreplicated keys.
     public func replication() -> any Service {
         sleepsWhenIdle.withLock { $0 = true }
         return ClosureService(replicate)

@@ -2,7 +2,7 @@ import ApusTraffic
 
 /// Finds routing rules that no request reaches, and rules whose access checks can be bypassed through an earlier rule.
 struct ShadowCheck {
-    /// Limits the time spent on comparing rules. Beyond this many units of `work`, no further rules are checked.
+    /// Limits the time spent on comparing rules. Once `work` reaches it, the remaining rules count as reachable.
     static let maxWork: Int = 20_000_000
     /// The cost of comparing two rules in detail, counted toward `maxWork`. A quick check for overlap costs 1.
     private static let comparisonWork: Int = 100

@@ -9,15 +9,15 @@ final class Forwarding {
     /// The connections to the service; nil if a filter responds instead.
     let pool: UpstreamPool?
     let metrics: RouteMetrics
-    /// The service name that a sidecar uses in its metrics. For `orders/v1`, it is `orders`.
+    /// The destination's name in a sidecar's outbound metrics. For the service `orders/v1`, it is `orders`.
     var peer: String
     var filters: [any RequestFilter] = []
     /// The time limit for the response to begin. If it is nil, `streamIdleTimeout` applies.
     var timeout: TimeAmount?
     var limits: RouteLimits.Resolved
     var retries = RetryPlan()
-    /// True if the route's service is known not to exist, because the configuration lists the services of its namespace
-    /// without it. A request that finds no endpoint then gets 500 instead of 503.
+    /// True if the route's service probably does not exist, because the configuration lists the services of its
+    /// namespace without it. A request that finds no endpoint then gets 500 instead of 503.
     var isUndefined: Bool = false
     var cors: CORSPolicy?
     var partitionKey: PartitionKeySource?

@@ -97,8 +97,8 @@ final class DirectSocket: ChannelOutboundHandler, BatchWriter {
         batch.reads?.add(self)
     }
 
-    /// Removes the socket from the epoll set of the `ReadBatch`. Closing normally does this automatically, but not
-    /// while a `dup` of the descriptor stays open.
+    /// Removes the socket from the epoll set of the `ReadBatch`. Closing the descriptor normally does this. If a `dup`
+    /// of the descriptor will stay open, call this method before closing.
     func leaveReadBatch() {
         if isInReadBatch { batch.reads?.unregister(self) }
     }

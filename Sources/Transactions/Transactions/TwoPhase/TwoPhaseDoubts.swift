@@ -54,7 +54,7 @@ struct TwoPhaseDoubts {
         if view.decided.contains(branch) {
             doubts[branch]?.fate = .commit
             // If the branch's coordinator is still registered, it may be committing the branch right now. A second
-            // commit would fail harmlessly, but avoid that by waiting until the next recovery pass.
+            // commit would raise a false alarm, so wait until the next recovery pass.
             return isOrphan || doubt.sightings > 1 ? .commit : .wait
         }
         guard isOrphan else { return now - doubt.since >= takeOverAfter ? .evict : .wait }

@@ -115,7 +115,7 @@ struct WorkflowRow {
 
     /// Consumes the oldest signal called `name`. Signals sent after the deadline `until` are left for a later wait.
     ///
-    /// If there is no signal, the run is suspended until the deadline. Once the deadline has passed, the result is an
+    /// If there is no signal, the run is suspended to wait for one. Once the deadline has passed, the result is an
     /// event without a value, which stands for a timeout.
     func takeSignal(_ name: String, until: Int64) throws -> Transition {
         let oldest = try connection.queryOne(

@@ -47,7 +47,7 @@ extension WorkflowSteps {
         try await step(name, retry: retry, timeout: timeout, coding: .nothing) { _ in try await body() }
     }
 
-    /// - Parameter parks: if true, running out of attempts does not throw. The run waits for an operator instead.
+    /// - Parameter parks: if true, running out of attempts suspends the run for an operator instead of failing it.
     func step<Value>(
         _ name: String, retry: RetryPolicy, timeout: Duration, coding: WorkflowCoding<Value>, parks: Bool = false,
         _ body: @Sendable (WorkflowStepContext) async throws -> Value
