@@ -110,8 +110,8 @@ struct HostHealth: Sendable {
         consecutiveFailures = settings.consecutiveFailures - 1
     }
 
-    /// Starts a new interval with no calls. `count` intervals have passed, and each forgives a healthy host one
-    /// ejection.
+    /// Resets the call counters at the end of an interval. If the host is healthy, also lowers its number of ejections
+    /// by `count`, the number of intervals that have passed.
     mutating func intervalsEnded(_ count: Int64, at now: MonotonicTime, _ settings: OutlierConfiguration) {
         calls = 0
         successes = 0

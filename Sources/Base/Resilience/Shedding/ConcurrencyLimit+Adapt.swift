@@ -86,8 +86,8 @@ extension ConcurrencyLimit {
         }
         // The probe's lower limit reduced the latency, so requests were queueing. That ends the start-up phase.
         if targetLatency > .zero, median.seconds < last.seconds * Self.improvement { isRising = false }
-        // To measure `baseline`, the probe needs an empty queue. A latency that is still falling or rising since the
-        // previous measurement suggests that requests are still queueing.
+        // To measure `baseline`, the probe needs an empty queue. With an empty queue, the latency is steady. So if it
+        // has changed since the previous measurement, requests may still be queueing.
         let mayQueue = median.seconds < last.seconds * Self.improvement || exceeds(median, last)
         // If requests may still be queueing, halve the probe's limit again. Do not bother if the latency is already
         // well within `targetLatency`.

@@ -20,8 +20,8 @@ final class LogWorker {
     private var completions: [LogCompletion] = []
     private var buffer = RecordBuffer()
     private var nextRoomCheck = DispatchTime.now()
-    /// The maximum total size of the writes that are combined into one log record. A record should fit in a
-    /// preallocated segment file, because a larger file could not be created on a full disk.
+    /// The maximum total size of the writes that are combined into one log record. It keeps a record small enough for
+    /// the segment files that are allocated in advance, so that writing still works on a full disk.
     private let maximumBatchBytes: Int
 
     init(

@@ -28,7 +28,7 @@ struct SharedClock: Sendable {
 
     init(site: String) { key = Bytes("apus/sites/clocks/\(site)") }
 
-    /// Returns how far the time that the sites agree on is ahead of this machine's clock, in microseconds.
+    /// Returns the sites' common time minus this machine's time, in microseconds.
     mutating func lead(_ network: SiteNetwork, _ store: any CoordinationStore) async throws -> Int64 {
         if stored == nil {
             let found = try await Deadline.within(StorePrefixCache.timeout) { [key] in try await store.get(key) }

@@ -42,8 +42,7 @@ final class RouteExposure {
         let target = traffic.pathAtService(rule.match.path)
         own = table.guards[rule.route]
         isCatchAll = target?.isSpecific != true
-        /// Returns the rule for `path` that is sent to the service. If the route rewrites `path`, adds a second rule
-        /// for the rewritten path.
+        /// Builds the header's rule for `path`. If the route rewrites `path`, it adds a rule for the new path too.
         func spellings(_ path: TextMatch) -> [GatewayRulesHeader.Rule] {
             var spellings = [GatewayRulesHeader.Rule(path)]
             if traffic.pathRewrite != nil, let target, path.bytes.count > rule.match.path.bytes.count,

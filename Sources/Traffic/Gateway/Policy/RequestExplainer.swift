@@ -82,7 +82,7 @@ package struct RequestExplainer {
 
     private func title(_ index: Int) -> String { policy.routes[index].traffic.label }
 
-    /// Explains the matched host, and the rules that did not match.
+    /// Returns the lines that say which host pattern matched the request, and why other rules did not.
     private func reasons(_ head: RequestHead, isTLS: Bool, in table: RouteTable) -> Explanation {
         head.withView(isTLS: isTLS) { raw in
             let path = (try? RoutingPath(raw.path)).map { table.spelling(of: $0, in: raw) }

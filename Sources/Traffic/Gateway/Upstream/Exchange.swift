@@ -18,7 +18,7 @@ final class Exchange {
     let deadlineIsOurs: Bool
     var state: ExchangeState
     var upstream: (any UpstreamLink)?
-    /// The instance of the current attempt, or of the previous one between attempts.
+    /// The service instance that the latest attempt went to.
     var selection: EndpointSet.Selection?
     var holdsLease = false
     var tried: [EndpointTable.ID] = []

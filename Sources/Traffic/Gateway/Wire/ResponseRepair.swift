@@ -12,7 +12,7 @@ struct ResponseRepair {
     /// The number of bytes that `headLength` has already searched for the blank line that ends the current head.
     private var scanned: Int = 0
 
-    /// Whether `headLength` has started on the current head. `UpstreamHandler` uses it only after meeting a bare LF.
+    /// Whether a bare LF was seen in this head. `scanned` shows that, because a bare LF is what triggers the scan.
     var hasBareLineFeed: Bool { scanned > 0 }
 
     /// Returns the length of the head in `input`, whose lines may end with LF or CR LF; nil if it is incomplete.

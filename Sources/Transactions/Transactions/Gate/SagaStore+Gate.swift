@@ -8,8 +8,8 @@ extension SagaStore {
         var skipped: [String: String?] = [:]
     }
 
-    /// The minimum wait between searches for due sagas during a resharding. The database then holds copied sagas that
-    /// must not run here yet, and their due times would otherwise cause many useless wake-ups.
+    /// The minimum wait between searches for due sagas during a resharding. Sagas that are being copied into this
+    /// database look due, but must not run yet. Without the wait, they would cause many useless wake-ups.
     static let movingIntervalMilliseconds: Int64 = 50
 
     var gate: (any SagaGate)? { gating.withLock { $0.gate } }

@@ -79,8 +79,8 @@ extension SagaRecord {
             // Skip a pending step that this program version does not define, because its compensation is missing too.
             steps[index].isUncertain = steps[index].phase != .pending || plans[steps[index].name] != nil
             steps[index].end(.failed, at: now)
-            // Keep the step's error if the saga was stuck. If the error reports repeated process crashes, `readCrashes`
-            // needs it to give the resumed saga a fresh start.
+            // Keep the step's error if the saga was stuck. `readCrashes` resets the saga's crash count only if it finds
+            // an error there that reports repeated crashes.
             if !wasStuck || steps[index].error == nil { steps[index].error = Self.cancellation }
         }
         phase = .compensating

@@ -6,7 +6,7 @@ struct TwoPhaseRun: Hashable, Sendable {
     /// The number of this registration, which is unique within the log and never reused.
     let number: Int64
 
-    /// The prefix that distinguishes the branches of this log from all other prepared transactions.
+    /// The prefix of the IDs of all prepared transactions that belong to this log. Recovery ignores any others.
     var prefix: String { "apus:\(logID):" }
 }
 
