@@ -28,7 +28,7 @@ struct ResolvedChange {
     /// The fraction of the leader's log that a learner must have before it can be promoted to a voter, as in etcd.
     private static let caughtUp = 0.9
 
-    /// - Throws: `NodeError`: `.removed` for a reused ID, `.learnerBehind`, `.invalidRequest`.
+    /// - Throws: `NodeError`, if an ID is reused, a learner is too far behind to be promoted, or a change is invalid.
     init(_ changes: [MemberChange], _ status: Status, removed: (NodeID) -> Bool) throws(NodeError) {
         var steps: [ConfigurationChange.Step] = []
         var members: [Member] = []

@@ -112,8 +112,8 @@ extension ReplicatedNode {
     }
 
     /// Passes this node's state machine, which may be stale by any amount, to `body`. `body` must neither retain the
-    /// machine nor block. It is called on the node's event loop, or on the caller's thread if the read cannot be
-    /// queued.
+    /// machine nor block. It runs on the node's event loop. If the read cannot be queued, it gets the error on the
+    /// caller's thread.
     public func readLocally(then body: @escaping @Sendable (Result<Machine, NodeError>) -> Void) {
         submit(MachineReader(mode: nil, then: body))
     }
@@ -190,7 +190,7 @@ extension ReplicatedNode {
         }
     }
 
-    /// Changes the members; a follower forwards the request to the leader. Changes of several voters go through a joint
+    /// Changes the members; a follower forwards the request to the leader. Changing several voters at once uses a joint
     /// configuration. Returns once the final configuration is committed.
     ///
     /// Add a member as a learner first, and promote it once it has caught up, so that a new node without data does not

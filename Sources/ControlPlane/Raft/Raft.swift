@@ -65,7 +65,7 @@ public struct Raft: Sendable {
     // The pending linearizable reads. See Raft+Reads.swift.
     var reads: ReadQueue
 
-    // The pending work for the owner of this node. `takeReady()` hands it over.
+    // The pending output, which the code that drives this node collects with `takeReady()`.
     var messages: [Message] = []
     var readyReads: [Ready.Read] = []
     var rejectedReads: [ReadID] = []

@@ -11,7 +11,7 @@ public struct RaftOptions: Hashable, Sendable {
     public var checkQuorum = true
     /// The safety margin of the leader's read lease, in ticks; at least 1.
     ///
-    /// Once a majority has confirmed a heartbeat, no new leader can be elected for `electionTicks` after it was sent.
+    /// A heartbeat that a majority has confirmed rules out another leader for `electionTicks`, counted from sending it.
     /// For that time, minus this margin, the leader serves reads without asking the followers. One tick of margin is
     /// needed because time is counted in whole ticks. Each further tick tolerates a relative clock drift of about
     /// `1 / electionTicks`. A margin of `electionTicks` or more disables the lease, so lease reads become quorum reads.

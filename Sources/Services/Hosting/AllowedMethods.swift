@@ -4,7 +4,7 @@ import Hummingbird
 struct AllowedMethods: Sendable {
     private let responder: RouterResponder<ServiceContext>
 
-    /// Builds a second router, which matches paths like the real one. Each handler returns its path's HTTP methods.
+    /// Builds a second router with the same paths, whose handlers only return the HTTP methods that a path supports.
     init(_ routes: [Router<ServiceContext>.RouteDescription]) {
         var paths: [(path: RouterPath, methods: Set<String>)] = []
         for route in routes {

@@ -79,9 +79,8 @@ final class CallResponder: MethodMiddleware {
                 "detail": "\(problem.detail ?? "")",
             ])
         ended(in: span, status: problem.status, problem.detail, since: start)
-        // Pass a `GRPCError` on unchanged, to keep its details. The exception is an error from a downstream call that
-        // is marked as "not started, safe to retry" (`isBeforeWork`). This handler did start, so the mark must not be
-        // sent.
+        // Pass a `GRPCError` on unchanged, to keep its details. But do not pass on a downstream error that says "not
+        // started, safe to retry" (`isBeforeWork`), because this handler did start.
         return error is GRPCError && !problem.isBeforeWork ? error : problem
     }
 
@@ -128,7 +127,8 @@ final class CallResponder: MethodMiddleware {
         let isHurried = left.map { $0 < min(ServiceResponder.minFairTimeout, timeout) } ?? false
         // The call needs extra deadline handling in two cases:
         // - The caller has no deadline, or one later than `timeout`. Then `timeout` must be enforced here.
-        // - The caller's deadline is very short (`isHurried`). Then missing it must not count as overload.
+        // - The caller's deadline is very short (`isHurried`). A timeout is then the caller's fault, and must not lower
+        //   the concurrency limit.
         let needsDeadline = isHurried || left.map { $0 > timeout } ?? true
         return try await policy.run { _ in
             metrics.inFlight.increment()

@@ -19,8 +19,8 @@ struct HostRegistration: Service {
     func run() async throws {
         let partition: PartitionAnnouncement? = host.settings.partition
         defer { partition?.set(.stopped, of: host.name) }
-        // A partition's registry entry is normally left to expire. But a shared registry client outlives this host, and
-        // would keep renewing the entry. So remove it on exit, even if this task is cancelled.
+        // A partition's registry entry normally expires when this host stops renewing it. A shared registry client
+        // would go on renewing it. In that case, remove the entry on exit, even if this task is cancelled.
         let entry = ServiceInstance(service: host.name, id: host.id, host: "", port: 0)
         defer {
             if partition != nil, host.settings.sharedRegistry != nil { Task { try? await registry.deregister(entry) } }
@@ -55,7 +55,7 @@ struct HostRegistration: Service {
         try? await Task.sleep(for: delay)
     }
 
-    /// Updates the registry entry whenever the metadata that describes the host's partition changes, until cancelled.
+    /// Keeps the partition's metadata in the registry entry up to date, until cancelled.
     private func follow(_ partition: PartitionAnnouncement, as instance: ServiceInstance) async throws {
         var last: ServiceInstance = instance
         for await _ in partition.changes() {

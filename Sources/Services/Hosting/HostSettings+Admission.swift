@@ -34,8 +34,9 @@ extension HostSettings {
         return settings
     }
 
-    /// The default of `maxConcurrentRequests` in an `App`. In-process calls normally skip the admission queue, as part
-    /// of a request that is already running. They are queued only if the application sets a lower limit than this.
+    /// The default of `maxConcurrentRequests` in an `App`.
+    ///
+    /// A lower limit is taken as deliberate, and then applies to in-process calls too. Otherwise they are not queued.
     package static let applicationConcurrency: Int = 1_024
     static let waitingRequests: ClosedRange<Int> = 0...1_000_000
     static let connections = 1...1_000_000

@@ -104,8 +104,8 @@ public struct HostSettings: Sendable {
     public var configEnvironment = ConfigScope.standard
     /// The config center's options: tags for staged rollouts, the snapshot directory, and the keys for secrets.
     public var configOptions = ConfigCenter.Options()
-    /// A config center to use instead of one built from `configNamespace`, `configEnvironment` and `configOptions`. The
-    /// host runs it.
+    /// A custom config center, which the host starts and stops. It replaces `configNamespace`, `configEnvironment` and
+    /// `configOptions`.
     public var configCenter: ConfigCenter?
 
     /// The host's connection to the service mesh, if any. It is set by `join` in the module `ApusMesh`.
@@ -118,15 +118,14 @@ public struct HostSettings: Sendable {
 
     /// Returns the CORS headers for an origin. An empty result denies the origin, and nil lets the middleware decide.
     package var corsHeaders: (@Sendable (_ origin: String) -> HTTPFields?)?
-    /// Replaces the explanation in the 403 for a request from another origin.
+    /// A custom message for the 403 response that rejects a cross-origin request.
     package var foreignOriginDetail: String?
 
     /// The body size limits and timeouts of individual routes, keyed by `RequestRules.key` (such as `GET /users/*`).
     /// This setting does not work together with `requestsOnEventLoop`.
     package var routeLimits: [String: (maxBodyBytes: Int?, timeout: Duration?)] = [:]
-    /// Whether HTTP/1 requests for RPC methods bypass Hummingbird's request loop. Bypassing makes connections much
-    /// cheaper, but middleware must then not call `consumeWithInboundCloseHandler`, which would report a false
-    /// disconnect.
+    /// Whether HTTP/1 requests for RPC methods bypass Hummingbird's request loop. This makes connections much cheaper.
+    /// Middleware must then not use `consumeWithInboundCloseHandler`, which works only inside that loop.
     package var servesMethodsDirectly: Bool = false
     package var hasMillisecondDates: Bool = false
     /// The number of proxies in front of the host that append to `X-Forwarded-For`.
@@ -136,7 +135,7 @@ public struct HostSettings: Sendable {
     var limitsBodiesInRouter: Bool { !routeLimits.isEmpty || corsHeaders != nil }
     var needsRequestRules: Bool { hasMillisecondDates || limitsBodiesInRouter }
 
-    /// The process-wide environment variables, such as `PORT`, as `init(environment:)` found them.
+    /// The environment variables that are not specific to one service, such as `PORT`.
     var processVariables: ProcessVariables = ProcessVariables()
 
     /// Descriptions of the invalid values in the configuration. They are logged at startup.

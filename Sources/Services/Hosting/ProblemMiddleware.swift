@@ -2,8 +2,8 @@ package import Hummingbird
 
 /// The first middleware of every router.
 ///
-/// It wraps each error in a `Thrown`, so that Hummingbird's router does not send its own error response, and the host
-/// can send a `Problem` instead. It also percent-decodes path parameters, which saves a second middleware.
+/// It wraps each error, so that Hummingbird's router passes it on to the host instead of responding itself. It also
+/// percent-decodes path parameters.
 package struct ProblemMiddleware: RouterMiddleware {
     package typealias Context = ServiceContext
 

@@ -9,7 +9,7 @@ struct RequestMetrics: Sendable {
         let method: String
         let status: Int
 
-        /// Hashes the lengths of the strings, not their contents. Collisions are rare, and cheaper than full hashing.
+        /// Hashes only the lengths of the strings, which is fast and rarely causes collisions.
         func hash(into hasher: inout Hasher) {
             hasher.combine(route.utf8.count << 16 | method.utf8.count << 10 | status)
         }

@@ -11,8 +11,8 @@ public struct ServiceContext: RequestContext, RemoteAddressRequestContext {
     public internal(set) var deadline: Deadline?
     /// The span of this request. It is also available as `TraceContext.current`.
     public internal(set) var trace: TraceContext
-    /// The authenticated caller, set by `HostSettings.authenticate` or by a middleware. RPC handlers get it as
-    /// `Caller.current`, except that a middleware cannot replace a caller that `authenticate` has found.
+    /// The authenticated caller, set by `HostSettings.authenticate` or by a middleware. RPC handlers see it as
+    /// `Caller.current`. For them, a caller from `authenticate` takes precedence over one from a middleware.
     public var identity: Identity?
     public let remoteAddress: SocketAddress?
     public let maxUploadSize: Int

@@ -37,8 +37,8 @@ extension ServiceHost {
             router.on(RouterPath(method.path), method: verb) { request, context in
                 let path = method.pathNames.map { context.parameters.get($0) ?? "" }
                 let body = try await method.hasBody ? json(of: request, context) : ByteBuffer()
-                // Enforce the gateway's path rules only if the request came through a catch-all route, which can reach
-                // any RPC method. If the gateway has a route for this specific path, it exposes the path on purpose.
+                // A gateway's catch-all route can reach any RPC method, so check the gateway's allow and deny rules
+                // here. No check is needed if the gateway has a route for this specific path.
                 let rules = GatewayRules(request).flatMap { $0.isCatchAll ? $0 : nil }
                 return try await GatewayRules.applying(rules) {
                     try await context.runningCalls {
@@ -60,7 +60,7 @@ extension ServiceHost {
                 }
             }
         }
-        // Serve the .proto files, unless a type has no protobuf representation. `grpcServices` logs that case.
+        // Serve the .proto files if they can be generated. If they cannot, `grpcServices` logs the reason.
         for (name, text) in describesProto ? (try? ProtoFiles(services))?.texts ?? [:] : [:] {
             router.get(RouterPath(name)) { request, _ in
                 try GatewayRules.requireNamedRoute(request)

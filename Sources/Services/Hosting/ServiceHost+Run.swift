@@ -75,7 +75,7 @@ extension ServiceHost {
         do {
             let group: ServiceGroup = ServiceGroup(configuration: .init(services: all.named, logger: logger))
             // Keep handlers from inheriting the task-local `PartitionRoute.current`, which would direct all their calls
-            // to one partition. Avoid a needless `withValue`, because it makes every new task more expensive.
+            // to one partition. If it is nil already, skip `withValue`, which would slow down task creation.
             if PartitionRoute.current == nil {
                 try await group.run()
             } else {
@@ -131,7 +131,7 @@ extension ServiceHost {
         recorder.begin(PolicyMetrics(policy.name, logger: logger, factory: metrics))
         let responder = ServiceResponder(self, metrics: requestMetrics)
         let tls = try tlsFront(logger: logger)
-        // If the factory cannot be created, for lack of file descriptors, all requests use Hummingbird's request loop.
+        // `requestFactory` is also nil if file descriptors have run out. Requests then take the slower, ordinary path.
         let requestFactory =
             settings.requestsOnEventLoop || directRoutes != nil ? await DirectRequestFactory(logger: logger) : nil
         let channel = ServiceChannel(

@@ -25,7 +25,7 @@ public struct ServiceHost: Service {
     public let settings: HostSettings
     /// The host's client for dynamic configuration, which can change the host's limits, log level and `policy`.
     public let config: ConfigCenter
-    /// The checks of `/livez` and `/readyz`; add your own.
+    /// The health checks behind `/livez` and `/readyz`. You can register more.
     public let health: HealthRegistry
     /// The host's admission control: rate limit, load shedding and bulkhead. It starts with `HostSettings.admission`,
     /// and `policy.update` changes it at run time. Requests for health checks and metrics bypass it.
@@ -53,8 +53,8 @@ public struct ServiceHost: Service {
     var services: [any Service] = []
 
     /// - Parameters:
-    ///   - id: the instance ID. If it is the same after a restart, the instance immediately replaces its old registry
-    ///     entry. Nil uses `APUS_INSTANCE` if the settings come from the environment, or else generates an ID.
+    ///   - id: the instance ID. With a stable ID, a restarted instance immediately replaces its old registry entry. Nil
+    ///     uses `APUS_INSTANCE` if the settings come from the environment, or else generates an ID.
     ///   - store: the store that holds the service registry and the config center's settings. The caller must run it.
     ///     If nil, the host creates and runs a private in-memory store.
     ///   - settings: by default from the environment (`APUS_PORT` and so on).
@@ -140,7 +140,7 @@ public struct ServiceHost: Service {
         watchOwnParts()
     }
 
-    /// The address of the service; waits until it listens.
+    /// The address of the service, available once the host is listening.
     ///
     /// - Throws: the error of `run` if it could not start, or `CancellationError`.
     public var boundAddress: ServiceAddress {

@@ -182,14 +182,14 @@ final class ServiceResponder: Sendable {
                 }
             }
         } catch let rejection as ResilienceError {
-            // Convert a rejection by the host's `policy` to a `Problem`. Rethrow errors of the handler's own policies.
+            // Convert only a rejection by this host's admission control. Errors from the handler's outgoing calls pass.
             if let problem = Problem(refusal: rejection, of: policy) { throw problem }
             throw rejection
         }
     }
 
-    /// Runs the handler, and cancels it at the deadline or on a disconnect. The handler normally gets its own task, so
-    /// that the cancellation does not hit the connection's task, which must still write the response.
+    /// Runs the handler, and cancels it at the deadline or when the client disconnects. The handler normally gets its
+    /// own task, so that the cancellation does not hit the connection's task, which must still write the response.
     private func handled(_ request: Request, _ context: ServiceContext, _ terms: Terms) async throws -> Response {
         let (control, deadline) = (terms.control, terms.deadline)
         if terms.isDirect {

@@ -37,7 +37,7 @@ struct SettingsFollower: Service {
             }
         }
         guard valid != before else { return }
-        // Skip this if the policy's settings are unchanged, so that it does not undo a `policy.update` by user code.
+        // Update the policy only if its settings have changed, so as not to undo a `policy.update` by user code.
         if policy(valid) != policy(before) { host.policy.update(policy(valid)) }
         let settings = settings(valid)
         host.live.update(settings, logLevel: valid[.logLevel] == nil ? nil : settings.logLevel)

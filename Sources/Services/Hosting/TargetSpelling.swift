@@ -64,7 +64,7 @@ struct TargetSpelling: Sendable {
         return pairs.joined(separator: "&")
     }
 
-    /// Replaces plus signs with `%20`, and percent signs that begin no escape with `%25`.
+    /// Encodes `+` as `%20`, and a stray `%` as `%25`.
     private static func escaped(_ text: Substring.UTF8View) -> String {
         var escaped: [UInt8] = []
         for index in text.indices {

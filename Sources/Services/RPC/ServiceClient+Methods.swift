@@ -62,7 +62,7 @@ extension ServiceClient {
         }
     }
 
-    /// Names `service` as the `failedService` of a 5xx `Problem`, unless the problem already names a service.
+    /// Sets the `failedService` of a 5xx `Problem` to `service`, unless it is already set.
     @inline(never)
     func blaming(_ service: String, for error: any Error) -> any Error {
         guard var problem = error as? Problem, problem.status >= 500 else { return error }

@@ -20,7 +20,7 @@ struct PartitionCallCounters: Sendable {
 extension ServiceClient {
     var mayCallPartitions: Bool { settings.partition != nil || directory.hasPartitions }
 
-    /// Returns a name for "another partition of `service`", for use in the `apus-failed-service` header.
+    /// Returns the placeholder that blames another partition of `service` in the `apus-failed-service` header.
     ///
     /// An instance reports this name when it has forwarded a call to another partition, and the call has failed there.
     /// The client then knows that the forwarding instance is not to blame.
@@ -91,8 +91,8 @@ extension ServiceClient {
     }
 
     /// Returns whether an instance serves the call's partition.
-    /// - Throws: `Problem` 503 if the call is for the client's own partition and that partition is stopping. Returning
-    ///   false would make the caller wait for an instance, which would delay the shutdown.
+    /// - Throws: `Problem` 503 if that partition is in this process and is stopping. The call must fail rather than
+    ///   wait, or it would delay the shutdown.
     private func hasOwner(_ call: ClientCall) throws -> Bool {
         guard instances(for: call).isEmpty else { return true }
         if let own = settings.partition, own.number == call.partition, case .stopped = own.host(of: call.service) {

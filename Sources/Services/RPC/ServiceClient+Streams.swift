@@ -38,8 +38,8 @@ extension ServiceClient {
         var last: Problem?
         while let lease = try pick(for: call) {
             var outcome = EndpointTable.Outcome.ignored
-            // A half-open circuit breaker admits only a few trial calls, and waits for their outcomes. This stream may
-            // be one of them, and may run for days. Record `.ignored` now, so that another call can take its slot.
+            // A half-open circuit breaker admits only a few trial calls until their outcomes are known. This stream may
+            // be one of them, and may run for days. So record an outcome now, which lets another trial call start.
             endpoints.withLock { $0.record(lease, .ignored, at: time.now()) }
             defer { finish(lease, outcome) }
             do {

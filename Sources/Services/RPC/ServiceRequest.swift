@@ -16,7 +16,7 @@ public struct ServiceRequest: Sendable {
     /// A key such as a customer's ID. With `Balancing.consistentHash`, requests with the same key go to the same
     /// instance. The key is not sent.
     public var routingKey: String?
-    /// The idempotency of the called `RPCMethod`, which takes precedence over the semantics of the HTTP method.
+    /// The idempotency of the called `RPCMethod`. If it is set, retries depend on it instead of the HTTP verb.
     package var effect: RPCSignature.Effect?
     /// The name of the called `RPCMethod`, used to name trace spans.
     var name: String?

@@ -7,8 +7,8 @@ public struct ServiceResponse: Sendable {
     public let body: [UInt8]
     /// The ID of the instance that responded.
     public let instance: String
-    /// Whether a 5xx `status` says nothing about the instance's health. Examples are a 501 for an unknown RPC method,
-    /// and a status that the client made up for a net/rpc error, because that protocol has no statuses.
+    /// True if a 5xx `status` must not count against the instance's health. Examples are a 501 for an unknown RPC
+    /// method, and a net/rpc error, whose status the client has to invent.
     var isInconclusive = false
 
     /// The header that marks a 503 as safe to retry, because the instance has not started the request.

@@ -91,7 +91,7 @@ struct LinkProber: Sendable {
             }
             if endsSilence || pulse.hasChange != false { network.activity.wake() }
             // If the probe got through only on a new connection, old connections are probably stalled by TCP's
-            // retransmission backoff. So replace the one that `link` uses for calls.
+            // retransmission backoff. So replace the connection that `link` uses for calls.
             if endsSilence, connection.responses == 1 { link.renew() }
         } catch {
             let isCurrent = state.withLock { state in

@@ -7,8 +7,8 @@ import Foundation
 /// The secret that all sites share. Any holder is trusted as a site and as an operator.
 public struct SiteKey: Sendable, Equatable {
     private static let byteCount = 32
-    /// The first bytes of every new key. In Base64, they read `apus+tls`. Keys from releases without TLS lack them. The
-    /// other 208 bits of a key are random.
+    /// A new key consists of this prefix (`apus+tls` in Base64) and 208 random bits. Keys from releases without TLS
+    /// have no prefix.
     ///
     /// A site whose key has this prefix uses only TLS, unless `SiteMap.legacyHandshake` is true.
     private static let prefix: [UInt8] = [0x6A, 0x9B, 0xAC, 0xFA, 0xD9, 0x6C]
@@ -37,7 +37,7 @@ public struct SiteKey: Sendable, Equatable {
         secret = SymmetricKey(data: bytes)
     }
 
-    /// Whether the key lacks `prefix`, so that it may come from a release that had no TLS between sites.
+    /// Whether the key has the format of the releases without TLS. Newer keys start with `prefix`.
     var predatesTLS: Bool { !secret.withUnsafeBytes { $0.starts(with: Self.prefix) } }
 
     /// The pre-shared key for TLS. The older, non-TLS protocol between sites uses `secret` too, so TLS gets a separate

@@ -14,8 +14,9 @@ public struct SiteMap: Sendable, Equatable {
     public var sites: [Site]
     /// The primary key. This process accepts it on incoming connections, and tries it first on outgoing ones.
     public var key: SiteKey
-    /// A second key, for replacing the key without downtime. This process tries it if another site rejects `key`. First
-    /// set the new key as `secondaryKey` at every site. Then swap `key` and `secondaryKey` at each site.
+    /// The key that this process tries if another site rejects the primary key.
+    ///
+    /// To rotate keys without downtime, set the new key here at every site, and then swap the two keys at each site.
     public var secondaryKey: SiteKey?
     /// Whether connections between sites may use the legacy handshake of releases that predate TLS, for a rolling
     /// upgrade. If nil, the legacy handshake is allowed only if `key` has the format of those releases.

@@ -34,8 +34,8 @@ extension SiteNetwork {
             let lastHash: Locked<Int?> = Locked(nil)
             return CRDTPeer(site) { [self] method, cursor in
                 let page: [UInt8] = try await call(method, cursor, at: site)
-                // Recording activity keeps replication from pausing, so do it only if the peer has new data. A peer
-                // without new data returns exactly the same response as last time.
+                // Let replication pause while the peer has no new data. Such a peer returns exactly the same response
+                // as last time, so only a different response counts as activity.
                 let hash: Int = page.withUnsafeBytes { bytes in
                     var hasher: Hasher = Hasher()
                     hasher.combine(bytes: bytes)

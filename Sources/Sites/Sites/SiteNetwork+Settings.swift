@@ -6,7 +6,7 @@ public struct SiteSettings: Sendable {
     public var timing = SiteTiming()
     /// The timeout of a call without a deadline.
     public var callTimeout = Duration.seconds(30)
-    /// The interval at which an endpoint checks its site's health and fetches the other sites' reports and changes.
+    /// The interval at which a site checks its own health, and fetches health reports and settings from the others.
     /// While all sites are responsive and no data changes, fetching slows to once a minute.
     public var interval = Duration.milliseconds(500)
     /// The maximum number of replicated settings or service instances in one response to another site; at least 1.

@@ -18,8 +18,8 @@ public final class SiteNetwork: Service {
     struct State {
         var health: SiteHealth
         var drill: SiteDrill?
-        /// Prevents an outdated response from overwriting `drill`: a response counts only if its request was sent after
-        /// this time. It is `.distantFuture` if `drill` is set locally instead of being fetched.
+        /// When the last accepted query for `drill` was sent. Responses to older queries are outdated, and are ignored.
+        /// It is `.distantFuture` if `drill` is set locally instead of being queried.
         var drillAsked = MonotonicTime(nanoseconds: .min)
         /// The error of each endpoint whose last probe failed.
         var failures: [DoorID: String] = [:]
@@ -91,7 +91,7 @@ public final class SiteNetwork: Service {
 
     var otherSites: [String] { map.sites.map(\.name).filter { $0 != local } }
 
-    /// Records the state of an endpoint that this process hosts; `endpointState` is nil once it has closed. During a
+    /// Records the state of an endpoint that this process hosts; nil means that the endpoint has closed. During a
     /// simulated outage (the drill `.fail`), the endpoint is reported as closed too.
     func announce(_ endpointState: DoorState?, drill: SiteDrill?, of endpoint: DoorID) {
         state.withLock { state in

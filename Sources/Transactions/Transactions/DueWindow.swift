@@ -3,18 +3,18 @@
 /// Each saga that ends leaves a dead entry in the index of due times. PostgreSQL cannot remove these entries while
 /// another session holds a snapshot. An unrestricted search has to scan them, which is slow.
 ///
-/// So most searches skip old entries: they start shortly before the oldest due saga that the previous search found.
-/// That can miss a saga whose transaction was slow to commit, so one search per second is unrestricted.
+/// So most searches have a lower bound, shortly before the oldest due saga that the previous search found. That can
+/// miss a saga whose transaction was slow to commit, so one search per second is unrestricted.
 struct DueWindow: Sendable {
     static let all: ClosedRange<Int64> = Int64.min...(SagaStore.never - 1)
-    /// The interval between searches of all due times, and also the margin added to each end of a narrowed range.
+    /// The interval between unrestricted searches. It is also the safety margin at each end of a restricted search.
     private static let spanMilliseconds: Int64 = 1_000
 
     private var completeAt: Int64?
     private var oldestDue: Int64 = 0
 
     /// Returns the range of due times to search, in milliseconds since 1970. Usually the range begins shortly before
-    /// the oldest due time that the last search found. For one search per second, the range is unlimited.
+    /// the oldest due time that the last search found. Every second, one search gets the full range instead.
     func times(at now: Int64) -> ClosedRange<Int64> {
         guard let completeAt, (0..<Self.spanMilliseconds).contains(now - completeAt) else { return Self.all }
         return (min(oldestDue, now) - Self.spanMilliseconds)...(now + Self.spanMilliseconds)

@@ -17,6 +17,6 @@ package enum PartRole: Sendable {
     case handler
     /// A job, a compensation, or a saga step that is not cancellable. The simulation does not cancel such work.
     case work
-    /// A saga step. The simulation may cancel the saga before the step, or during a step that has a compensation.
+    /// A saga step. The simulation may cancel the saga before this step, or during it if it has a compensation.
     case cancellableStep(hasCompensation: Bool)
 }

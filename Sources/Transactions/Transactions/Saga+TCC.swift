@@ -4,7 +4,7 @@ extension Saga {
     /// Returns a try-confirm-cancel (TCC) transaction: all branches are tried at the same time; then either all are
     /// confirmed, or all are cancelled. It is registered, started and shown like any saga.
     ///
-    /// The decision to confirm is on disk before the first confirm, and no cancel follows it.
+    /// The decision to confirm is saved before any branch is confirmed. From then on, no branch is cancelled.
     ///
     /// - Parameter branches: at least one, made by `SagaStep.tcc`, with distinct names.
     public static func tcc(_ name: String, branches: [SagaStep<State>]) -> Saga {

@@ -27,8 +27,9 @@ public struct Saga<State: Codable & Sendable>: Sendable {
 
     /// A saga with parallel branches: the stages run in order, the steps of each stage at the same time.
     ///
-    /// Each branch works on a copy of the state, and the properties that it changed are merged when it returns. If
-    /// another branch has changed one of those properties meanwhile, the later branch runs again on the merged state.
+    /// Each parallel step works on a copy of the state, and the properties that it changed are merged when it returns.
+    /// If another step has changed one of those properties meanwhile, the step that finished last runs again on the
+    /// merged state.
     ///
     /// - Parameter stages: must contain at least one step in total, and all steps must have distinct names.
     public init(_ name: String, stages: [[SagaStep<State>]]) {
@@ -141,8 +142,8 @@ public struct SagaAbort: Error, Hashable, Sendable, CustomStringConvertible {
     /// A human-readable explanation, which is stored in the saga's status.
     public let reason: String
     /// Whether it is certain that the action will never take effect. If false, the aborted step is compensated too, in
-    /// case a delayed duplicate of its request succeeds later. Nil means true, except in the first phase of a
-    /// try-confirm-cancel, where it means false.
+    /// case a delayed duplicate of its request succeeds later. Nil selects the default, which is false for a
+    /// try-confirm-cancel step and true for any other.
     public let isFinal: Bool?
 
     public init(_ reason: String) {

@@ -77,13 +77,13 @@ final class SagaAttempt: Sendable {
 
     /// Runs the attempt, and returns its outcome. A step timeout is returned as an outcome, not thrown.
     ///
-    /// - Parameter task: the calling task, to run the step in it and cancel it on a timeout; nil to use a new task.
+    /// - Parameter task: if non-nil, the step runs in this task, which a timeout cancels. If nil, it gets a new task.
     /// - Throws: `CancellationError` if the whole saga is being stopped.
     func run(in task: DeadlineTask? = nil) async throws -> SagaMachine.Outcome {
         try await TelemetryRecorder.isOn ? runInSpan(in: task) : runMeasured(in: task)
     }
 
-    /// Logs and returns the outcome of this attempt when one of its `SagaContext.atCommit` closures has thrown.
+    /// Handles an error from one of this attempt's `SagaContext.atCommit` closures. Logs and returns the outcome.
     func writesFailed(with error: any Error) -> SagaMachine.Outcome {
         let outcome = failure(error)
         logFailure(outcome)
@@ -145,8 +145,8 @@ final class SagaAttempt: Sendable {
             switch outcome {
             case .waits, .unreadable, .failed(_, .retry), .notSent: return outcome
             case .succeeded, .aborted, .failed:
-                // The step has timed out, so tell the store to reject later signals. That fails if a signal has just
-                // arrived. In that case, discard the timeout and run the step again to receive the signal.
+                // The step has ended without a signal, which means that it timed out. Tell the store to reject later
+                // signals. If a signal has just arrived, discard the timeout and run the step again to receive it.
                 let isClosed = try await coordinator.store.close(signal: step, for: context.sagaID)
                 return isClosed ? outcome : .waits(reason: "the signal has just come", pause: .zero)
             }

@@ -51,8 +51,8 @@ extension SagaCoordinator {
         try await intervene(.retried, step: step, of: id, by: person, reason: reason) { _ in }
     }
 
-    /// Records that an operator has done by hand what a compensation, cancel or confirm could not do. The operation is
-    /// not attempted again, and the saga continues. An attempt in flight may still take effect.
+    /// Records that an operator has completed a failing operation (compensation, cancel or confirm) by hand. The
+    /// operation is not attempted again, and the saga continues. An attempt in flight may still take effect.
     ///
     /// - Parameters:
     ///   - step: the name of the step, as the status shows it.
@@ -66,8 +66,8 @@ extension SagaCoordinator {
         try await intervene(.resolved, step: step, of: id, by: person, reason: reason, body)
     }
 
-    /// Registers `writes` to run whenever an operator resolves a step through this coordinator, with `resolve` or in
-    /// the console. It runs in the same transaction as the resolution.
+    /// Registers a closure that runs whenever an operator marks a step as done through this coordinator, with `resolve`
+    /// or in the console. The closure runs in the same transaction.
     ///
     /// Use it to make the changes to the coordinator's database that the step itself would have made. If `writes`
     /// throws, the step is not resolved.

@@ -45,15 +45,15 @@ extension SagaCoordinator {
 
     var isStopping: Bool { active.withLock { $0.isStopping } }
 
-    /// The time at which a graceful shutdown stops running sagas to their end; nil if no shutdown has begun.
+    /// The end of a graceful shutdown's first phase, in which sagas are still claimed and run; nil if no shutdown has
+    /// begun.
     ///
-    /// Until then, the coordinator even claims more sagas. The period is kept short, so that a coordinator that is
-    /// about to exit does not take over the sagas of one that has died.
+    /// The phase is short, so that it ends before the claims of a coordinator that has just died expire.
     private var finishingEnd: MonotonicTime? {
         active.withLock { $0.stoppingSince }.map { $0 + settings.shutdownTimeout / 3 }
     }
 
-    /// Whether the shutdown has passed `finishingEnd`, so that each saga must stop as soon as its progress is saved.
+    /// Whether the first phase of a shutdown is over. Each saga must then stop as soon as its progress is saved.
     var mustLeave: Bool { finishingEnd.map { time.now() >= $0 } ?? false }
 
     /// Runs sagas until a shutdown, or until this coordinator's claims on them expire. It first releases any claims

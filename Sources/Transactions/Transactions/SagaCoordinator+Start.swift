@@ -77,7 +77,7 @@ extension SagaCoordinator {
     }
 
     private enum Start {
-        /// The saga skips the queue. It runs as soon as its row is committed, without being read back.
+        /// The saga skips the queue. It runs as soon as its row is committed, without waiting for a poll to find it.
         case admitted(ClaimedSaga, session: Int)
         case queued(id: String, hasTrace: Bool)
     }

@@ -25,8 +25,8 @@ public final class SagaCoordinator: Service {
         /// How often to query the database for due sagas, in addition to the queries that `wake` triggers.
         public var pollInterval: Duration = .seconds(1)
         /// The time limit of a graceful shutdown. For the first third of it, the coordinator tries to run its sagas to
-        /// their end, in case the next version of the program cannot resume them. In the remaining time, running steps
-        /// may finish, but no new ones begin.
+        /// their end, since after an upgrade the next version might not be able to resume them. In the remaining time,
+        /// running steps may finish, but no new ones begin.
         public var shutdownTimeout: Duration = .seconds(10)
         /// How long ended sagas stay visible.
         public var retention: Duration = .seconds(7 * 86_400)
@@ -41,8 +41,8 @@ public final class SagaCoordinator: Service {
         /// How long a compensation, confirm or cancel may keep failing, counted from its first attempt. After that, it
         /// is reported as overdue and listed for an operator, and the retries continue.
         public var overdueAfter: Duration = .seconds(60)
-        /// How long a saga's progress may stay unsaved. The coordinator checks this once per `pollInterval`, and saves
-        /// the progress of slow sagas that do not save after every step (see `Saga.checkpoints`).
+        /// How long a saga's progress may stay unsaved, if the saga does not save after every step (see
+        /// `Saga.checkpoints`). The coordinator checks this once per `pollInterval`, and saves any older progress.
         public var maxUnsavedTime: Duration = .milliseconds(500)
 
         public init() {}

@@ -90,15 +90,15 @@ final class SagaDefinition: Sendable {
             try checkState(record.state)
             return nil
         } catch {
-            // Report the undecodable state, so that another program version gets to run the saga. Report nothing if the
-            // state is not even JSON, since no version could do better, or if no remaining step needs the state.
+            // An undecodable state is normally an obstacle, since another program version may be able to decode it.
+            // There are two exceptions: the state is not even JSON, or no remaining step needs the state.
             guard SagaState.isJSON(record.state), !record.neededSteps.isEmpty else { return nil }
             return SagaState.unreadableState(record.state, of: name, error: error)
         }
     }
 
-    /// Returns whether the platform itself can start a rollback at `step`. It can if the step has a deadline or an
-    /// attempt limit, or if an operator can still cancel the saga at that step.
+    /// Returns whether a rollback can start at `step` without the step's code asking for it. That is possible if the
+    /// step has a deadline or an attempt limit, or if an operator can still cancel the saga at that step.
     private static func canCompensate<State>(
         at step: SagaStep<State>, of saga: Saga<State>, plans: [String: SagaMachine.Plan]
     ) -> Bool {
@@ -120,9 +120,9 @@ final class SagaDefinition: Sendable {
     {
         { attempt in
             var state: State = try attempt.state()
-            // A parallel step or another program version may have written parts of the state. In that case, only this
-            // step's changes may be saved, so take a `before` copy to compare with. The stored JSON cannot serve as
-            // that copy, because it may list a `Set` in another order, which would look like a change.
+            // A parallel step or another program version may have written parts of the state. To save only this step's
+            // own changes, take a `before` copy to compare with. The stored JSON cannot serve as that copy, because it
+            // may list a `Set` in another order, which would look like a change.
             let before = merges || !attempt.hasOwnState ? try SagaState.encode(state) : nil
             try await body(&state, attempt.context)
             let changed = try SagaState.encode(state)

@@ -10,7 +10,7 @@ extension ClaimedSaga {
 }
 
 extension SagaExecution {
-    /// Returns the history of the crashes that this saga has caused. It is read only if a step was interrupted.
+    /// Returns the history of the crashes that this saga has caused. It is empty unless a step was interrupted.
     func readCrashes() async -> CrashLog.History {
         let (log, steps): (CrashLog, [SagaStepRecord]) = (coordinator.store.crashes, saga.record.steps)
         if steps.contains(where: \.isUnderWay) { return await log.history(of: saga.crashName) }
@@ -22,7 +22,7 @@ extension SagaExecution {
         return CrashLog.History()
     }
 
-    /// Returns a `CrashScope` that blames this step if the process crashes in the step or in its `atCommit` writes.
+    /// Returns a `CrashScope` for this step. If the process crashes inside the scope, the crash log names the step.
     func crashScope(step: String, isCompensation: Bool) -> CrashScope? {
         coordinator.store.crashes.recorder { [saga] in
             (saga.crashName, "the \(isCompensation ? "compensation of" : "step") \(step)")

@@ -178,8 +178,8 @@ final class SagaExecution {
         let now = checkTime()
         switch report {
         case .finished(let attempt, let outcome):
-            // The called service may respond that it has crashed on this same call several times before. Do not retry
-            // such a call. Mark the saga as stuck instead, until an operator resumes it.
+            // If the called service reports that this call has crashed it several times, do not retry. Park the saga
+            // (mark it as stuck) until an operator resumes it.
             if case .failed(let reason, _) = outcome, CrashLog.isParkingReason(reason) {
                 return try step(.parked(reason: reason), at: now, in: &group)
             }
@@ -195,7 +195,7 @@ final class SagaExecution {
         }
     }
 
-    /// Returns the current time. Also asks the state machine to stop if a shutdown leaves no more time to run sagas.
+    /// Returns the current time. During the last phase of a shutdown, it also asks the state machine to stop.
     private func checkTime() -> Int64 {
         let now = coordinator.clock.now()
         if coordinator.mustLeave { feed(.stopRequested, at: now) }

@@ -47,7 +47,7 @@ extension SagaMachine {
         /// The coordinator has claimed the saga. If the retry budget delays the retries of some steps, `postponed` maps
         /// their indices to their delays.
         case claimed(postponed: [Int: Duration] = [:])
-        /// The saga keeps crashing this process or a service that it calls, and must be marked as stuck.
+        /// The saga has repeatedly caused crashes, of this process or of a called service. Mark it as stuck.
         case parked(reason: String)
         /// The timer of an `Action.wake` has fired. `postponed` has the same meaning as in `claimed`.
         case woke(postponed: [Int: Duration] = [:])

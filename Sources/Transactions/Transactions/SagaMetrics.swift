@@ -81,7 +81,7 @@ struct SagaMetrics: Sendable {
         ).increment()
     }
 
-    /// Labels the gauges, because a process can run the coordinators of several partitions.
+    /// Adds a `partition` label to the gauges, because a process can run the coordinators of several partitions.
     func label(partition: Int) {
         gaugeLabels.withLock { $0 = [("partition", String(partition))] }
     }

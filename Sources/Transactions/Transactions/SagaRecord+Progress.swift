@@ -18,13 +18,13 @@ extension SagaRecord {
         return start..<(steps[(index + 1)...].firstIndex { $0.isParallel != true } ?? steps.count)
     }
 
-    /// The index of the first pending step that has no compensation, or `steps.count` if there is no such step.
+    /// How many steps come before the next step that cannot be undone; `steps.count` if there is no such step.
     var stepsBeforeDecision: Int {
         steps.firstIndex { $0.phase == .pending && !$0.hasCompensation } ?? steps.count
     }
 
-    /// Returns a copy in which the pending steps among the first `count` are recorded as "may have run", because they
-    /// are about to run without further saves. A rollback after a crash then compensates them.
+    /// Returns a copy in which the pending steps among the first `count` are marked as failed and uncertain. Saving
+    /// this copy lets those steps run without further saves, because a rollback after a crash would compensate them.
     func marking(first count: Int) -> SagaRecord {
         var record = self
         for index in 0..<count where steps[index].phase == .pending {
@@ -94,10 +94,9 @@ extension SagaStepRecord {
     /// Whether the step is in an operation that is retried until it succeeds: undoing it, or confirming it.
     var mustEnd: Bool { phase == .compensating || phase == .running && role == .confirm }
 
-    /// Whether the step was saved as "may have run" before it started (see `SagaMachine.recordToSave`).
+    /// Whether `marking(first:)` has marked this step in advance, before the step started.
     ///
-    /// The mark is stored as a failed step with no attempts. That keeps older releases compatible: they run such a
-    /// step, and compensate it if the saga fails.
+    /// A marked step looks like a failed step with no attempts, so that older releases can continue the saga too.
     var isMarked: Bool { phase == .failed && attempts == 0 && startedAt == nil }
 
     /// Whether this step waits for an external signal, which had not arrived when the step last checked.

@@ -38,7 +38,7 @@ struct SagaStepRecord: Hashable, Sendable, Codable {
     var retryAt: Int64?
     var role: SagaStepRole?
     var isParallel: Bool?
-    /// The time of the first attempt to undo or confirm the step. The step becomes overdue `overdueAfter` later.
+    /// The time of the first attempt to undo or confirm the step. It decides when the step is reported as overdue.
     var mustEndSince: Int64?
     var overdueAt: Int64?
     /// The latest retry or resolution of this step by an operator.

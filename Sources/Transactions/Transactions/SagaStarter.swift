@@ -49,7 +49,7 @@ public struct SagaStarter<State: Codable & Sendable, Input: Sendable, Reason: Se
     let saga: Saga<State>
     let batch: SQLBatch<Call, Reason?>
 
-    /// Runs the body of `batchedStart` for `input`. Unless the body rejects the input, creates a saga in the same
+    /// Calls the body that was passed to `batchedStart`. Unless the body rejects the input, creates a saga in the same
     /// transaction.
     ///
     /// - Returns: nil if the saga was created, or the body's `Reason` for rejecting the input.

@@ -16,10 +16,10 @@ extension SagaState {
     {
         if stored == before { return after }
         let merged: [UInt8] = applying(after, from: before, to: stored)
-        // The extra fields must not change what the state decodes to, as the old key of a renamed property could. So
-        // use `merged` only if it decodes to the same value as `after`.
+        // A preserved field could override a new value, for example if it is the old name of a renamed property. So use
+        // `merged` only if it decodes to the same value as `after`.
         func value(of json: [UInt8]) -> [UInt8]? { try? encode(decode(json) as State).sorted() }
-        // The bytes are sorted because a `Set` encodes its elements in random order.
+        // `value(of:)` sorts the bytes, so that the random order of a `Set` does not affect this comparison.
         return merged == after || value(of: merged) == value(of: after) ? merged : after
     }
 
@@ -31,10 +31,10 @@ extension SagaState {
 }
 
 extension SagaCoordinator {
-    /// Returns whether starting the saga `id` again is just a retry, across an upgrade of the program.
+    /// Returns whether another program version has already started the saga `id` for the same request.
     ///
-    /// Call it when the saga exists, but was started with other JSON than `json`. That is normally a conflict. However,
-    /// two program versions with different fields in `State` produce different JSON for the same request.
+    /// Call it when the saga exists, but its initial state differs from `json`. Two program versions with different
+    /// fields in `State` can produce different JSON for the same request.
     ///
     /// - Parameters:
     ///   - json: `state`, encoded with sorted members and without escaped slashes.
@@ -51,8 +51,8 @@ extension SagaCoordinator {
             let completed: String = SagaStore.text(SagaState.applying(json, from: known, to: record.state))
             if isOriginal(completed.replacing("\\/", with: "/")) { return true }
         }
-        // An older version with fewer fields may have started the saga, so try `json` without the new fields. Ignoring
-        // fields could hide a real conflict. So do it only with proof of an upgrade: the saga's list of steps differs.
+        // An older version with fewer fields may have started the saga, so compare only the stored fields. That could
+        // make two different requests look equal. So require proof of an upgrade: the saga's steps have changed.
         guard record.steps.map(\.name) != saga.records.map(\.name) else { return false }
         let stored = JSONFragment(accepted: record.state[...])
         return isOriginal(JSONFragment(accepted: json[...]).restricted(toMembersOf: stored).source)
@@ -80,13 +80,13 @@ extension JSONFragment {
         return .object(sorted.map { (name: $0.key, value: $0.value) })
     }
 
-    /// Applies a change to the stored array `self`. Unchanged elements keep the fields that this program does not know.
+    /// Applies a change to an array, without losing fields that another program version has added to its elements.
     ///
-    /// `before` and `after` are the array before and after the change, without those fields. An element that is the
-    /// same in both is taken from `self`.
+    /// `self` is the stored array. `before` and `after` are this version's view of it. Changed elements lose those
+    /// fields.
     private func changedArray(from before: JSONFragment, to after: JSONFragment) -> JSONFragment {
         var originals: [ArraySlice<UInt8>: ArraySlice<JSONFragment>] = [:]
-        // Pair the elements by position, and skip pairs that do not match, since decoding can reorder a `Set`.
+        // Match the stored elements to those of `before` by position. Skip mismatches, such as from a reordered `Set`.
         for (stored, known) in zip(elements, before.elements) where stored.includes(known) {
             originals[known.bytes, default: []].append(stored)
         }

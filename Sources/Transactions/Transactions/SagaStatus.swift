@@ -38,7 +38,7 @@ public enum SagaStepPhase: String, Hashable, Sendable, Codable {
 public enum SagaStepRole: String, Hashable, Sendable, Codable {
     /// The first phase of a try-confirm-cancel (TCC) step, which reserves something. Compensating it runs the cancel.
     case `try`
-    /// The confirm of a try-confirm-cancel (TCC) branch.
+    /// The second phase of a try-confirm-cancel (TCC) step, which makes the reservation final.
     case confirm
     case signal
     case timer
@@ -71,7 +71,7 @@ public struct SagaStatus: Hashable, Sendable, Codable, Identifiable {
     public let startedAt: Date
     public let endedAt: Date?
 
-    /// Whether all tries of a try-confirm-cancel transaction have succeeded, and some confirms have not ended yet.
+    /// Whether a try-confirm-cancel transaction has finished its first phase, and is still confirming its steps.
     public var isConfirming: Bool { phase == .running && steps.first { $0.phase != .succeeded }?.role == .confirm }
 }
 

@@ -50,7 +50,7 @@ extension SagaStep {
                 return try receive(&state, payload)
             }
             let end = timeout.map { waiting.since + $0.milliseconds } ?? .max
-            // Wait only if `signal` is nil. If it is empty instead, an earlier attempt has already timed out.
+            // Wait only if nothing has been received. An empty payload records that an earlier attempt timed out.
             if waiting.signal == nil, waiting.now < end { throw pause("waiting for the signal", until: end, waiting) }
             guard let onTimeout else { throw SagaAbort("the signal did not come in time") }
             try onTimeout(&state)
@@ -65,9 +65,9 @@ extension SagaStep {
     {
         waiting(name, as: .timer) { state, waiting in
             let end = end(state, waiting)
-            // Normally the saga sleeps until `end`. But if the system clock has been set back, `waiting.lead` makes up
-            // for the jump. Should the clock be put right again, the timer could be due that much sooner, so poll near
-            // the end.
+            // After the system clock was set back, the saga's clock runs `lead` ahead of it. Correcting the system
+            // clock can then make this timer due up to `lead` earlier than expected. So poll during the last `lead` of
+            // the wait.
             let next = min(end, max(end - waiting.lead, waiting.now + recheckMilliseconds))
             if waiting.now < end { throw pause("waiting for the timer", until: next, waiting) }
         }

@@ -17,7 +17,7 @@ extension SagaStore {
     }
 
     /// Returns why no process runs this saga: either a process has skipped it as incompatible, or its name is not
-    /// registered. Returns nil otherwise, and also until the saga has waited for `stuckAfterMilliseconds`.
+    /// registered. Returns nil if neither applies, or if the saga has waited less than `stuckAfterMilliseconds`.
     ///
     /// - Parameter known: the names of the registered sagas; nil accepts every name.
     static func obstacle(of row: SQLRow, known: Set<String>?, at now: Int64) throws -> String? {
@@ -27,7 +27,7 @@ extension SagaStore {
         return known?.contains(name) == false ? "no saga \(name) is registered" : nil
     }
 
-    /// Returns why `definition` does not fit the stored saga or the signals sent to it; nil if it fits.
+    /// Returns why `definition` cannot continue this saga, such as an undecodable state or signal; nil if it can.
     static func obstacle(for record: SagaRecord, of definition: SagaDefinition, in connection: any SQLConnection) throws
         -> String?
     {
@@ -50,8 +50,8 @@ extension SagaStore {
     func skip(_ row: SQLRow, because reason: String, at now: Int64, in connection: any SQLConnection) throws {
         let earlier = SkipMark(try row.decode("run", as: String?.self))
         let stored: Int64 = try row.decode("due_at_ms")
-        // A skipped saga is shown as stuck 30 s after its due time. Reset the due time at the first skip only, so that
-        // other processes get those 30 s to take the saga.
+        // A skipped saga is shown as stuck 30 s after its due time. The first skip resets the due time, which gives
+        // other processes those 30 s to take the saga. Later skips must not extend that period.
         let due: Int64 = earlier == nil && stored != Self.never ? now : stored
         let mark: String = SkipMark.text(adding: run, to: earlier, reason: reason)
         try connection.execute(

@@ -119,8 +119,8 @@ final class SagaStore: Sendable {
         isCompact.withLock { $0 = isApplied }
     }
 
-    /// Claims up to `limit` due sagas, oldest first. Their names must be in `names`, and their IDs not in `active`. It
-    /// also resumes stuck sagas that were only waiting for a program version that can run them.
+    /// Claims up to `limit` due sagas of the types in `names`, oldest first, except those in `active`. Stuck sagas are
+    /// included if they were only waiting for a program version that can run them.
     ///
     /// - Parameters:
     ///   - definitions: the sagas that this program defines. A stored saga that does not match its definition is left
@@ -194,7 +194,7 @@ final class SagaStore: Sendable {
             guard let row = found.first, var record = try decoded(row, in: connection) else { continue }
             let wasStuck: Bool = record.phase == .stuck
             record.resumeIfStuck()
-            // A saga that was resumed in the middle of a rollback has lost its `error`, the reason for the rollback.
+            // Getting stuck overwrites a saga's `error`. If it was rolling back, restore the reason for the rollback.
             record.restoreRollbackCause()
             if let definition = definitions[record.name],
                 let obstacle = try Self.obstacle(for: record, of: definition, in: connection)

@@ -126,7 +126,7 @@ struct SagaWrite: Sendable {
                     }
                 }
             } catch let error where !(error is SQLError || error is CancellationError) {
-                // Wrap only the body's own errors. The database needs a plain `SQLError` to retry on a conflict.
+                // Wrap only the body's own errors. An `SQLError` stays unwrapped, so that a conflict can be retried.
                 throw SagaWriteError(cause: error)
             }
         }

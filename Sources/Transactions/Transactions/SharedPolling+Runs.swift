@@ -1,8 +1,8 @@
 import ApusPrimitives
 import ApusSQL
 
-/// Waits for work in a table of sagas or workflows. The queries use `MIN`, which PostgreSQL answers from an index. With
-/// `EXISTS`, it may scan the table.
+/// Waits for work in a table of sagas or workflows. To test for rows, the queries use `MIN` instead of `EXISTS`,
+/// because PostgreSQL then reliably uses an index.
 extension SharedPolling {
     /// Calls `wake` after each poll that finds a due saga or workflow run in `table`, until the task is cancelled.
     ///

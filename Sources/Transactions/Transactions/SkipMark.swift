@@ -2,8 +2,8 @@ import ApusSQL
 
 /// A list of the processes that have skipped a saga or workflow run, because their program version cannot continue it.
 ///
-/// A listed process normally leaves that run out when it polls for due runs. Otherwise the same skipped runs would fill
-/// every poll, and crowd out the runs that the process can execute.
+/// A listed process normally excludes the run from its polls. Otherwise the same skipped runs would fill every poll,
+/// and crowd out the runs that the process can execute.
 ///
 /// The mark is stored as `skipped PROCESS,PROCESS REASON` in the `run` column of a saga, or the `awaits` column of a
 /// workflow. Those columns are otherwise null for an unclaimed run. Earlier releases ignore the mark.
@@ -13,7 +13,7 @@ package struct SkipMark: Sendable {
     private static let prefix: String = "skipped "
 
     let processes: [String]
-    /// Why the latest process skipped the run.
+    /// The reason for the most recent skip.
     package let reason: String
 
     package init?(_ text: String?) {
@@ -34,8 +34,7 @@ package struct SkipMark: Sendable {
 
     /// Returns an SQL condition that is true unless `column` holds a `SkipMark` that lists `process`.
     static func omits(_ process: String, in column: SQLQuery) -> SQLQuery {
-        // Build the pattern with `||`. If the whole LIKE pattern were a parameter, SQLite would recompile the
-        // statement.
+        // Build the pattern with `||`. SQLite recompiles a statement on every run if its LIKE pattern is a parameter.
         "(\(column) IS NULL OR \(column) NOT LIKE ('skipped %' || \(process) || '%'))"
     }
 }

@@ -4,7 +4,7 @@ import ApusResilience
 /// Counts the failed attempts of a saga or workflow step toward `RetryPolicy.maxAttempts`.
 ///
 /// Two kinds of attempt do not count: those interrupted by a restart, and those whose call could not be sent during a
-/// short outage. Times are in milliseconds since 1970.
+/// short outage. Timestamps are in milliseconds since 1970.
 struct StepFailures: Hashable, Sendable, Codable {
     /// For a step without a deadline: if an outage lasts longer than this, further attempts count as failures.
     private static let maxFreeOutage: Duration = .seconds(60)
@@ -24,8 +24,8 @@ struct StepFailures: Hashable, Sendable, Codable {
         return true
     }
 
-    /// Excludes the time by which a retry is late from the length of the called service's outage. The retry may be late
-    /// because no coordinator was running, which says nothing about that service.
+    /// Keeps a late retry from making the called service's outage look longer. The retry may be late because no
+    /// coordinator was running, which says nothing about that service.
     mutating func beginRetry(due: Int64?, at now: Int64) {
         outageStart = outageStart.map { $0 + max(0, now - (due ?? now)) }
     }

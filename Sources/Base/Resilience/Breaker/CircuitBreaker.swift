@@ -30,7 +30,7 @@ public struct CircuitBreaker: Sendable {
         case ignored
     }
 
-    /// Permission for one call. Its outcome is ignored if the breaker has changed state since it issued the permit.
+    /// Permission for one call. If the breaker changes state while the call runs, the call's outcome is ignored.
     public struct Permit: Hashable, Sendable {
         let generation: UInt64
         /// The ID of the trial call (probe) if the breaker was half-open; nil for a call through a closed breaker.
@@ -223,7 +223,7 @@ public struct CircuitBreaker: Sendable {
 
 extension CircuitBreaker.Configuration {
     /// Returns why the breaker must open, or nil if the failure and slow-call rates are both below their thresholds.
-    /// `all` is the number of calls by which both counts are divided.
+    /// The rates are calculated as shares of `all` calls.
     func verdict(on counts: CircuitBreaker.Counts, of all: Int) -> CircuitBreaker.Verdict? {
         if Double(counts.failures) / Double(all) >= failureRateThreshold {
             return CircuitBreaker.Verdict(counts: counts, threshold: failureRateThreshold)

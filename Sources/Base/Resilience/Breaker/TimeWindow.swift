@@ -44,7 +44,7 @@ struct TimeWindow<Count: AdditiveArithmetic & Sendable>: Sendable {
         return expiring(from: newest, to: number(of: now)).reduce(total) { $0 - buckets[slot($1)] }
     }
 
-    /// Returns the time from `now` until the total satisfies `condition`, if nothing is added; nil if it never does.
+    /// Returns how long it takes until the total satisfies `condition` as old counts expire; nil if it never will.
     func wait(from now: MonotonicTime, until condition: (Count) -> Bool) -> Duration? {
         guard let newest else { return condition(total) ? .zero : nil }
         let first = max(number(of: now), newest)

@@ -56,7 +56,7 @@ final class DeadlineEnforcer: Sendable {
         return address != 0 && address == task.load(ordering: .acquiring)
     }
 
-    /// Returns the task's address, or zero for nil. The address serves as a task ID because `hashValue` is slower.
+    /// Returns the task's address, or zero for nil. It serves as a cheap task ID.
     private static func address(_ task: UnsafeCurrentTask?) -> Int {
         unsafeBitCast(task, to: Int.self)
     }

@@ -2,7 +2,7 @@ extension Hedge {
     /// The settings of a hedge. Values out of range are clamped by the initializer, but rejected when decoding.
     public struct Configuration: Hashable, Sendable {
         public let delay: Delay
-        /// The maximum number of calls besides the first: 1 to 10. Each starts one delay after the previous one.
+        /// The maximum number of calls besides the first: 1 to 10. The calls start `delay` apart.
         public let maxExtraCalls: Int
         /// The maximum number of extra calls, as a share of the original calls: 0.001 to 1.
         public let budget: Double

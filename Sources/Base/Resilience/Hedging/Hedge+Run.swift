@@ -1,8 +1,8 @@
 public import ApusPrimitives
 
 extension Locked where State == Hedge {
-    /// Calls `body`, and calls it again concurrently after each delay without a result, as far as the budget allows.
-    /// `body` receives the number of the call, from 1.
+    /// Calls `body`. If the result is slow to come, starts extra calls concurrently, within the hedge's budget. `body`
+    /// receives the number of the call, from 1.
     ///
     /// The first call that succeeds, or that throws an error for which `isFailure` is false, decides the result, and
     /// the other calls are cancelled. If all calls fail, the first failure is thrown. A failure does not start an extra

@@ -45,8 +45,8 @@ public final class Bulkhead: Sendable {
 
     /// Takes a permit, waiting for one if necessary. Unless this throws, you must call `release` later.
     ///
-    /// - Throws: a `ResilienceError` with the code `.bulkheadFull` if the queue is full or disabled, or after `maxWait`
-    ///   or an earlier `Deadline.current`; `CancellationError` if the task is cancelled while it waits.
+    /// - Throws: a `ResilienceError` with the code `.bulkheadFull` if the call cannot be queued, or gets no permit
+    ///   within `maxWait` and `Deadline.current`; `CancellationError` if the task is cancelled while it waits.
     public func acquire() async throws {
         if tryAcquire() { return }
         try await waitForPermit()

@@ -11,7 +11,8 @@ struct BulkheadState<Waiter: Sendable>: Sendable {
 
     private(set) var configuration: Bulkhead.Configuration
     private(set) var running = 0
-    /// The waiters, keyed by ascending queue number. `next` and `last` are the numbers of the queue's head and tail.
+    /// The waiters, keyed by ticket number. `next` is the ticket at the front of the queue, and `last` the one at the
+    /// end.
     private var waiters: [UInt64: Waiter] = [:]
     private var next: UInt64 = 1
     private var last: UInt64 = 0
@@ -57,7 +58,7 @@ struct BulkheadState<Waiter: Sendable>: Sendable {
         running -= count
     }
 
-    /// The number of taken permits above `maxConcurrent`, which is positive only after that limit was lowered.
+    /// How far `running` exceeds `maxConcurrent`. That can happen only after the limit has been lowered.
     var excess: Int { max(running - configuration.maxConcurrent, 0) }
 
     /// Releases a permit, and returns the waiter that gets it. Also measures the time between releases.
@@ -94,8 +95,7 @@ struct BulkheadState<Waiter: Sendable>: Sendable {
         discardSample()
     }
 
-    /// Forgets the last release's time. The interval between releases is used to estimate waiting times, and is only
-    /// meaningful while the bulkhead is full.
+    /// Stops measuring the current interval between releases. Only intervals in a full bulkhead predict waiting times.
     mutating func discardSample() {
         lastReleased = nil
     }

@@ -18,7 +18,7 @@ struct GCRA: Sendable {
         arrival = rate.units(in: now.nanoseconds) + rate.capacity - min(rate.cost(available), rate.capacity)
     }
 
-    /// Returns the wait in nanoseconds for `count` permits, and takes them if the wait is at most `limit`.
+    /// Returns the wait for `count` permits, in nanoseconds. Takes the permits unless the wait is longer than `limit`.
     mutating func reserve(_ count: Int, _ rate: LimitRate, at now: MonotonicTime, limit: Int64) -> Int64 {
         let present = rate.units(in: now.nanoseconds)
         let next = max(arrival, present) &+ rate.cost(count)

@@ -2,8 +2,8 @@ import ApusPrimitives
 
 /// A rate limit of `permits` permits per `period` nanoseconds.
 ///
-/// To avoid rounding errors, it counts in fractions of a permit, called units. One permit equals `period` units, so
-/// each nanosecond adds exactly `permits` units.
+/// To avoid rounding errors, amounts are counted in units of `1 / period` of a permit. The number of units that accrue
+/// in a nanosecond is then a whole number.
 struct LimitRate: Sendable {
     let permits: Int
     let burst: Int
@@ -11,7 +11,7 @@ struct LimitRate: Sendable {
     let period: Int64
     let maxWait: Int64
     let capacity: Int128
-    /// The most that waiting calls can reserve in advance: the units that accrue during `maxWait`.
+    /// How far the level may go below zero through reservations: the refill during `maxWait`, scaled like `capacity`.
     private let longestDebt: Int128
 
     init(_ configuration: RateLimiter.Configuration) {

@@ -20,8 +20,8 @@ struct LimiterState: Sendable {
             }
     }
 
-    /// Returns how many nanoseconds a call must wait for `count` permits, and reserves them if that wait is at most
-    /// `limit`. `count` must not exceed `rate.burst`.
+    /// Returns how many nanoseconds a call must wait for `count` permits. The permits are reserved unless the wait is
+    /// longer than `limit` nanoseconds. `count` must not exceed `rate.burst`.
     mutating func reserve(_ count: Int, _ rate: LimitRate, at now: MonotonicTime, limit: Int64) -> Int64 {
         guard !cancelled.isEmpty else { return take(count, rate, at: now, limit: limit) }
         let dryRun: Int64 = -1

@@ -2,12 +2,12 @@ package import ApusPrimitives
 
 /// Slows down password guessing for each account: after a few failures, each further one doubles the backoff.
 ///
-/// An attempt counts as a failure until it succeeds, so that concurrent attempts get no more guesses than sequential
-/// ones. The type reads no clock; its owner passes in the time.
+/// A pending attempt is counted as a failure in advance, so that concurrent attempts get no more guesses than
+/// sequential ones. The type reads no clock; its owner passes in the time.
 public struct LoginThrottle: Sendable {
     /// How many logins may fail before an account has to wait between attempts, and how long those waits are.
     public struct Limits: Hashable, Sendable {
-        /// The number of attempts that may fail without any wait between them. The last of them starts the backoff.
+        /// The number of failed attempts after which the backoff begins.
         public var freeFailures = 5
         var initialBackoff = Duration.seconds(1)
         /// The longest backoff.
@@ -30,7 +30,7 @@ public struct LoginThrottle: Sendable {
     }
 
     private var records: [String: Record] = [:]
-    /// One entry per failure, oldest first. Only the entry whose `order` matches the account's record is current.
+    /// The accounts in order of their failures. An account can appear several times; only its latest entry is current.
     private var queue: [(order: UInt64, account: String)] = []
     private var nextOrder: UInt64 = 0
 
@@ -43,7 +43,7 @@ public struct LoginThrottle: Sendable {
     }
 
     /// Starts a login attempt, which counts as failed until `succeed` or `abandon` is called.
-    /// - Returns: nil if the attempt may proceed. If the account is blocked, the time left; no attempt is started then.
+    /// - Returns: nil if the attempt has started, or else how much longer the account is blocked.
     package mutating func begin(_ account: String, limits: Limits, at now: MonotonicTime) -> Duration? {
         var record = records[account] ?? Record(failures: 0, lastFailure: now, blockedUntil: .zero, order: 0)
         if now - record.lastFailure >= limits.memory { record.failures = 0 }
@@ -71,7 +71,7 @@ public struct LoginThrottle: Sendable {
             records[account] = nil
             return
         }
-        // `begin` counted this attempt as a failure in advance, which may have blocked the account. Undo that too.
+        // `begin` counted this attempt as a failure in advance, which may have blocked the account. Lift that block.
         record.blockedUntil = .zero
         records[account] = record
     }

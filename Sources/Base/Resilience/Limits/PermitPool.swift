@@ -2,8 +2,8 @@ import Synchronization
 
 /// A lock-free pool of a bulkhead's free permits.
 ///
-/// The pool cannot wake waiting calls. Calls may be waiting whenever it is empty, so a permit must then be returned
-/// through the bulkhead's lock instead.
+/// The pool cannot wake waiting calls. So when the pool is empty, and calls may be waiting, a permit must be released
+/// to the bulkhead itself.
 struct PermitPool: ~Copyable, Sendable {
     private let free: Atomic<Int>
     /// The total number of permits, free or taken.
@@ -40,8 +40,8 @@ struct PermitPool: ~Copyable, Sendable {
         return false
     }
 
-    /// Returns whether permits have been spare since this method was last called. The bulkhead uses this to discard
-    /// measurements that were not taken under full load.
+    /// Returns whether any permit was unused at some point since this method was last called. The bulkhead uses this to
+    /// discard measurements that were not taken under full load.
     func takeLull() -> Bool {
         hadLull.load(ordering: .relaxed) && hadLull.exchange(false, ordering: .relaxed)
     }

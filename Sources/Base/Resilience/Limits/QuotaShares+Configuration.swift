@@ -1,7 +1,7 @@
 extension QuotaShares {
     /// The limit that all instances share. The initializer clamps a value that is out of range.
     public struct Configuration: Hashable, Sendable {
-        /// The total number of permits in each period `per`: 1 to 1,000,000,000.
+        /// The total number of permits per period: 1 to 1,000,000,000.
         public let permits: Int
         /// The period: 1 ms to 8 hours.
         public let per: Duration

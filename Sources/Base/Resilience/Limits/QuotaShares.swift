@@ -35,7 +35,7 @@ public struct QuotaShares: Sendable {
         case raise(to: Int)
     }
 
-    /// The state of this instance's grant from the shared store. It decides which share of the limit the instance uses.
+    /// The instance's relation to the shared store, which determines how much of the limit the instance may use.
     public enum Standing: String, Hashable, Sendable {
         /// The instance has not started or has stopped, and the share is zero.
         case stopped
@@ -64,7 +64,8 @@ public struct QuotaShares: Sendable {
     private let lifetime: Duration
     /// The share that this instance may use until `expires`. It never exceeds the share recorded in the store.
     private var granted = 0
-    /// The value of `revision` when a write to the store got no response; nil if no such write can still take effect.
+    /// Set when a write to the store got no response: the revision that the write was conditional on. It is nil once
+    /// the write can no longer take effect.
     private var revisionInDoubt: Int64?
     /// The store revision of this instance's share, as seen in the latest read.
     private var revision: Int64 = 0
@@ -147,7 +148,7 @@ public struct QuotaShares: Sendable {
         apply(at: now)
     }
 
-    /// Records that the outcome of a write is unknown. It may still be applied later.
+    /// Records a write whose outcome is unknown. The store may still apply the write later.
     public mutating func lost(_ write: Write, at now: MonotonicTime) {
         granted = min(granted, write.share)
         revisionInDoubt = revision
@@ -169,8 +170,8 @@ public struct QuotaShares: Sendable {
         apply(at: now)
     }
 
-    /// Records that the store is unavailable. If this instance has a share, it keeps the share until it expires. If it
-    /// has never had one, it immediately falls back to an even split of the limit.
+    /// Records that the store is unavailable. An existing share stays in use until the share expires. An instance that
+    /// has never had a share immediately falls back to an even split of the limit.
     public mutating func away(at now: MonotonicTime) {
         if expires == nil { expires = now - lifetime }
         apply(at: now)

@@ -12,7 +12,7 @@ extension RateLimiter {
     /// The rate and burst of a limiter. The initializer clamps a value that is out of range.
     public struct Configuration: Hashable, Sendable {
         public let algorithm: Algorithm
-        /// The number of permits in each period `per`: 1 to 1,000,000,000.
+        /// The number of permits per period: 1 to 1,000,000,000.
         public let permits: Int
         /// The period: 1 ms to 366 days.
         public let per: Duration

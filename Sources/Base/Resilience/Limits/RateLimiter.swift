@@ -45,8 +45,8 @@ public struct RateLimiter: Sendable {
 
     /// Gives back permits that were reserved in advance and will not be used.
     ///
-    /// A later call can take over the reservation, and run at the reserved time instead of waiting longer. Otherwise
-    /// the permits are lost.
+    /// A later call can take over the reservation, and run at the reserved time instead of waiting longer. If no call
+    /// does so in time, the permits are lost.
     ///
     /// - Parameter due: when the permits were to be used: the time passed to `acquire`, plus the wait that it returned.
     public mutating func giveBack(_ permits: Int = 1, due: MonotonicTime, at now: MonotonicTime) {

@@ -102,8 +102,8 @@ struct HostHealth: Sendable {
         return now + time
     }
 
-    /// Handles a host that should be ejected but cannot be, because too many hosts already are. A healthy host stays
-    /// as it is. A host whose trial call failed returns to service, but one more failure can eject it again.
+    /// Handles a host that should be ejected, when too many hosts are ejected already. If the host has just failed its
+    /// trial call, it returns to service regardless, but one more failure can eject it again.
     mutating func spared(at now: MonotonicTime, _ settings: OutlierConfiguration) {
         guard case .returning = phase else { return }
         comeBack(at: now, settings)

@@ -1,6 +1,6 @@
 public import ApusPrimitives
 
-/// Identifies one call to a host, so that an outcome from before an ejection can be ignored.
+/// Permission for one call to a host. The outcome is ignored if the host was ejected after the call began.
 public struct OutlierPermit: Hashable, Sendable {
     let period: UInt64
     /// The ID of the trial call (probe) that tests a host after its ejection; nil for an ordinary call.
@@ -32,7 +32,8 @@ public struct OutlierDetector<Host: Hashable & Sendable>: Sendable {
         /// The host returned an error. The request itself may be at fault, and could fail on every host. So at most
         /// `maxEjectedShare` of the hosts are ejected for errors. That limit is never less than one host.
         case failure
-        /// The host did not respond. For this, all hosts but one can be ejected, regardless of `maxEjectedShare`.
+        /// The host did not respond. Unreachable hosts are ejected regardless of `maxEjectedShare`, except for the last
+        /// host.
         case unreachable
         /// The call says nothing about the host's health, and is not counted.
         case ignored

@@ -85,8 +85,8 @@ struct PolicyCall: Sendable {
         @usableFromInline let isHedged: Bool
     }
 
-    /// Returns the time limit for one of the parallel requests that hedging sends, starting at `now`. Each request has
-    /// its own task, which the policy itself must cancel at the deadline (`isEnforced: false`).
+    /// Returns the time limit for one of the parallel requests that hedging sends, starting at `now`. Each request runs
+    /// in its own task, which no timer of the caller covers.
     func hedgedCutOff(at now: MonotonicTime) -> CutOff {
         CutOff(after: attemptTimeout, within: expires, isEnforced: false, from: now)
     }

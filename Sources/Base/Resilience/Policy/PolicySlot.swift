@@ -16,7 +16,7 @@ struct PolicySlot<Part: Sendable>: Sendable {
         permit.generation == generation
     }
 
-    /// Mutates `part`, which is moved out of this value while `body` runs to avoid a copy-on-write.
+    /// Mutates `part` in place, without triggering a copy-on-write.
     mutating func change<Result>(_ body: (inout Part) -> Result) -> Result? {
         guard var taken = part.take() else { return nil }
         defer { part = taken }

@@ -65,7 +65,7 @@ struct PolicyState: Sendable {
         }
     }
 
-    /// Starts the first attempt of an admitted call, or returns the rejection that ends it.
+    /// Records that a call was admitted, and starts its first attempt. Returns the rejection if a breaker refuses it.
     mutating func admit(_ call: inout PolicyCall, at now: MonotonicTime) -> PolicyRejection? {
         counts.admitted += 1
         if call.retry != nil { budget.part?.recordCall(at: now) }

@@ -6,7 +6,7 @@ extension ResiliencePolicy {
     func newCall() -> PolicyCall { PolicyCall(at: time.now()) }
 
     /// Admits a call and starts its first attempt, if that is possible without waiting. Returns nil if the call must
-    /// wait for the rate limit or the bulkhead, which the asynchronous `enter` then does.
+    /// wait for the rate limit or the bulkhead. Use `enter` for that wait.
     @usableFromInline
     func arrive(_ call: inout PolicyCall) throws -> PolicyCall.Start? {
         let now = call.started
@@ -148,7 +148,7 @@ extension ResiliencePolicy {
         throw rejection.error
     }
 
-    /// Ends a call that was rejected or cancelled while no attempt was running, frees its permits, and returns `error`.
+    /// Ends a call that was rejected or cancelled outside an attempt. It frees the call's permits and returns `error`.
     func ended(
         _ call: inout PolicyCall, _ ending: PolicyEvent.Ending, at now: MonotonicTime, _ error: any Error
     ) -> any Error {

@@ -1,10 +1,9 @@
 import ApusPrimitives
 
 extension ConcurrencyLimit {
-    /// The lower bound of the latency gradient in `move(towards:)`, which keeps one step from cutting too deep.
+    /// The smallest factor by which high latency can multiply the concurrency limit in `move(towards:)`.
     private static let minGradient = 0.5
-    /// A probe briefly halves the limit to measure `baseline`, the latency without queueing. Periodic probes are at
-    /// least `baseline` times this factor apart.
+    /// The minimum time between periodic probes, as a multiple of the `baseline` latency.
     private static let latenciesBetweenProbes = 100.0
     /// If halving the limit cuts the latency below this fraction of its previous value, requests were queueing.
     private static let improvement = 0.8
@@ -52,8 +51,8 @@ extension ConcurrencyLimit {
         set(estimate + configuration.smoothing * (target - estimate))
     }
 
-    /// Adjusts to a window with light load. Its median latency is blended into `baseline`, the latency without
-    /// queueing. The limit falls only if requests were dropped.
+    /// Handles a measurement period with light load. The period's median latency updates `baseline`, the latency
+    /// without queueing. The limit falls only if requests were dropped.
     private mutating func observe(_ median: Duration?, at now: MonotonicTime) {
         set(estimate * (1 - configuration.smoothing * window.dropShare / 2))
         guard let median, window.dropShare < 0.5 else { return }
@@ -84,10 +83,10 @@ extension ConcurrencyLimit {
             self.probe = nil
             return settle(baseline, at: now)
         }
-        // The probe's lower limit reduced the latency, so requests were queueing. That ends the start-up phase.
+        // If lowering the limit for the probe reduced the latency, requests were queueing. Stop doubling the limit.
         if targetLatency > .zero, median.seconds < last.seconds * Self.improvement { isRising = false }
-        // To measure `baseline`, the probe needs an empty queue. With an empty queue, the latency is steady. So if it
-        // has changed since the previous measurement, requests may still be queueing.
+        // The probe needs an empty queue to measure `baseline`. A latency that keeps changing suggests that the queue
+        // is not empty yet.
         let mayQueue = median.seconds < last.seconds * Self.improvement || exceeds(median, last)
         // If requests may still be queueing, halve the probe's limit again. Do not bother if the latency is already
         // well within `targetLatency`.

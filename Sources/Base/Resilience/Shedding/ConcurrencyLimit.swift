@@ -6,9 +6,9 @@ public import ApusPrimitives
 /// towards the value `limit × gradient + √limit`, where `gradient` is `tolerance × baseline ÷ current latency`, clamped
 /// to 0.5...1. The formula is that of Netflix's `Gradient2Limit` (2018).
 ///
-/// The baseline is the latency without queueing, and is measured while less than half of the limit is in use. Under
-/// more load, the limit is occasionally lowered for a short time to measure the baseline, as in Envoy's adaptive
-/// concurrency.
+/// The baseline is the latency without queueing, and is measured while less than half of the limit is in use. If the
+/// load never gets that low, the limit is occasionally lowered for a short time to measure the baseline, as in Envoy's
+/// adaptive concurrency.
 ///
 /// Call `acquire` before each request and `release` once after it, even if it failed. `Locked<ConcurrencyLimit>.run`
 /// does both.
@@ -77,7 +77,7 @@ public struct ConcurrencyLimit: Sendable {
 
     var estimate: Double
     var window: Window
-    /// The measurement of the baseline latency that is in progress, if any.
+    /// The running probe, if any. A probe lowers the limit briefly to measure the baseline latency.
     var probe: Probe?
     var probes: UInt64 = 0
     /// Whether the limit is still doubling, which it does until queueing first appears.
@@ -101,7 +101,7 @@ public struct ConcurrencyLimit: Sendable {
         probe?.limit ?? Int(estimate)
     }
 
-    /// Whether the limit is lowered to measure the latency without a queue.
+    /// Whether the limit is temporarily lowered in order to measure the baseline latency.
     public var isProbing: Bool { probe != nil }
 
     /// Returns the current limit for a request of this priority; at least 1.

@@ -138,8 +138,8 @@ struct AccessControlService: Sendable {
         service.unary("RoleGrantPermission", by: member) {
             (request: EtcdAuthRoleGrantPermissionRequest, caller) async throws(EtcdError) in
             let permission = request.hasPerm ? AuthPermission(request.perm) : nil
-            // Reject an empty key or range before the request enters the Raft log. Rejecting it while applying the log
-            // would be unsafe: members of an older release would accept it, and their state would diverge.
+            // Reject an empty key or range before the request enters the Raft log. Older releases lack this check, so
+            // rejecting it only when the log is applied would make the members' states diverge.
             if let permission, permission.key.isEmpty || permission.range.isEmpty {
                 try await member.read(linearizable: true) { machine throws(EtcdError) in
                     try machine.auth.checkRoot(caller)

@@ -55,8 +55,8 @@ struct AuthPermission: Hashable, Sendable {
     }
 
     var kind: Kind
-    /// The first key of the range. It is stored exactly as it was granted, because a listing must return the same
-    /// bytes, and a revocation finds the permission by them. An empty key grants nothing.
+    /// The first key of the range; an empty key grants nothing. It is not normalized, because clients list and revoke
+    /// the permission by the exact bytes that they granted.
     var key: Bytes
     var rangeEnd: Bytes
 

@@ -108,8 +108,7 @@ extension AuthState {
         caller.flatMap { users[$0.user] }?.isRoot ?? false
     }
 
-    /// Returns whether every key of `range` is in at least one of `sets`. Starting at the range's first key, it
-    /// repeatedly finds the intervals that contain the current key, and jumps to the highest of their ends.
+    /// Returns whether every key of `range` is in at least one of `sets`.
     private static func cover(_ range: KeyRange, by sets: [KeyIntervals]) -> Bool {
         guard !range.start.isEmpty else { return false }
         // If the range is empty, check only its start key. Appending a zero byte gives the next possible key.

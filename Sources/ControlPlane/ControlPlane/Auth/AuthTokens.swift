@@ -77,8 +77,8 @@ final class AuthTokens: Sendable {
     /// member should catch up with a linearizable read before it checks the token.
     func isAhead(_ token: String) -> Bool {
         if let signer {
-            // The cluster may have just enabled auth, while this member lags behind and still has it disabled. The sign
-            // of that is a token whose auth revision is newer than this member's.
+            // The cluster may have just enabled auth, while this member lags behind and still has it disabled. The
+            // token's auth revision is then newer than this member's.
             guard !isEnabled, let caller = try? signer.caller(of: token) else { return false }
             return caller.authRevision > revision
         }

@@ -62,9 +62,8 @@ final class ClusterHost: Sendable {
         guard let member = member.withLock({ $0 }) else { return }
         member.node.readLocally { [self] result in
             guard case .success(let machine) = result else { return }
-            // Reply only after this node has replayed its log, so that the member list is current. A member that has
-            // lost its data relies on the list to find out that it has run before, and so must not start with an empty
-            // log.
+            // Reply only after this node has replayed its log, so that the member list is current. The asking node uses
+            // the list to check whether it is really new, or has run before and lost its data.
             guard member.observer.view.appliedIndex >= member.recovered else {
                 member.observer.watches.eventLoop.scheduleTask(in: Self.pollInterval) { self.introduce(reply) }
                 return

@@ -3,10 +3,10 @@ import ApusPrimitives
 import ApusResilience
 import Logging
 
-/// A member's identity, and the members and addresses that it starts with.
+/// What a member starts with: its own identity, and the cluster's members and addresses.
 ///
-/// As in etcd, an existing data directory determines the plan, and overrides the cluster settings. With an empty
-/// directory, the member creates or joins the cluster that the settings describe.
+/// As in etcd, these come from the data directory if it exists, and the cluster settings are then ignored. With an
+/// empty directory, the member creates or joins the cluster that the settings describe.
 struct ClusterPlan: Hashable, Sendable {
     let identity: ClusterIdentity
     /// The cluster's initial members. Every member starts its state machine with this list, then applies the log.
@@ -96,8 +96,8 @@ extension ClusterPlan {
         return try ClusterPlan(identity, founders: membership, known: membership)
     }
 
-    /// Asks the other initial members whether this member has run before, as etcd does. If it has, its data are missing
-    /// (perhaps a disk is not mounted), and it must not start. Peers that do not respond are assumed not to be running.
+    /// Before starting with an empty data directory, asks the other initial members whether this member has run before.
+    /// If it has, it has lost its data and must not start. Peers that do not respond are assumed not to be running.
     ///
     /// - Throws: `ControlPlaneError` `.cannotJoin`.
     private func checkIsNew(_ settings: ControlPlaneSettings) async throws {

@@ -80,7 +80,7 @@ extension ControlPlaneServer {
     }
 }
 
-/// Waits until all servers listen, and reports the first one's address. Admits gRPC clients once the cluster is joined.
+/// Reports the listening address once all servers listen. Admits gRPC clients once this member has joined the cluster.
 private struct Listening: Service {
     let servers: [GRPCServer]
     let listening: Signal<SocketAddress>

@@ -78,8 +78,8 @@ public struct ControlPlaneSettings: Sendable {
     public var maxTxnOperations = 128
     /// Maximum size of a request, in bytes: 1.5 MiB by default.
     public var maxRequestBytes = 1_536 * 1_024
-    /// The number of bytes by which the Raft log must grow before the next snapshot is taken. If a quarter of the last
-    /// snapshot's size (capped at 256 MiB) is larger, that amount is used instead.
+    /// The number of bytes by which the Raft log must grow before the next snapshot is taken. After a large snapshot,
+    /// the threshold rises to a quarter of the snapshot's size, up to 256 MiB.
     public var snapshotBytes = 64 << 20
     public var autoCompaction = AutoCompaction.off
     /// Maximum number of concurrent streams (watches, keep-alives) and calls on a connection.

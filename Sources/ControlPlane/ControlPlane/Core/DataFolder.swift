@@ -84,7 +84,7 @@ package struct DataFolder {
     }
 
     /// Before a new member is created, looks for data from etcd or another member in this directory, its parent and its
-    /// subdirectories. Finding any suggests a wrong `--data-dir` or an unfinished move.
+    /// subdirectories. Finding any suggests a wrong `--data-dir` or a partly moved data directory.
     ///
     /// - Throws: `ControlPlaneError` `.badData`, whose message says what to do.
     func checkIsFree(for settings: ControlPlaneSettings) throws(ControlPlaneError) {
@@ -152,7 +152,7 @@ package struct DataFolder {
         return stat(path, &own) == 0 && stat("\(path)/..", &above) == 0 && own.st_dev != above.st_dev
     }
 
-    /// Lists a directory, or returns nil if it is missing. A dangling link throws, because its disk may be unmounted.
+    /// Lists a directory, or returns nil if it is missing. A dangling link is an error: its disk may be unmounted.
     private static func names(in folder: String) throws(ControlPlaneError) -> [String]? {
         if isMissing(folder) { return nil }
         do {
@@ -187,9 +187,8 @@ extension ControlPlaneError {
                 "\(found) has part of the data of etcd, but the database, \(database), is missing: is a disk not mounted? "
                     + "To create an empty store, use another directory or remove those files")
         }
-        // The error message suggests a shell command that converts etcd's data. The command normally moves etcd's
-        // directory aside first. That is impossible if the directory is a mount point, so the command then writes to a
-        // subdirectory.
+        // The error message suggests a shell command that renames etcd's directory and converts the data. A mount point
+        // cannot be renamed, so for a mount point the converted data go into a subdirectory of it.
         let stays = !isSetAside && folder.isMountPoint
         let new = stays ? "\(folder.path)/apus" : folder.path
         var words = [

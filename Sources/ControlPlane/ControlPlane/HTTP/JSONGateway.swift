@@ -20,7 +20,7 @@ struct JSONGateway: Sendable {
         }
         let head = GRPCRequestHead(
             local: route.method, metadata: Self.metadata(request),
-            // As in etcd, client certificates authenticate only gRPC calls.
+            // Pass no certificate: as in etcd, client certificates do not authenticate JSON requests.
             peer: GRPCPeer(address: request.remote, certificate: nil))
         if services.isStream(route.method) == true {
             return try await stream(route, head, request, replier)

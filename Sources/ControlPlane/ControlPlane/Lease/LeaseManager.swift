@@ -126,7 +126,7 @@ final class LeaseManager: @unchecked Sendable {
         for id in clock.expired(at: now, limit: min(room, perTick)) {
             ending.insert(id)
             node.propose(ControlCommand.expire(id, term).encoded()) { [weak self] result in
-                // If the lease was revoked, there is nothing to do here: `applied` removes its timer.
+                // On success there is nothing to do here. The lease's timer is removed when the command is applied.
                 if case .success(let outcome) = result, case .success = outcome.result { return }
                 self?.notEnded(id, result)
             }

@@ -7,8 +7,8 @@ enum ControlCommand: Sendable {
     case auth(AuthCommand, Caller?)
     case member(ClusterCommand)
     case alarm(AlarmCommand)
-    /// Revokes a lease that the leader of the given Raft term found expired. The command is ignored if it enters the
-    /// log in another term, because a new leader restarts every lease with its full TTL.
+    /// Revokes an expired lease. The term is that of the leader that saw it expire. After a leader change the command
+    /// is ignored, because a new leader restarts every lease with its full TTL.
     case expire(LeaseID, Term)
 }
 

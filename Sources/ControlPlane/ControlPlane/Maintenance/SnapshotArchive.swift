@@ -46,8 +46,7 @@ public enum SnapshotArchive {
     /// each member with the `settings` that it was restored with.
     ///
     /// - Parameters:
-    ///   - settings: Supplies the name, cluster token, initial cluster, peer URLs and data directory, which must be
-    ///     empty.
+    ///   - settings: Supplies the name, cluster token, initial cluster, peer URLs and an empty data directory.
     ///   - checkingHash: Whether to require and verify the checksum that `snapshot save` appends. A database file that
     ///     was copied from etcd has no checksum.
     ///   - revisionBump: How far to advance the store's revision: 0 or more, and the same for all members. A bump also
@@ -89,8 +88,8 @@ public enum SnapshotArchive {
             throw error
         }
         await storage.close()
-        // A server takes the member file to mean that the directory is ready for use. Write it last. Otherwise an
-        // interrupted restore could leave a directory that starts as an empty store.
+        // Write the member file last, because it marks the directory as ready for use. Otherwise an interrupted restore
+        // could leave a directory that starts as an empty store.
         try MemberFile.write(plan, in: folder)
         try DataFolder(path: folder).recordParts()
         return bump > 0 ? machine.store.revision.rawValue : nil
@@ -120,7 +119,6 @@ public enum SnapshotArchive {
 }
 
 extension KVStore {
-    /// Whether Apus's own locks or settings (keys under `apus/`) appear to use this store. It searches the history too,
-    /// because a released lock leaves only a deleted key.
+    /// Whether the store's history has any key under `apus/`, where Apus keeps its own locks and settings.
     fileprivate var hasPlatformKeys: Bool { history.contains { $0.kv.key.hasPrefix("apus/") } }
 }

@@ -21,7 +21,7 @@ final class WatchHub: @unchecked Sendable {
     /// The buffer space that is divided equally among the streams, within the two limits above.
     private static let allStreamsBytes = 128 << 20
     static let maximumWatches = 1 << 20
-    /// The most progress requests that can await a response on one stream. Further ones are dropped.
+    /// The maximum number of unanswered progress requests on one stream. Further ones are dropped.
     private static let maximumOwedProgress = 1_024
     /// How long to serve watchers before yielding the event loop.
     private static let slice = TimeAmount.milliseconds(2)
@@ -262,8 +262,8 @@ final class WatchHub: @unchecked Sendable {
                 let bytes = sendResponse(next, on: stream)
                 guard WatchResponseBytes.isLarge(bytes, share: shareBytes) else { continue }
                 responseBytes.hold(bytes, for: stream)
-                // The response counts against the memory budget until the stream reports that its full buffer has
-                // drained. If the buffer is not full, no such report will come, so release the memory now.
+                // A large response counts against the memory budget until the stream reports that it has room again. If
+                // it has room already, no such report will come, so release the memory now.
                 if stream.recheckRoom(shareBytes) { responseBytes.release(stream) }
             }
         }

@@ -21,7 +21,7 @@ struct WatchService: Sendable {
     ) async throws {
         let (stream, outbox) = hub.makeWireStream { responses in
             // Try to send the responses directly. Returning false makes the hub queue them instead. If the stream has
-            // ended, `offer` throws, and the responses are dropped.
+            // ended, `offer` throws; return true then, so that the responses are dropped.
             (try? replies.offer(contentsOf: responses)) ?? true
         }
         defer { hub.eventLoop.execute { hub.close(stream) } }

@@ -79,8 +79,8 @@ extension Driver {
                 metrics.applied(waiter, at: applyingAt)
                 finish(waiter) { machine.apply(command, at: index, term: term, for: $0) }
             case .duplicate:
-                // The command was sent twice, and the first copy has already taken effect. If this node received that
-                // effect in a snapshot, it never saw the command's result. A local caller may still be waiting for it.
+                // The command was sent twice, and the first copy has already taken effect. If a local caller is still
+                // waiting, that copy was part of a snapshot, so its result is unknown here. Fail the caller.
                 if isOwn, let waiter = outstanding.remove(header.sequence) {
                     finish(waiter) { $0.fail(answerLost()) }
                 }

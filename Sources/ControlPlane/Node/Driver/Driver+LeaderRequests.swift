@@ -119,9 +119,8 @@ extension Driver {
         sendRequests()
     }
 
-    /// Handles a leader change. Unsent requests go to the new leader. Requests of the kind `.application` that the old
-    /// leader has not responded to fail. The other kinds keep waiting, because the old leader can still respond to
-    /// them.
+    /// Handles a leader change. Unsent requests go to the new leader, and unanswered `.application` requests fail.
+    /// Membership changes and transfers keep waiting, because a former leader still reports their result.
     func redirectRequests() {
         endRequests("the leader changed before it responded") {
             $0.target != raft.standing.leader && $0.kind == .application

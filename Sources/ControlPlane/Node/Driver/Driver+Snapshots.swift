@@ -13,8 +13,7 @@ extension Driver {
         takeSnapshot { _ in }
     }
 
-    /// The larger a snapshot is, the more log is collected before the next one. This caps that amount, in bytes,
-    /// because a restart has to replay it.
+    /// The upper bound for how many bytes of log a large snapshot waits for. It keeps the replay at a restart short.
     private static let maximumBytesBetweenSnapshots = 256 << 20
     private static let ticksAfterFailedSnapshot: UInt64 = 100
 

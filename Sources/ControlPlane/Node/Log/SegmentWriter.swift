@@ -21,7 +21,7 @@ struct SegmentWriter {
         let salt: UInt64
         let bytes: Int
         var offset = SegmentHeader.bytes
-        /// The end of the range after `offset` that is already filled with zeros and synced.
+        /// The offset up to which the file has been pre-filled with zeros and synced.
         var zeroEnd: Int
         var highestIndex = LogIndex.zero
     }
@@ -79,8 +79,8 @@ struct SegmentWriter {
         let (file, offset) = (current.file, current.offset)
         try file.write(record.writer.bytes, at: offset)
         let end = offset + record.count
-        // Records are written over synced zeros, so that recovery can recognize a torn write. If few zeros are left,
-        // write more now: the sync below then covers both the record and the new zeros.
+        // The file is pre-filled with zeros, so that recovery can recognize a torn write. If few zeros are left, write
+        // more now: the sync below then covers both the record and the new zeros.
         let isNear = current.zeroEnd - end < Self.zeros.count / 2
         let zeroEnd = isNear ? try writeZeros(upTo: current.zeroEnd + Self.zeros.count) : current.zeroEnd
         try file.sync()
@@ -120,7 +120,7 @@ struct SegmentWriter {
         try folder.installation.add([SegmentDirectory.part(ofSegment: next.number)])
     }
 
-    /// Turns a spare or new file into segment `number`. The file is renamed only after its header is on disk.
+    /// Creates segment `number`, from a preallocated file if there is one. It gets its name once its header is on disk.
     private static func begin(
         _ number: UInt64, bytes: Int, sequence: UInt64, after position: LogPosition,
         in spare: UInt64?, of folder: SegmentDirectory

@@ -94,7 +94,7 @@ final class SnapshotStore: Sendable {
             snapshot, source: source, to: try folder.open(SegmentDirectory.partialSnapshot, .replace))
     }
 
-    /// Gives the finished file `name` its final name. Returns false if a snapshot at this index or a later one exists.
+    /// Renames a finished temporary file to its snapshot name. Returns false if a snapshot at least as new exists.
     func install(_ snapshot: SnapshotMetadata, from name: String) throws(DiskError) -> Bool {
         defer { giveBackReserve(of: name) }
         guard isNew(snapshot) else {
@@ -118,7 +118,7 @@ final class SnapshotStore: Sendable {
 
     func remove(keeping used: [SnapshotMetadata]) throws(DiskError) {
         let kept = (used + [newest].compactMap { $0 }).map(Self.name)
-        // Never delete the last file (`dropLast`). It may have been installed just now, and not be recorded yet.
+        // Never delete the most recent file (`dropLast`). It may be so new that `newest` does not refer to it yet.
         try folder.installation.remove(try names().dropLast().filter { !kept.contains($0) })
     }
 

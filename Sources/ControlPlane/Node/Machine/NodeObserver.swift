@@ -1,6 +1,6 @@
 public import ApusRaft
 
-/// Hooks for work outside the state machine, such as waking watchers, timing leases and serving requests to the leader.
+/// Hooks for work outside the state machine, such as notifying watchers or expiring leases.
 ///
 /// All methods are called serially on the node's event loop, and must not block. Do not keep `machine` after a call
 /// returns, because applying the next command would then trigger a copy-on-write of the state.

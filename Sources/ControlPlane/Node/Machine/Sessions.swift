@@ -13,7 +13,7 @@ struct Sessions: Hashable, Sendable {
     struct Session: Hashable, Sendable {
         /// Every proposal with a sequence number up to this one has been applied, or never will be.
         var through: UInt64 = 0
-        /// The sequence numbers above `through` that were applied out of order, in ascending order.
+        /// The sorted sequence numbers above `through` that have already been applied.
         var beyond: [UInt64] = []
         var lastUsed: LogIndex
     }

@@ -20,8 +20,7 @@ public final class DiskStorage: NodeStorage {
         self.log = log
         var recovered = recovered
         // A cluster created from existing data starts with a snapshot of term 1, while the node's own term is still 0.
-        // Peers ignore an election candidate whose log has a later term than the candidate itself. So raise the node's
-        // term to the snapshot's.
+        // Peers would reject this node's vote requests as implausible. So raise the node's term to the snapshot's.
         if let snapshot = recovered.snapshot, snapshot.term > recovered.hardState.term {
             recovered.hardState = HardState(term: snapshot.term, commitIndex: recovered.hardState.commitIndex)
         }

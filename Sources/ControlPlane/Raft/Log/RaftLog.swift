@@ -43,7 +43,7 @@ struct RaftLog: Sendable {
 
     /// The latest configuration, which takes effect even before it commits.
     var configuration: Configuration { configurations[configurations.count - 1].configuration }
-    /// The index of the entry that holds `configuration`. It is at most `compactedIndex` if that entry was compacted.
+    /// The index of the entry that holds `configuration`. That entry may already have been compacted.
     var configurationIndex: LogIndex { configurations[configurations.count - 1].index }
 
     /// Returns the configuration in effect at `index`, which must not precede `compactedIndex`.

@@ -166,7 +166,7 @@ extension Raft {
     mutating func countVote(from voter: NodeID, isGranted: Bool) {
         guard role == .candidate else { return }
         switch count(isGranted, from: voter) {
-        // Wait until the candidate's term and own vote are on disk. If it crashed before that, it could forget the
+        // Wait until the candidate's term and own vote are on disk. Otherwise, after a crash, the node could forget the
         // term, win the same term again, and write different entries at the same indexes.
         case .won: if isVoteDurable { becomeLeader() }
         case .lost: becomeFollower(in: term, leader: nil)

@@ -37,8 +37,8 @@ extension Raft {
 
     var areReadsWaitingForRound: Bool { hasCommittedInTerm && !reads.waiting.isEmpty }
 
-    /// Completes the reads that are now confirmed, because a majority has acknowledged a heartbeat that was sent after
-    /// they arrived. Each read is given the index up to which the log must be applied before it is served.
+    /// Completes the confirmed reads. A read is confirmed once a majority has acknowledged a later heartbeat. Each read
+    /// is given the index up to which the log must be applied before it is served.
     mutating func releaseConfirmedReads() {
         let own = reads.round
         let round = Quorum.agreed(peers) { $0.id == id ? own : $0.ackedRound }

@@ -20,7 +20,7 @@ extension Raft {
     private mutating func forward(_ commands: [Bytes]) throws(RaftError) -> Proposed {
         guard let leader else { throw RaftError(.noLeader, "no known leader in term \(term)") }
         // Until the current term and vote are on disk, `send` buffers messages in memory. That buffer has no byte
-        // limit, and proposals can be large, so reject them instead.
+        // limit, and proposals can be large, so reject proposals in the meantime.
         guard isVoteDurable else { throw RaftError(.busy, "term \(term) is not on disk yet", leader: leader) }
         send(.proposal(commands), to: leader)
         return .forwarded(to: leader)

@@ -10,8 +10,8 @@ extension Raft {
 
     /// Reports that a local snapshot is on disk, and drops the log entries that it covers.
     ///
-    /// Slow followers may still need some of those entries, so the last `trailingEntries` are kept. If a follower is
-    /// still receiving an older snapshot, the entries after it are kept too. None are kept if the log exceeds half of
+    /// Slow followers may still need some of those entries, so the last `trailingEntries` are kept. So are the entries
+    /// that follow a snapshot that is still being sent. Neither exception applies if the log exceeds half of
     /// `maximumLogBytes`.
     public mutating func snapshotTaken(_ taken: SnapshotMetadata) {
         guard taken.index > snapshot?.index ?? .zero, taken.index <= appliedIndex,

@@ -2,7 +2,7 @@ import ApusPlacement
 import ApusPrimitives
 
 /// Decides which connection a call uses, and which connections to open. It does no I/O, and identifies endpoints by
-/// their index in the list.
+/// their position in the client's list of addresses.
 struct Balancer {
     /// The states of a connection (gRPC's `connectivity-semantics-and-api.md`).
     enum State: Hashable {
@@ -17,7 +17,7 @@ struct Balancer {
     }
 
     enum Pick: Hashable {
-        /// Use this endpoint. The lease, if any, counts the call as in flight until it is passed to `ended`.
+        /// Use this endpoint. If there is a lease, pass it to `ended` when the call ends.
         case endpoint(Int, EndpointTable.Lease?)
         /// No endpoint is ready yet; pick again after a state change.
         case wait

@@ -129,8 +129,8 @@ extension ClientConnection {
             return cancel(
                 call, GRPCError(GRPCCode(httpStatus: status), "not gRPC: HTTP status \(status), content type \(kind)"))
         }
-        // If the stream ends here, these headers are really the trailers. Leave `call.headers` nil then, so that the
-        // call can still be retried (gRPC proposal A6).
+        // If the stream ends here, these headers are really the trailers. Do not store them as headers, because a call
+        // that has received headers cannot be retried (gRPC proposal A6).
         if endStream { return responseEnded(call, headers) }
         call.receivedHeaders(headers)
         if headers.contains(.grpcEncoding), !headers.has(.grpcEncoding, "identity") {

@@ -126,7 +126,7 @@ final class ClientCore: Sendable {
         settings.balancer == .consistentHash ? head.routingKey.map { Bytes($0) } : nil
     }
 
-    /// The current time for the balancer. It is zero with pick-first, which ignores the time, to save a clock read.
+    /// The current time for the balancer. Pick-first ignores the time, so the clock is not read in that case.
     private var now: MonotonicTime { connectsToAll ? TimeSource.continuous.now() : .zero }
 
     /// Waits for a ready connection. Unless `head.waitForReady` is set, throws as soon as all endpoints have failed.

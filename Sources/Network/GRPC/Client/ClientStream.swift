@@ -102,7 +102,7 @@ final class ClientStream: @unchecked Sendable, MessagePort {
 
 struct PickedConnection: Sendable {
     let handle: ClientHandle
-    /// The lease by which the balancer counts this attempt as in flight, until `release`; nil if it does not count.
+    /// The lease that counts this attempt as in flight until `release`; nil if the balancer does not track attempts.
     private let lease: (core: ClientCore, lease: EndpointTable.Lease)?
 
     init(_ handle: ClientHandle) {

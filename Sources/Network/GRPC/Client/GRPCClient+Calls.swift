@@ -115,7 +115,8 @@ extension GRPCClient {
 }
 
 extension GRPCError {
-    /// Converts any error that ended a call to a `GRPCError`. An error from the caller's closure becomes `.cancelled`.
+    /// Converts any error that ended a call to a `GRPCError`. An error from a streaming call's body becomes
+    /// `.cancelled`.
     init(failed error: any Error) {
         if let body = error as? StreamBodyFailure {
             self.init(.cancelled, "the caller cancelled the call", reach: .unknown, cause: body.error)

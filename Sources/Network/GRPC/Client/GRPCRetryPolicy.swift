@@ -34,7 +34,7 @@ public struct GRPCRetryPolicy: Hashable, Sendable {
 /// Decides whether and when to retry one call (gRPC proposal A6). It does no I/O.
 struct RetryState {
     enum Decision: Hashable {
-        /// A transparent retry does not count as an attempt, because the server never saw the previous one.
+        /// `isTransparent` means that the server never saw the call, so the retry does not count as an attempt.
         case retry(after: Duration, isTransparent: Bool)
         case giveUp
     }
@@ -42,7 +42,7 @@ struct RetryState {
     let policy: GRPCRetryPolicy
     /// The number of attempts that the server may have seen, including the current one.
     private(set) var attempts = 1
-    /// The number of backoffs so far, which determines the next one. A delay that the server dictates resets it.
+    /// The number of backoffs so far, which determines the next backoff. It is reset if the server specifies a delay.
     private var waits = 0
     private var wasRefused = false
     private var unsent = 0

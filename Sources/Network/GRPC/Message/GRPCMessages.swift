@@ -83,7 +83,7 @@ public struct GRPCMessageWriter<Element: Sendable>: Sendable {
 
     /// Sends all of the messages or none, without waiting.
     ///
-    /// - Returns: false if the send queue has no room; use `send` then. On the client side, it is always false.
+    /// - Returns: false if the send queue has no room; use `send` then. Only a server's writer can return true.
     /// - Throws: the `GRPCError` that ended the stream.
     public func offer(contentsOf messages: [Element]) throws -> Bool {
         try tryPut(messages)

@@ -2,7 +2,7 @@ public import NIOCore
 public import SwiftProtobuf
 import Synchronization
 
-/// Completes a unary call from any thread, without a task that waits for it.
+/// Lets a callback-based handler complete a unary call, from any thread.
 ///
 /// If this object is deallocated before it was given a response, the call ends with INTERNAL. A second response is
 /// ignored, and so is a response to a call that was cancelled.

@@ -24,8 +24,8 @@ public final class GRPCServer: Service {
 
     /// Creates a server. To let other protocols share its port, pass `otherwise`.
     ///
-    /// A plaintext connection counts as HTTP/2 if it starts with the HTTP/2 preface. A TLS connection counts if ALPN
-    /// selects `h2`. On a shared port, ALPN prefers `http/1.1`. gRPC clients still get `h2`, as they offer only that.
+    /// A plaintext connection counts as HTTP/2 if it starts with the HTTP/2 preface. For a TLS connection, ALPN must
+    /// select `h2`. On a shared port, ALPN prefers `http/1.1`. gRPC clients still get `h2`, as they offer only that.
     ///
     /// - Parameters:
     ///   - middleware: runs for every call, in order.
@@ -54,8 +54,8 @@ public final class GRPCServer: Service {
     /// The number of open connections.
     public var connectionCount: Int { running.withLock { $0 }?.connectionCount ?? 0 }
 
-    /// Starts serving HTTP/2 connections. With `GRPCServerSettings.holdsConnections`, they are accepted but left
-    /// waiting until this call. Call it only after `boundAddress` has returned.
+    /// Starts serving the HTTP/2 connections that `GRPCServerSettings.holdsConnections` has kept waiting, and any later
+    /// ones. Use it only after `boundAddress` has returned.
     package func releaseConnections() { running.withLock { $0 }?.release() }
 
     /// Serves until graceful shutdown or cancellation, and then waits for all handlers. A graceful shutdown sends

@@ -17,8 +17,8 @@ public struct GRPCLoopCall {
     }
 }
 
-/// A call that is handled by a task, which is cancelled when the caller cancels or the deadline passes. In that task,
-/// `Deadline.current` and `TraceContext.current` are those of the call.
+/// A call whose handler runs in a task. The task is cancelled when the caller cancels or the deadline passes. It sees
+/// the call's deadline and trace as `Deadline.current` and `TraceContext.current`.
 public final class GRPCServerCall: Sendable {
     struct Additions {
         var initial = GRPCMetadata()

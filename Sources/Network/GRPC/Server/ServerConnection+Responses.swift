@@ -159,7 +159,8 @@ extension ServerConnection {
     }
 
     /// Returns the header fields for an error status. If they exceed the header size limit, the error's details are
-    /// dropped first, and then all metadata. Otherwise the client could lose the status, or even the connection.
+    /// dropped first, and then all metadata. Oversized headers could make the client lose the status, or even the
+    /// connection.
     private func statusFields(_ call: ServerStream, _ error: GRPCError) -> HTTP2Headers {
         let limit = min(core.settings.http2.limits.headerListBytes, http2.peer.maxHeaderListSize ?? .max)
         var metadata = call.trailers

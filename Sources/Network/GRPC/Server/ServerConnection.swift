@@ -138,8 +138,7 @@ final class ServerConnection: HTTP2Driver, @unchecked Sendable {
         reportedBytes = bytes
     }
 
-    /// Returns how many bytes a finished response counts against the memory budget while it waits for the event loop. A
-    /// response below 1 MiB counts as 0.
+    /// Returns how many bytes of the memory budget a queued response takes. A response below 1 MiB takes none.
     static func counted(_ result: Result<ByteBuffer, any Error>) -> Int {
         guard case .success(let bytes) = result, bytes.readableBytes >= GRPCMemoryBudget.step else { return 0 }
         return bytes.readableBytes

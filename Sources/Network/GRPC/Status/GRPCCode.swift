@@ -1,4 +1,4 @@
-/// A status code: one of gRPC's 17 (grpc.github.io/grpc/core/md_doc_statuscodes.html), or any other that a peer sends.
+/// A gRPC status code. It can also hold a non-standard value from a peer.
 public struct GRPCCode: RawRepresentable, Hashable, Sendable {
     public let rawValue: UInt32
 

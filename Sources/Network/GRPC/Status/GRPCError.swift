@@ -9,7 +9,7 @@ public import SwiftProtobuf
 public struct GRPCError: Error, Sendable {
     /// How far a call got, which decides whether it is safe to retry.
     public enum Reach: Hashable, Sendable {
-        /// Nothing left this process.
+        /// The call was never sent.
         case notSent
         /// The call was sent but not processed: the server sent REFUSED_STREAM, or a GOAWAY that excludes its stream.
         case refused

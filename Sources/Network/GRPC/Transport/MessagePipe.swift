@@ -37,8 +37,8 @@ final class MessagePipe: Sendable {
         var incomingEnd: Result<Void, GRPCError>?
         var reader: (id: UInt64, continuation: CheckedContinuation<ByteBuffer?, any Error>)?
         var credit = 0
-        /// The HTTP/2 flow-control credit, in bytes, for the received part of an incomplete message. To slow the sender
-        /// down, it is withheld while earlier messages are still unread.
+        /// The received bytes of an incomplete message that have not been acknowledged to HTTP/2 flow control. They
+        /// stay unacknowledged while earlier messages are unread, which slows the sender down.
         var heldOfPartial = 0
 
         var outgoing: [Outgoing] = []

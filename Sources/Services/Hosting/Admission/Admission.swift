@@ -139,7 +139,8 @@ final class Admission: Sendable {
         try await reject(client, on: connection, delayingUntil: halfway, on: time)
     }
 
-    /// Rejects a request with 503. Inlining this method would increase the memory that every waiting request holds.
+    /// Rejects a request with 503. This is kept out of line, so that its local variables do not enlarge the async frame
+    /// of every waiting request.
     @inline(never)
     private func reject(
         _ client: Int, on connection: ConnectionControl?, delayingUntil halfway: MonotonicTime, on time: TimeSource

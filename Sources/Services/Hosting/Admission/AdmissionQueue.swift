@@ -2,7 +2,7 @@ import ApusPrimitives
 import ApusResilience
 import DequeModule
 
-/// A concurrency limit, and the queue of requests that wait for a permit. `Admission` drives it; it does no I/O.
+/// A concurrency limit, and the queue of requests that wait for a permit. This is the pure state behind `Admission`.
 ///
 /// Clients are served round-robin, and each client's requests run in order of arrival.
 struct AdmissionQueue<Request: AnyObject> {
@@ -50,7 +50,7 @@ struct AdmissionQueue<Request: AnyObject> {
 
     /// Adds a request, unless the queue is full or the request is expected to miss its deadline.
     ///
-    /// - Returns: when the request must stop waiting, and any request that was evicted for it; nil if it was not added.
+    /// - Returns: the request's waiting deadline, and any request that was evicted for it; nil if it was not added.
     mutating func enqueue(_ request: Request, of client: Int, until deadline: MonotonicTime, at now: MonotonicTime)
         -> (expiry: MonotonicTime, evicted: Request?)?
     {
@@ -64,7 +64,7 @@ struct AdmissionQueue<Request: AnyObject> {
         var evicted: Request?
         if waiting >= maxWaiting {
             // The queue is full. Evict a request of the client with the longest queue, but only if that queue is longer
-            // than this client's by two or more. The guard's first clause only saves the search for that client.
+            // than this client's by two or more. The guard's first clause is only a shortcut.
             guard waiting - own - (clients.count - min(own, 1)) > own,
                 let longest = rotation.max(by: { clients[$0]?.count ?? 0 < clients[$1]?.count ?? 0 }),
                 let count = clients[longest]?.count, count > own + 1
@@ -98,7 +98,7 @@ struct AdmissionQueue<Request: AnyObject> {
         if limit.isProbing, window != nil { window = Window(start: now) }
         window?.ended += 1
         if isAbandoned { window?.abandoned += 1 }
-        // Concurrent requests may all finish in one burst. So measure the rate over at least `limit` requests.
+        // Measure over at least as many requests as can run at once. A smaller sample could be a single burst.
         if let window, now - window.start >= Self.windowLength, window.ended >= limit.limit {
             let measured: Double = Double(window.ended) / (now - window.start).seconds
             throughput = (measured + (throughput ?? measured)) / 2

@@ -17,7 +17,7 @@ extension ServiceResponder {
         return parts.rateLimit != nil || parts.bulkhead != nil || parts.loadShedding != nil
     }
 
-    /// Waits until a request from Hummingbird's request loop is admitted, and then routes the request.
+    /// Waits until the request is admitted, and then routes it. This variant is for ordinary Hummingbird requests.
     @inline(never)
     func whenAdmitted(_ request: Request, _ context: ServiceContext, on control: ConnectionControl, isHurried: Bool)
         async throws -> Response
@@ -46,7 +46,8 @@ extension ServiceResponder {
     /// Waits in the admission queue, and then calls `reply` with nil, or with the error if the request was rejected.
     /// This is for requests that bypass Hummingbird's request loop.
     ///
-    /// The work after the wait is in a separate closure, so that a waiting request does not yet hold the memory for it.
+    /// `reply` is a separate closure because an async function allocates its memory on entry. This way, a request needs
+    /// less memory while it waits.
     @inline(never)
     func whenAdmitted(
         _ request: DirectRequest, on channel: any Channel, _ control: ConnectionControl,
@@ -82,7 +83,7 @@ extension ServiceResponder {
     private static func isRead(_ head: HTTPRequest) -> Bool { [.get, .head, .options].contains(head.method) }
 
     /// Returns the key that identifies a client for fair queuing. The headers are not verified, so one client can pose
-    /// as many, and get more than its fair share.
+    /// as several clients, and get more than its fair share.
     private static func client(of head: HTTPRequest, at address: SocketAddress?) -> Int {
         let fields: HTTPFields = head.headerFields
         return (fields[.authorization] ?? fields[RequestRules.forwardedFor] ?? address?.ipAddress).hashValue

@@ -7,7 +7,7 @@ import Hummingbird
 /// The channel runs on the event loop, while the request's task can run on any thread. Everything that passes between
 /// them, apart from the stream of request parts, goes through this object.
 final class ConnectionControl: Sendable {
-    // Safe: `task` is used only under the lock, and that task clears the field under the lock before it ends.
+    // Safe: `task` is accessed only under the lock, and is set to nil before the running task ends.
     private struct State: @unchecked Sendable {
         var isGone = false
         var task: UnsafeCurrentTask?
@@ -29,11 +29,11 @@ final class ConnectionControl: Sendable {
     /// Whether the client can no longer receive a response.
     var isGone: Bool { state.withLock { $0.isGone } }
 
-    /// Whether the client has disconnected or closed its sending side. A client that stops sending has usually left.
+    /// Whether the client has disconnected or half-closed the connection. A half-close usually means that it has left.
     var hasEnded: Bool { state.withLock { $0.isGone || $0.hasInputEnded } }
 
-    /// The client that was last rejected for overload on this connection, and the earliest time for its retry. Several
-    /// clients behind a proxy can share a connection; `client` is a hash of the credentials or the address.
+    /// The last overload rejection on this connection: the client's hash, and the earliest time for its retry. The hash
+    /// tells apart clients that share the connection through a proxy.
     var retry: (client: Int, time: MonotonicTime)? {
         get { state.withLock { $0.retry } }
         set { state.withLock { $0.retry = newValue } }

@@ -32,7 +32,7 @@ struct DirectRequestFactory: Sendable {
         let body = Locked<RequestBody?>(nil)
         let loop = HTTP1Channel { request, _, _ in
             body.withLock { $0 = request.body }
-            // The body is all that we wanted. Throw to end Hummingbird's request loop and close the channel.
+            // The loop ran only to produce a request body as a template. Throw to end the loop and close the channel.
             throw ClientDisconnected()
         }
         await loop.handle(value: parts, logger: logger)

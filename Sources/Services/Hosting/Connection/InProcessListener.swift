@@ -62,8 +62,8 @@ final class InProcessListener: Sendable {
     private func accept(at address: SocketAddress, on loop: any EventLoop) -> (any Channel)? {
         guard all.count < service.responder.settings.current.maxConnections else { return nil }
         let (client, server) = MemoryChannel.pair(at: address, on: loop)
-        // `stop` closes only the connections in `own`. Add this one before the callback below hands it over to be
-        // served, or a concurrent `stop` could miss it.
+        // Register the connection before it is handed over to be served. Otherwise a concurrent `stop`, which closes
+        // all registered connections, could miss it.
         own.add(server)
         service.setup(channel: server, logger: logger).whenComplete { [accepted] result in
             if case .success(let value) = result, case .enqueued = accepted.continuation.yield(value) { return }

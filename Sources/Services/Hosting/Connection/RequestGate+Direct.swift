@@ -31,8 +31,8 @@ extension RequestGate {
         }
     }
 
-    /// Starts the request's handler, on the event loop if that is enabled, and otherwise on the global thread pool.
-    /// Once a handler on this connection has suspended (`hasWaited`), all later ones run on the pool too.
+    /// Starts the request's handler, on the event loop if that is enabled, and otherwise on the global thread pool. The
+    /// pool is also used once a handler on this connection has suspended (see `hasWaited`).
     func serve(_ head: HTTPRequest, body: ByteBuffer, _ context: ChannelHandlerContext) {
         let request = DirectRequest(head, body: body, arrival: service.responder.arrival(of: head, isDirect: true))
         guard service.startsOnEventLoop else { return startOnPool(request, context) }

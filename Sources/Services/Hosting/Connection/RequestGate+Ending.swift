@@ -44,7 +44,7 @@ extension RequestGate {
     }
 
     func close(context: ChannelHandlerContext, mode: CloseMode, promise: EventLoopPromise<Void>?) {
-        // Hummingbird closes the output side after its last response. End the connection gracefully then.
+        // When Hummingbird closes the output side after its last response, end the connection gracefully.
         if mode == .output, exchange == nil { finish(context) }
         // Unless a graceful close is in progress, the response was aborted or cancelled, so close immediately.
         guard isFinishing else { return abort(context, promise: promise) }

@@ -1,6 +1,6 @@
 import Logging
 
-/// Drops the errors that Hummingbird's server logs when it is cancelled. They would obscure why it was cancelled.
+/// Filters out the errors that Hummingbird reports on cancellation. They would obscure the real cause.
 struct ServerLogHandler: LogHandler {
     private static let dropped: Set<String> = [
         "Waiting on child channel: CancellationError()", "Server shutdown error: Already closed",

@@ -12,7 +12,7 @@ import NIOCore
 /// Hummingbird's API depend. With `HostSettings.requestsOnEventLoop` or `servesMethodsDirectly`, a request that is
 /// already fully buffered can bypass that loop.
 final class ServiceChannel: ServerChildChannel {
-    /// A sequence of requests for Hummingbird to serve: an HTTP/1.1 connection, or an HTTP/2 stream.
+    /// The unit that Hummingbird serves: a whole HTTP/1.1 connection, or one HTTP/2 stream.
     struct Conversation: Sendable {
         let parts: HTTP1Channel.Value
         let control: ConnectionControl
@@ -52,7 +52,8 @@ final class ServiceChannel: ServerChildChannel {
     private let connections: OpenConnections
     private let logger: Logger
 
-    /// Whether handlers may start on the event loop. That is not allowed if `directRoutes` is set.
+    /// Whether handlers may start on the event loop. `directRoutes` is set only by hosts that have not opted in to
+    /// that.
     var startsOnEventLoop: Bool { directRoutes == nil }
 
     init(

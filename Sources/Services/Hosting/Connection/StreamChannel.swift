@@ -26,7 +26,7 @@ final class StreamChannel: Channel, ChannelCore, @unchecked Sendable {
     /// The latest response body chunk, held until the next write or flush so that the final chunk can carry END_STREAM.
     private var unsent: ByteBuffer?
     private var bodyBytes = 0
-    /// The number of bytes passed to the handler, but not yet returned to the client's flow-control window.
+    /// The body bytes that were passed to the handler, but not yet acknowledged to HTTP/2 flow control.
     private var unreadBytes = 0
     /// The deadline for receiving the whole request; nil once the request is complete or has been rejected.
     private var readDue: MonotonicTime?
@@ -68,8 +68,7 @@ final class StreamChannel: Channel, ChannelCore, @unchecked Sendable {
             pipeline.fireChannelRead(HTTPRequestPart.end(nil))
         }
         pipeline.fireChannelReadComplete()
-        // Ask for more input. When the handler has consumed the buffered body, this calls `read0`, which lets the
-        // client send more.
+        // Ask for more input. The pipeline calls `read0` once the handler has consumed the buffered body.
         pipeline.read()
     }
 

@@ -6,7 +6,7 @@ import Hummingbird
 import NIOCore
 package import ServiceLifecycle
 
-/// A host's interface to the service mesh. `ApusMesh` implements it, so that this module needs neither X.509 nor YAML.
+/// A host's interface to the service mesh. The implementation, with its dependencies, is in the module `ApusMesh`.
 package struct HostMesh: Sendable {
     /// An HTTP request to authorize. An RPC call is described as the request that gRPC would send for it.
     package struct Call: Sendable {
@@ -21,8 +21,8 @@ package struct HostMesh: Sendable {
         /// Where the authorization service's edits to the response headers are collected; nil unless this is HTTP.
         package var reply: Locked<Reply>?
 
-        /// A copy of the call with repeated and trailing slashes removed from its path, or nil if there are none. The
-        /// router ignores such slashes, so a rule for `/admin` must also apply to `//admin/`.
+        /// A copy of the call without redundant slashes in its path; nil if the path has no such slashes. The router
+        /// ignores such slashes, so a rule for `/admin` must also apply to `//admin/`.
         var asRouted: Call? {
             let path = target.utf8.prefix { $0 != UInt8(ascii: "?") }
             let routed = "/" + path.split(separator: UInt8(ascii: "/")).map(Substring.init).joined(separator: "/")
@@ -39,7 +39,7 @@ package struct HostMesh: Sendable {
 
         /// The headers to add to the response, whether the request is allowed or denied.
         package var headers: [(name: String, value: String)] = []
-        /// Returns further header changes. `has(name)` tells the closure whether the response has the header `name`.
+        /// A closure that returns further header changes. Its argument tests whether the response has a given header.
         package var headerEdits: (@Sendable (_ has: (String) -> Bool) -> HeaderEdits)?
         /// The response to send for a denied request, instead of the default `Problem`.
         package var denial: (status: Int, body: [UInt8])?

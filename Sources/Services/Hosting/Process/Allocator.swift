@@ -6,9 +6,9 @@ package enum Allocator {
     private static let topPad: Int32 = -2
     private static let maxArenas: Int32 = -8
 
-    /// Makes all threads share one heap. Per-thread heaps are slow to reuse memory that other threads free, and grow
-    /// page by page. With per-thread heaps, a control plane server used 5% more memory and spent 5% of its time in
-    /// `mprotect`.
+    /// Makes all threads share one heap. Per-thread heaps grow page by page, and are slow to reuse memory that was
+    /// freed by other threads. With per-thread heaps, a control plane server used 5% more memory and spent 5% of its
+    /// time in `mprotect`.
     package static func useOneHeap() {
         set(maxArenas, to: 1)
         set(topPad, to: 1 << 20)

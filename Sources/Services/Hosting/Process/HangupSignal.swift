@@ -51,7 +51,7 @@ package enum HangupSignal {
         }
     }
 
-    /// Sends SIGTERM to this process when its terminal is closed. That takes two signs: the terminal is gone, and a
+    /// Sends SIGTERM to this process when its terminal is closed. Two conditions must hold: the terminal is gone, and a
     /// SIGHUP arrived at about the same time. A SIGHUP alone only asks for a reload. A lost terminal alone means that
     /// the job was detached with the shell's `disown`, and should keep running.
     private static func stopWithTerminal(lastSignal: Locked<ContinuousClock.Instant?>) async throws {

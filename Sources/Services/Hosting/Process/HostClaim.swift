@@ -3,8 +3,8 @@ import ApusHTTP
 import ApusPrimitives
 import NIOCore
 
-/// Decides which of the `ServiceHost`s in a process gets the port in `PORT` and the ID in `APUS_INSTANCE`, so that no
-/// two hosts use the same value. Each host holds one claim for its lifetime.
+/// Assigns the environment variables `PORT` and `APUS_INSTANCE` to one `ServiceHost` of the process, so that no two
+/// hosts use the same port or ID. Each host has one of these objects.
 final class HostClaim: Sendable {
     private struct Entry {
         let token: ULID

@@ -37,23 +37,24 @@ public final class ReloadHandler: Service {
         self.init(name, isWatched: false, action: action)
     }
 
-    /// - Parameter isWatched: whether other code also reloads the configuration when its files change. The handler then
-    ///   does not know the result of the latest reload, so it records no gauge for it.
+    /// - Parameter isWatched: whether other code also reloads the configuration when its files change. If so, the
+    ///   handler does not publish the metric for the latest reload's result, which could be outdated.
     package init(_ name: String, isWatched: Bool, action: @escaping @Sendable () async throws -> Void) {
         self.name = name
         self.isWatched = isWatched
         self.action = action
     }
 
-    /// Creates a handler that checks a certificate and its key, but does not install them. The next TLS handshake picks
-    /// up changed files by itself.
+    /// Creates a handler that only verifies that a certificate and its key can be loaded. Nothing needs to be
+    /// installed, because TLS picks up changed files by itself.
     package convenience init(certificate: String, key: String) {
         self.init("certificate \(certificate)", isWatched: true) {
             _ = try CertificateFiles(certificate: certificate, key: key)
         }
     }
 
-    /// Creates a handler for files that cannot be reloaded. If one has changed, it reports that a restart is needed.
+    /// Creates a handler for files that cannot be reloaded. After a change, the handler reports that a restart is
+    /// needed.
     package convenience init(needingRestart paths: [String]) {
         let contents: [Data?] = paths.map { FileManager.default.contents(atPath: $0) }
         self.init("startup files") {
@@ -92,8 +93,8 @@ public final class ReloadHandler: Service {
 }
 
 extension Logger {
-    /// A copy of the logger that logs notices even if its level is set higher. The sender of SIGHUP gets no response,
-    /// so the log is where an operator sees the result.
+    /// A copy of the logger whose level always includes `.notice`. The log is the only place where an operator can see
+    /// the result of a reload.
     var withNotices: Logger {
         var logger: Logger = self
         logger.logLevel = min(logLevel, .notice)

@@ -16,7 +16,7 @@ public final class ActorHost: Service {
     public struct Settings: Sendable {
         /// The maximum number of active actors. A call that would activate one more is rejected with 503.
         public var maxActors = 100_000
-        /// The time after which an idle actor is dropped. It can take up to twice this long.
+        /// How long an actor may be idle. It is dropped after one to two times this duration.
         public var maxIdle = Duration.seconds(900)
 
         public init() {}
@@ -96,8 +96,8 @@ public final class ActorHost: Service {
         let (address, kind) = (call.address, try kind(for: call))
         let (signal, isFirst) = try enter(address)
         defer { leave(address, signal) }
-        // Check ownership only after `enter` has registered the actor. If ownership moves to another instance after
-        // this check, the host's background loop then sees the actor and retires it.
+        // Register the actor first, and check ownership second. Otherwise ownership could move in between, and the
+        // background loop that retires moved actors would miss this one.
         guard owns(address) else {
             let problem = Self.rejection("\(address) does not live on \(instance).", policy: "actor-placement")
             retire(address)

@@ -24,7 +24,7 @@ public struct ActorKind: Sendable {
     /// and would run a method of another type on the actor.
     func hasMethod(_ target: String) -> Bool {
         guard target.utf8.starts(with: prefix.utf8) else { return false }
-        // A nested actor type has the same prefix, so also compare the type in the demangled name ("….Type.method").
+        // An actor type nested in this one has the same prefix, so also compare the type in the demangled name.
         let owner = RemoteCallTarget(target).description.split(separator: ".").dropLast().last
         return owner == nil || owner == name.split(separator: ".").last
     }

@@ -84,8 +84,8 @@ public final class ServiceActorSystem: DistributedActorSystem {
     public func resolve<Actor: DistributedActor>(id: ActorAddress, as type: Actor.Type) throws -> Actor?
     where Actor.ID == ActorAddress { nil }
 
-    /// Returns a new actor's address. Unless an `ActorHost` creates the actor, the address has no service name, and the
-    /// actor can be used only locally.
+    /// Returns a new actor's address. Only actors that an `ActorHost` creates get an address with a service name. Other
+    /// actors can be used only locally.
     public func assignID<Actor: DistributedActor>(_ type: Actor.Type) -> ActorAddress where Actor.ID == ActorAddress {
         let name = String(reflecting: type)
         if let address = Self.activating, address.type == name { return address }

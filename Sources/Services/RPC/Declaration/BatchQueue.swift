@@ -67,8 +67,8 @@ package final class BatchQueue<Input: Sendable, Output: Sendable>: BatchHolding 
     package func release() {
         state.withLock { state in
             state.holds -= 1
-            // Start the collected batch at the first release. Waiting for `holds` to reach zero could take forever on a
-            // busy server, where holds keep overlapping.
+            // Start the collected batch even if other holds remain. Waiting for `holds` to reach zero could take
+            // forever on a busy server, where holds keep overlapping.
             if let batch = state.open { schedule(batch) }
         }
     }

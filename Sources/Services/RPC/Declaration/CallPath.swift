@@ -1,4 +1,4 @@
-/// One of the two HTTP paths that identify an RPC call: the method's REST path, and "/Service/Method". An access rule
+/// An HTTP path that identifies an RPC call. A call has up to two: its REST path, and "/Service/Method". An access rule
 /// for either path applies to the call, whichever protocol the call arrives on.
 package struct CallPath: Sendable {
     /// A function that throws if the access rules deny a call with these paths.
@@ -52,11 +52,11 @@ extension RPCSignature {
 }
 
 extension RPCService {
-    /// A copy of this service that a gateway can block with a rule for `/internal`.
+    /// A copy of this service whose methods count as paths below `/internal`.
     ///
-    /// The copy treats each call as a request for "/internal/Service/Method", and applies the gateway's path rules to
-    /// it. `GatewaySettings` denies `/internal` by default; `apus gateway` does so only if its file says `hide`. An
-    /// explicit gateway route to a method's REST path still exposes the method.
+    /// A call through a gateway is rejected if the gateway's rules deny `/internal`. They do by default in
+    /// `GatewaySettings`, while `apus gateway` needs the `hide` option. An explicit gateway route to a method's REST
+    /// path still exposes the method.
     package var internalOnly: RPCService {
         replacingBodies { method, body in
             let paths = [CallPath(method: "POST", path: "/internal/\(method.service)/\(method.method)", isREST: false)]

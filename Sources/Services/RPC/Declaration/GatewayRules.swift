@@ -6,15 +6,15 @@ import ApusPatterns
 /// The rules refer to REST paths. But a client can call an RPC method without using its REST path, for example over
 /// gRPC. Only the service host knows the REST path of each method, so the host checks such calls.
 ///
-/// A client could send this header too, but gains nothing. The gateway appends its own list of rules as another value,
-/// and a call must pass every list.
+/// A client could send this header too, but gains nothing. The gateway appends its own list of rules to the header, and
+/// a call must pass every list.
 package struct GatewayRules: Sendable {
     private typealias Rule = GatewayRulesHeader.Rule
 
     /// The gateway rules that apply to the call that the current task handles.
     @TaskLocal static var current: GatewayRules?
 
-    /// Whether the request came through a gateway route that matches every path, or matches paths by a regex.
+    /// Whether the request's gateway route is a catch-all or a regular expression, instead of naming a specific path.
     package let isCatchAll: Bool
     private var lists: [[(rule: Rule, regex: LinearRegex?)]] = []
 
@@ -68,9 +68,8 @@ package struct GatewayRules: Sendable {
         let first = list.first { rule, regex in
             guard rule.methods.isEmpty || rule.methods.contains(call.method) else { return false }
             if let regex { return path.withUnsafeBytes(regex.matches) }
-            // A call has two paths, its REST path and "/Service/Method", and is denied if either one is denied. So
-            // rules for "/" apply only to the REST path. Otherwise "allow /cart, deny /" would deny even a call to
-            // /cart.
+            // Ignore rules for "/" when checking a call's "/Service/Method" path. Otherwise the rules "allow /cart,
+            // deny /" would deny a call to /cart, because "deny /" matches the call's second path.
             guard call.isREST || rule.path.count > 1 else { return false }
             let foldsCase = call.isREST && !rule.isAllowed
             guard path.starts(with: rule.path, by: { $0 == $1 || foldsCase && $0 | 0x20 == $1 | 0x20 }) else {

@@ -2,7 +2,7 @@ import NIOCore
 
 /// The encoded input or output of a call. Each RPC protocol supplies its own encoding.
 protocol RPCPayload: Sendable {
-    /// The size of the encoded input, which is checked against a method's size limit. The default implementation is 0.
+    /// The encoded size, which is checked against a method's input limit. It is 0 by default.
     var byteCount: Int { get }
     /// - Throws: a `Problem` that names the field that could not be decoded.
     func decode<Value: Decodable>(_ type: Value.Type) throws -> Value

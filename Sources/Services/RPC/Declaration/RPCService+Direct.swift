@@ -4,7 +4,7 @@ import NIOCore
 extension RPCService {
     /// Calls a method in the current task. Its input and output are encoded and decoded as for `RPCWire.frames`.
     ///
-    /// No host is involved, so the handler sees the `Caller.current` of this task.
+    /// There is no authentication: the handler sees the `Caller.current` of this task.
     ///
     /// - Throws: the handler's error, unchanged; `Problem` 501 for an unknown method, or 400 for a streaming method.
     package func call<Input, Output>(_ method: RPCMethod<Input, Output>, _ input: Input) async throws -> Output {

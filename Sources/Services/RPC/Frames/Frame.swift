@@ -21,7 +21,7 @@ struct Frame: Equatable, Sendable {
         case cancel
         /// Ends a call successfully. The payload is the output, or is empty for a streaming call.
         case result
-        /// Ends a call with a problem, or ends the connection if `call` is 0.
+        /// Ends a call with an error. If the frame's call ID is 0, it ends the whole connection.
         case failure
         /// Announces that the server has not started, and will not start, any call with an ID above `call`.
         case goAway

@@ -22,8 +22,7 @@ final class FrameClientHandler: ChannelInboundHandler, @unchecked Sendable {
         let fingerprint: UInt64?
         /// Whether the call may share a `FrameEnvelope` with other calls of the same method.
         let mayShareFrame: Bool
-        /// Receives the call's output. A streaming call gets an empty buffer here when the server has accepted the
-        /// call.
+        /// Receives the call's output. For a streaming call, it receives an empty buffer once the call is accepted.
         let waiter: Waiter<ByteBuffer>
         fileprivate(set) var stream: FrameStream?
         fileprivate var number: UInt64?

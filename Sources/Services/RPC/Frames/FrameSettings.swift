@@ -10,9 +10,9 @@ public struct FrameSettings: Sendable {
     public var maxCalls = 1024
     /// The maximum output that a server buffers for a slow client, in bytes. Beyond it, calls fail with 503.
     public var maxHeldBytes = 64 * 1024 * 1024
-    /// A server closes the connection if the client reads nothing of its pending output for this long.
+    /// A server closes the connection if the client stops reading responses for this long.
     public var stalledOutputTimeout = Duration.seconds(60)
-    /// A server closes a connection that has had no calls for this long, or at the latest after twice this time.
+    /// How long a server keeps a connection that has no calls. It is closed after one to two times this duration.
     public var idleTimeout = Duration.seconds(60)
     /// The maximum number of open connections on a server. Further ones are closed immediately.
     public var maxConnections = 10_000

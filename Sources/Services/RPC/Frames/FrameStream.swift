@@ -58,8 +58,8 @@ final class FrameStream: RPCStreamPayload {
             let left = credit.withLock { credit -> Int? in
                 guard credit.ours > 0 else { return nil }
                 credit.ours -= Self.cost(of: bytes)
-                // Post under the lock, so that values are sent in the order in which their credit was taken. The peer
-                // allows only the last value to overdraw the credit.
+                // Post under the lock, so that values are sent in the order in which their credit was taken. Otherwise
+                // the peer could see a value after the credit is used up, and reject it.
                 post(Frame(.value, call, bytes))
                 return credit.ours
             }

@@ -8,8 +8,8 @@ extension GRPCClient {
     private static let mismatchLifetime: Duration = .seconds(60)
     /// Stream messages above this size get no JSON copy, as the copy could push them over the server's size limit.
     private static let maxNamedStreamBytes: Int = 64 * 1024
-    /// Maps the hash of an input schema to the time until which requests with that schema include a JSON copy. One
-    /// entry applies to all servers. That is harmless, because a server that does not need the copy ignores it.
+    /// Maps the hash of an input schema to the time until which requests with that schema include a JSON copy. Entries
+    /// are not kept per server. That is harmless, because a server that does not need the copy ignores it.
     private static let mismatches: Locked<[UInt64: MonotonicTime]> = Locked([:])
 
     /// Makes a unary call in plain protobuf. If the server reports that its schema differs, repeats the call with a
@@ -33,9 +33,9 @@ extension GRPCClient {
         return try await unary(raw: method.signature.path, named, options: options)
     }
 
-    /// Encodes a stream message as protobuf, preceded by a JSON copy in case the server's schema differs. A unary call
-    /// adds such a copy only after a mismatch, and retries, but a stream cannot be retried. Large messages and
-    /// protoc-generated ones get no copy.
+    /// Encodes a stream message as protobuf, preceded by a JSON copy in case the server's schema differs. The copy is
+    /// sent as a precaution, because a stream cannot be retried after a mismatch. Large messages and protoc-generated
+    /// ones get no copy.
     static func streamMessage(_ value: some Encodable, _ coding: MessageCoding) throws -> ByteBuffer {
         let protobuf: ByteBuffer = try coding.encode(value)
         guard case .shaped = coding, protobuf.readableBytes <= maxNamedStreamBytes else { return protobuf }

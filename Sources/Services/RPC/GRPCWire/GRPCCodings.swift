@@ -6,8 +6,8 @@ import NIOCore
 /// Messages normally identify their fields by number. If the client's schema hash differs from the server's, the
 /// numbers may not match, so the messages carry field names instead.
 struct GRPCCodings: Sendable {
-    /// The metadata key under which a client sends its schema hashes. A server sets the same key on its error to ask
-    /// the client to repeat the request with field names.
+    /// The metadata key under which a client sends its schema hashes. A server puts the same key in an error's metadata
+    /// to ask the client to repeat the request with field names.
     static let metadataName: String = "apus-schema"
 
     private let input: MessageCoding

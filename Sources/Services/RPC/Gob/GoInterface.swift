@@ -21,7 +21,8 @@ public struct GoInterface: Codable, Sendable {
         registry.withLock { $0.add(type, name) }
     }
 
-    /// Sets `value` to nil. Only non-gob decoders call this, and their formats do not record the value's concrete type.
+    /// Sets `value` to nil. This is called only for formats other than gob, which lack the type name needed to decode
+    /// it.
     public init(from decoder: any Decoder) throws { value = nil }
 
     public func encode(to encoder: any Encoder) throws {

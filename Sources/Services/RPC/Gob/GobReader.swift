@@ -14,8 +14,8 @@ final class GobReader {
     let types: GobTypes
     /// The stack of values being decoded, with one entry for each nested `init(from:)` call in progress.
     @exclusivity(unchecked) var frames: [Frame] = []
-    /// The byte offset of each field found so far, for a type that reads its fields in a different order than they were
-    /// sent. The entries form a stack: those of a nested structure follow those of its parent.
+    /// The byte offset of each field found so far, so that a `Decodable` type can read its fields in any order. The
+    /// entries form a stack: those of a nested structure follow those of its parent.
     @exclusivity(unchecked) var positions: [(field: Int, position: Int)] = []
     @exclusivity(unchecked) var depth = 0
     private var memory: Int

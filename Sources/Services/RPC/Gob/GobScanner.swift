@@ -12,10 +12,10 @@ struct GobScanner {
         case fields(GobStructure, last: Int)
         case elements(Int, left: UInt64)
         case pairs(key: Int, value: Int, left: UInt64)
-        /// Reads the ID of an interface value's concrete type, or an inline type definition.
+        /// Reads either an inline type definition or the type ID of an interface value.
         case concrete
-        /// Resumes a value after an inline type definition. Skips the byte count that precedes the rest of the value,
-        /// which may be in the next gob message.
+        /// An inline type definition splits a value into two parts, each with a byte count. This step skips the second
+        /// part's count, moving on to the next gob message if necessary.
         case continued
     }
 

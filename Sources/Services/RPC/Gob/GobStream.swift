@@ -30,8 +30,7 @@ struct GobInput {
         if buffer.readableBytes == 0 {
             buffer = bytes
         } else {
-            // Once most of the buffer has been read, move the unread rest to a new buffer, so that it does not keep
-            // growing.
+            // To keep the buffer small, drop the bytes that have been read once they are the larger part.
             if buffer.readerIndex > buffer.readableBytes { buffer = ByteBuffer(buffer: buffer.slice()) }
             buffer.writeImmutableBuffer(bytes)
         }

@@ -49,7 +49,7 @@ extension GobTypes {
         return fields
     }
 
-    /// Reads a struct of a name and a type ID. Gob uses it for a type's header (`CommonType`) and for a struct's field.
+    /// Reads a pair of a name and a type ID. Gob uses this for a type's header (`CommonType`) and for a struct's field.
     private static func named(_ cursor: inout GobCursor) throws(GobMalformed) -> (name: String, type: Int) {
         var result = (name: "", type: 0)
         var field = -1

@@ -110,7 +110,7 @@ enum GobNames {
 
     static func lowered(_ name: String) -> String { name.prefix(1).lowercased() + name.dropFirst() }
 
-    /// The initialisms from Go's style guide that are likely field names.
+    /// Common initialisms in field names, from Go's style guide.
     private static let initials: Set<String> = [
         "api", "cpu", "db", "dns", "guid", "html", "http", "id", "ip", "json", "sql", "tls", "ttl", "uid", "uri", "url",
         "uuid", "xml",

@@ -6,8 +6,8 @@ import NIOCore
 struct JSONRPCFraming {
     enum Failure: Error, Equatable {
         case tooLong(limit: Int)
-        /// The input does not continue with `{` or `[`. Such input must not be skipped. Otherwise a malicious web page
-        /// could send an HTTP request to this port, and the request's JSON body would run as a call.
+        /// The next message does not start with `{` or `[`. Such input must not be skipped. Otherwise a malicious web
+        /// page could send an HTTP request to this port, and the request's JSON body would run as a call.
         case notJSONRPC
     }
 

@@ -1,4 +1,4 @@
-/// One call of a request or batch (JSON-RPC 2.0, section 4).
+/// A single call, which was sent alone or in a batch (JSON-RPC 2.0, section 4).
 struct JSONRPCRequest {
     struct InvalidCall: Error {
         let error: JSONRPCError

@@ -6,7 +6,7 @@ struct NetRPCClientState {
 
     private var codec: NetRPCCodec
     private var output = ByteBuffer()
-    /// The bytes received so far of the server's response to HTTP CONNECT; nil once calls may be sent.
+    /// The server's partial response to HTTP CONNECT; nil once calls may be sent.
     private var opening: ByteBuffer?
     private var greeting: String?
     private var nextSequence: UInt64 = 0

@@ -99,8 +99,8 @@ package enum OpenAPIDocument {
         return .object(Dictionary(body.contentTypes.map { ($0, media) }) { first, _ in first })
     }
 
-    /// - Parameter shown: the names that the document uses for the path parameters. Routes such as `/a/{x}` and
-    ///   `/a/{y}` share one entry in the document, so these names may differ from those in `route.path`.
+    /// - Parameter shown: the names that the document uses for the path parameters. OpenAPI treats `/a/{x}` and
+    ///   `/a/{y}` as the same path, so these names may differ from those in `route.path`.
     private static func input(
         _ route: OpenAPIRoute, _ shown: [String], _ schemas: inout OpenAPISchemas
     ) -> (parameters: [JSONValue], body: JSONValue?) {

@@ -2,7 +2,7 @@
 struct OpenAPISchemas {
     private(set) var components: [String: JSONValue] = [:]
     private var keys: [TypeSchema: String] = [:]
-    /// The component names in use. It starts with our error type and the names that openapi-python-client reserves.
+    /// The component names in use. Our error type and the names that openapi-python-client reserves are pre-registered.
     private var names: UniqueNames = UniqueNames(taken: ["problem", "client", "file", "response", "unset"])
     /// The structures that are currently being described, outermost first. A recursive `.reference` is looked up here.
     var around: [TypeSchema.Structure] = []
@@ -84,7 +84,7 @@ struct OpenAPISchemas {
     }
 }
 
-/// Makes names unique by appending a number. Like code generators, it ignores case and punctuation when comparing.
+/// Makes names unique by appending a number. It ignores case and punctuation, as OpenAPI client generators do.
 struct UniqueNames {
     var taken: Set<String> = []
 

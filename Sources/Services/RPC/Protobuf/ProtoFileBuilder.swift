@@ -86,8 +86,8 @@ struct ProtoFileBuilder {
     // MARK: Messages
 
     private mutating func message(_ shape: ProtobufShape.Pointer) -> String {
-        // `key` identifies a message that was already emitted. It leaves out the fields of nested messages, because
-        // messages can contain each other in a cycle.
+        // `key` is used to check whether this message was emitted before. It leaves out the fields of nested messages,
+        // because messages can contain each other in a cycle.
         let key = "\(shape.pointee.name):" + shape.pointee.fields.map(\.layout).joined(separator: ",")
         if let name = known[key] { return name }
         let name = name(for: shape.pointee.name)

@@ -48,7 +48,7 @@ extension Date: ProtobufScalar {
     }
 
     private var outOfRange: EncodingError {
-        // A NaN date cannot be printed, so report its time interval instead.
+        // Report the date as a number of seconds, because a NaN date cannot be printed.
         .invalidValue(
             timeIntervalSince1970,
             .init(codingPath: [], debugDescription: "the date is not in the years 1 to 9999"))

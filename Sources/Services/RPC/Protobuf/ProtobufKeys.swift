@@ -13,9 +13,10 @@ final class ProtobufKeys: Sendable {
     /// The address of the lookup table, which is never freed; 0 until the table is built.
     private let table = Atomic<UInt>(0)
 
-    /// Returns the lookup table that maps a coding key, by its single byte in memory, to its index in `fields`.
+    /// Returns a table that maps a coding key to its index in `fields`. A simple enum key is stored as one byte, and
+    /// that byte is the index into the table.
     ///
-    /// There is only one table. It is built on the first call with a one-byte `Key`. Any other key type gets nil.
+    /// Only the first such key type gets a table. For every other type, the result is nil.
     func fieldIndices<Key: CodingKey>(
         of type: Key.Type, _ fields: UnsafeBufferPointer<ProtobufField>
     ) -> UnsafeMutablePointer<Int16>? {

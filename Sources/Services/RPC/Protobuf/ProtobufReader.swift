@@ -41,8 +41,8 @@ final class ProtobufReader {
         }
         let reader = ProtobufReader(bytes.count)
         let own = reader.push(ProtobufSlot(bits: 1))
-        // A decoded value may keep its decoder, but the slots point into `bytes`, which is valid only during this call.
-        // Empty the stack on return, so that such a decoder cannot read through dangling pointers.
+        // A decoded value may keep its decoder, but the reader's stack points into `bytes`, which is valid only during
+        // this call. Empty the stack on return, so that such a decoder cannot read through dangling pointers.
         defer { reader.memory.pointee.used = 0 }
         try reader.scan(bytes, field.pointee.message!)
         return try reader.fields(type, field, own)
@@ -84,7 +84,7 @@ final class ProtobufReader {
 
     // MARK: Messages
 
-    /// Scans the message in `bytes`, and pushes one `ProtobufSlot` per field of `shape` with its value or location.
+    /// Scans the message in `bytes`, and pushes one `ProtobufSlot` for each of its fields onto the reader's stack.
     private func scan(_ bytes: UnsafeRawBufferPointer, _ shape: ProtobufShape.Pointer) throws {
         let fields = shape.pointee.fields
         reserve(fields.count)

@@ -8,8 +8,8 @@ struct ProtobufShapes {
 
     private static let known = Locked<[ObjectIdentifier: Known]>([:])
 
-    /// Builds and caches the protobuf description of `type`. The result is a synthetic root field, whose `message`
-    /// property points to the `ProtobufShape` of `type`.
+    /// Builds and caches the protobuf description of `type`. The description is wrapped in a field, so that the
+    /// top-level message can be handled like a nested one.
     ///
     /// - Throws: `TypeSchema.Unknown` for a type without a schema, or with field numbers that protobuf does not allow.
     static func of(_ type: any Decodable.Type) throws(TypeSchema.Unknown) -> ProtobufField.Pointer {

@@ -20,7 +20,7 @@ package struct MultipartParser {
     private let maxParts: Int
     private var state: State = .preamble
     private var parts: Int = 0
-    /// The unparsed input, after two leading bytes that are not content. It starts as a CRLF, so that a boundary at the
+    /// Two bytes of padding, followed by the unparsed input. The initial padding is a CRLF, so that a boundary at the
     /// very start of the body also matches `delimiter`, which begins with a CRLF.
     private var buffer: ByteBuffer = ByteBuffer(string: "\r\n")
     /// The number of leading bytes in `buffer` that have been searched without a match.

@@ -52,7 +52,8 @@ extension RPCHandler {
 extension TypeSchema {
     /// Returns the text that is hashed for this schema. It lists everything that affects how a value is decoded.
     ///
-    /// - Parameter around: the names of the enclosing structures. A recursive reference is written as an index into it.
+    /// - Parameter around: the names of the enclosing structures. A recursive reference is written as an index into
+    ///   this array.
     fileprivate func layout(within around: [String]) -> String {
         switch self {
         case .decimal: "Decimal"

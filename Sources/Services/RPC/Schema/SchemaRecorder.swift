@@ -23,8 +23,8 @@ final class SchemaRecorder {
     }
 
     @TaskLocal private static var hasMetClass: Locked<Bool>?
-    /// Whether schemas list the cases of enums that are not `CaseIterable`. It must be false for protobuf, where it
-    /// would change the field's type in the published `.proto` file from an integer to an enum.
+    /// Whether schemas list the cases of enums that are not `CaseIterable`. It must be false for protobuf, because
+    /// listing the cases would change the field's type in the published `.proto` file from an integer to an enum.
     @TaskLocal static var findsAllCases: Bool = false
 
     /// Returns whether `type` and everything that it decodes are value types; false if that cannot be determined.
@@ -51,8 +51,8 @@ final class SchemaRecorder {
         } catch let error as TypeSchema.Unknown {
             throw TypeSchema.Unknown(place: "\(recorder.name).\(error.place)", reason: error.reason)
         } catch {
-            // In-process calls pass a value without encoding it, unless it contains a class, which both sides could
-            // mutate. Decoding stopped early here, so an unexamined field might be a class. Assume that it is.
+            // Decoding stopped early, so an unexamined field might be a class. Assume that it is. That only makes
+            // in-process calls encode the value instead of sharing it.
             Self.hasMetClass?.withLock { $0 = true }
             let example = (type as? any SchemaExample.Type)?.schemaExample
             guard example != nil || recorder.schema == .array(.json) && !needsValue else {
@@ -148,8 +148,8 @@ extension SchemaRecorder: Decoder {
         KeyedDecodingContainer(Fields(recorder: self))
     }
 
-    /// Records the schema as a list of arbitrary JSON, and throws to end the recording. The element types cannot be
-    /// found without real input.
+    /// Records that the type is an array of arbitrary JSON values, and throws to end the recording. The element types
+    /// cannot be found without real input.
     func unkeyedContainer() throws -> any UnkeyedDecodingContainer {
         schema = .array(.json)
         throw DecodingError.misfit([Never].self)

@@ -2,10 +2,10 @@ import NIOCore
 
 struct JSONPayload: RPCPayload {
     var input: JSONFragment
-    /// The field name that errors report if the input is a single value, such as the path parameter "id".
+    /// The field name to use in error messages if the input is a single value, such as the path parameter "id".
     var name: String?
     var isStrict: Bool = true
-    /// The query parameters without a value, as in `?limit=`. If one fails to decode, it is treated as absent.
+    /// The query parameters with an empty value, as in `?limit=`. They count as absent if "" is not a valid value.
     var emptyMembers: Set<String> = []
     /// The size that is checked against the method's limit. It is 0 for REST, because the host limits the HTTP body.
     var byteCount: Int = 0

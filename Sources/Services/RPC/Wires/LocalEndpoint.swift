@@ -157,7 +157,7 @@ private final class LocalValues<Input, Output>: RPCPayload, @unchecked Sendable 
         hasOutput ? decodeOutput() : unsafeBitCast(input, to: type)
     }
 
-    /// Returns the output. It is not inlined, so that `decode` stays fast when it returns the input.
+    /// Returns the output. It is not inlined, to keep the common path of `decode` fast.
     @inline(never)
     private func decodeOutput<Value>() -> Value {
         unsafeBitCast(output!, to: Value.self)

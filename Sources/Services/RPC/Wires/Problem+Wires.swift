@@ -2,7 +2,7 @@ import ApusGRPC
 import ApusResilience
 
 extension Problem {
-    /// Converts a handler's error to the problem for its caller. Returns nil if the caller must not see the error.
+    /// Converts a handler's error to the `Problem` to send. Returns nil if the client must not see the error.
     init?(answering error: any Error) {
         switch error {
         case let problem as Problem: self = problem

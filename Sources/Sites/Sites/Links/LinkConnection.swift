@@ -30,7 +30,7 @@ final class LinkConnection: Sendable {
     var isBusy: Bool { state.withLock { $0.calls > 0 } }
     var responses: Int { state.withLock { $0.responses } }
 
-    /// Starts connecting, unless already started. The task is detached, so it continues if the first call times out.
+    /// Starts connecting, unless already started. The task is detached, so that an RPC's timeout does not cancel it.
     func open() {
         state.withLock { state in
             guard state.opening == nil, !state.isClosed else { return }

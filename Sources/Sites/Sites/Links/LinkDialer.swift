@@ -1,7 +1,7 @@
 import ApusPrimitives
 import ApusSiteHealth
 
-/// Opens authenticated connections to one site endpoint. It always tries TLS first.
+/// Opens authenticated connections to one site endpoint. It prefers TLS to the legacy handshake.
 ///
 /// An endpoint accepts only one key. During a key rotation the caller has two, and simply tries both.
 struct LinkDialer: Sendable {

@@ -16,7 +16,7 @@ struct MirroredApplication: Sendable {
         var incoming: SharedSetting?
     }
 
-    /// The key of the table that lists when each setting was written. `ConfigLayout` must use the same key.
+    /// The store key under which the settings' write times are kept. `ConfigLayout` must use the same key.
     private static let stamps: Bytes = ".written"
     /// The key prefix of config files. It must match the name in `ConfigLayout`.
     private static let files: Bytes = ".files/"
@@ -67,7 +67,7 @@ struct MirroredApplication: Sendable {
     ///
     /// - Parameters:
     ///   - others: the other sites' latest settings, by full key.
-    ///   - wasWatched: false if the store was not watched all the time, so that the time of a change is uncertain.
+    ///   - wasWatched: false if this process has lost contact with the store since the last merge.
     func next(
         site: String, others: [Bytes: SharedSetting], at now: SharedClock.Reading, wasWatched: Bool
     ) throws -> TxnRequest? {
@@ -88,10 +88,10 @@ struct MirroredApplication: Sendable {
 
     /// Returns the timestamp for a change made at this site. Between sites, the change with the later timestamp wins.
     ///
-    /// Normally the store also holds the time of the write, and that time is used. Otherwise it has to be guessed:
+    /// Normally the write has recorded its own time. If it has not, the time is guessed:
     /// - If the store was watched without interruption, the change has only just happened, and gets `now`.
-    /// - If not, the store may have been restored from a backup in the meantime. The change is then dated just after
-    ///   the setting's previous version, so that an old value cannot overwrite newer ones.
+    /// - If the watch was interrupted, the store may have been restored from a backup in the meantime. The change is
+    ///   then dated just after the setting's previous version, so that an old value cannot overwrite newer ones.
     private func stamp(ofChangeTo entry: Bytes, at now: SharedClock.Reading, wasWatched: Bool) -> Int64 {
         let own = release(values.entries[entry]?.value, at: entry).map { $0.serial &* 1000 } ?? written[entry.text] ?? 0
         let time =
@@ -139,7 +139,7 @@ struct MirroredApplication: Sendable {
 
     /// Returns the value to store locally for a setting from another site. Only config files need adjusting.
     ///
-    /// Services here cache each config file, and overwrite a stored file that looks older than their copy. So the
+    /// This site's services cache each config file, and restore their copy if the stored file looks older. So the
     /// incoming file gets higher version numbers than the local file that it replaces.
     private func localized(_ setting: SharedSetting, at entry: Bytes, _ now: SharedClock.Reading) throws -> Bytes? {
         guard var incoming = release(setting.value, at: entry) else { return setting.value }

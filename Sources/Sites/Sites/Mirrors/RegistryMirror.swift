@@ -4,7 +4,7 @@ import ApusKV
 import ApusPrimitives
 import ApusResilience
 
-/// Serves this site's service instances to the other sites, and stores theirs under `SiteMirror.instancePrefix(of:)`.
+/// Exchanges the lists of service instances between sites. Copies are stored under `SiteMirror.instancePrefix(of:)`.
 struct RegistryMirror: Sendable {
     let exchange: FeedExchange
     private let network: SiteNetwork
@@ -33,8 +33,8 @@ struct RegistryMirror: Sendable {
         var cache = StorePrefixCache(SiteMirror.instancePrefix(of: site))
         var settled: ChangeFeed.Cursor?
         await network.repeatingWhileActive("replicating the registry of \(site)") {
-            // Read the store before fetching. Then, if another endpoint of this site stores newer data during the
-            // fetch, the conditional `write` below fails instead of overwriting that data.
+            // Read the store before fetching. Then, if another local process stores newer data during the fetch, the
+            // conditional `write` below fails instead of overwriting that data.
             if try await cache.refresh(from: store) { settled = nil }
             let fetched = try await exchange.fetch(from: site)
             if settled != fetched.cursor {

@@ -11,8 +11,8 @@ struct SettingsMirror: Sendable {
     private struct State {
         var fetched: [String: FeedExchange.Fetched] = [:]
         var uncopied: [String] = []
-        /// Whether the local store was unavailable at some point since the last merge. A merge normally treats every
-        /// changed value as a new edit. After a gap, a changed value may instead be an old one from a restored backup.
+        /// Whether the local store was unavailable at some point since the last merge. It may then have been restored
+        /// from a backup, so the next merge cannot assume that changed values are recent edits.
         var hasGap: Bool = false
     }
 
@@ -103,8 +103,7 @@ struct SettingsMirror: Sendable {
         _ application: inout MirroredApplication, others: [Bytes: SharedSetting], lead: Int64, wasWatched: Bool
     ) async throws {
         for _ in 0..<Self.maxTransactions {
-            // Read the clock again in every iteration, since `refresh` may have found changes made after the last
-            // reading.
+            // Read the clock in every iteration, so that newly found changes are not dated too early.
             let now = SharedClock.Reading(lead: lead)
             guard let request = try application.next(site: site, others: others, at: now, wasWatched: wasWatched) else {
                 return

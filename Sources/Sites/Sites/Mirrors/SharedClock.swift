@@ -28,7 +28,7 @@ struct SharedClock: Sendable {
 
     init(site: String) { key = Bytes("apus/sites/clocks/\(site)") }
 
-    /// Returns the sites' common time minus this machine's time, in microseconds.
+    /// Returns the offset to add to this machine's clock so that it agrees with the other sites, in microseconds.
     mutating func lead(_ network: SiteNetwork, _ store: any CoordinationStore) async throws -> Int64 {
         if stored == nil {
             let found = try await Deadline.within(StorePrefixCache.timeout) { [key] in try await store.get(key) }

@@ -6,7 +6,8 @@ import ApusResilience
 /// Caches the store's keys under one prefix. It polls, because a watch would miss a restore of the store from a backup.
 struct StorePrefixCache: Sendable {
     static let timeout = Duration.seconds(5)
-    /// The maximum number of keys in one transaction. Each key takes up to two operations, and etcd allows 128.
+    /// The maximum number of keys in one transaction. At up to two operations per key, this stays well below etcd's
+    /// 128.
     static let batchKeys = 48
     /// The maximum total size of the values in one transaction. A single larger value gets a transaction of its own.
     static let batchBytes = 512 * 1024
@@ -19,7 +20,7 @@ struct StorePrefixCache: Sendable {
 
     init(_ prefix: Bytes) { self.prefix = prefix }
 
-    /// Reloads the keys if they have changed, and returns whether it did.
+    /// Reloads the keys if any has changed. Returns true if there was a reload.
     @discardableResult mutating func refresh(from store: any CoordinationStore) async throws -> Bool {
         let request = RangeRequest(.prefix(prefix), limit: 1, sortOrder: .descend, sortTarget: .mod, keysOnly: true)
         let newest = try await Deadline.within(Self.timeout) { try await store.range(request) }

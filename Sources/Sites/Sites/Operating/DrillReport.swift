@@ -20,11 +20,11 @@ public struct DrillReport: Sendable, Codable {
     /// The time until the site had replicated all its changes. When a site returns to service, this also includes
     /// receiving the other sites' changes. It is nil on timeout, and for a `.fail` drill.
     public var copiedMilliseconds: Int64?
-    /// The data keys that the site had not yet replicated when the drill began or ended.
+    /// The data keys that the site had not yet replicated at the moment when it received the command.
     public var delayed: [Keys] = []
-    /// The site's unreplicated keys when this report was completed.
+    /// The data keys that were still not replicated at the end of the wait.
     public var uncopied: [Keys] = []
-    /// If the site no longer responds, the keys that it had not replicated when last seen; otherwise empty.
+    /// The unreplicated keys of a site that has stopped responding, according to its last report; otherwise empty.
     public var lost: [Keys] = []
     /// The conditions that were unmet at the timeout; empty if the drill is complete.
     public var waitingFor: [String] = []

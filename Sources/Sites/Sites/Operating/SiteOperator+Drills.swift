@@ -6,7 +6,7 @@ import ApusSiteHealth
 extension SiteOperator {
     private static let pollInterval = Duration.milliseconds(100)
 
-    /// Starts or ends a drill, and waits for its effect. The drill continues even if that wait times out.
+    /// Starts or ends a failover drill, and waits for its effect. The drill continues even if that wait times out.
     ///
     /// - Parameters:
     ///   - drill: The drill to start, or nil to end the current drill and return the site to service.
@@ -68,7 +68,7 @@ extension DrillReport {
             if copying.isEmpty, !disagreeing.isEmpty { return waitingFor = disagreeing }
         case nil:
             // `site` is returning to service, and must fetch the changes that it missed. If no other site is alive,
-            // there is nothing to fetch and no duration to record.
+            // there is nothing to fetch, and `copiedMilliseconds` is not set.
             guard survey.alive.contains(where: { $0.name != site }) else { return waitingFor = disagreeing + copying }
             copying = survey.lagging(around: site, by: sinceOrder)
         }
@@ -94,7 +94,7 @@ extension SiteSurvey {
     }
 
     /// Lists the sites that have not yet noticed the effect of `drill` on `site`. After a `.fail` drill, they should
-    /// report the site as `.down`. That takes a majority, so with too few live sites they report `.unknown` instead.
+    /// report the site as `.down`. Without a majority of live sites, they should report `.unknown` instead.
     fileprivate func disagreeing(with drill: SiteDrill?, at site: String) -> [String] {
         let hasQuorum = alive.count > sites.count / 2
         let expected: SiteCondition =

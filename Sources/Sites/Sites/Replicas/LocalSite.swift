@@ -16,7 +16,7 @@ public struct LocalSite: Sendable {
         others = network.otherSites
     }
 
-    /// The tracker of changes at all sites, which background loops use to pause while nothing changes.
+    /// Tracks whether any site has changed data recently, so that background loops can pause while none has.
     public var activity: SiteActivity { network.activity }
 
     /// The other sites that respond to probes from here.

@@ -16,7 +16,7 @@ public final class SiteActivity: Sendable {
         fileprivate let lastStart: Locked<MonotonicTime> = Locked(MonotonicTime(nanoseconds: .min))
 
         /// Waits until data has changed at some site, as `SiteActivity.wait` does, and then runs `work`. If `work`
-        /// throws, a prompt retry runs without waiting for another change.
+        /// throws, you can call this method again right away, and it does not wait.
         ///
         /// - Throws: the error of `work`, or `CancellationError`.
         public func run(_ work: () async throws -> Void) async throws {
@@ -83,8 +83,8 @@ public final class SiteActivity: Sendable {
         try Task.checkCancellation()
     }
 
-    /// Returns the replication lag of a copy of another site's data that was fetched `age` ago. Time in which all sites
-    /// were idle does not count, because the data did not change then.
+    /// Returns the replication lag of data that was last fetched `age` ago. Time in which all sites were idle does not
+    /// count, because the data did not change then.
     public func lag(ofCopyAged age: Duration) -> Duration {
         state.withLock { state in
             let now: MonotonicTime = time.now()

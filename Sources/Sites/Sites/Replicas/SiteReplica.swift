@@ -153,7 +153,7 @@ public final class SiteReplica: Service {
 
     /// Waits briefly for this replica to become ready. Returns even if it is not, so the caller can serve stale data.
     ///
-    /// A replica that is partitioned from the other sites may never become ready. So the wait ends at the latest
+    /// A replica that is partitioned from the other sites may never become ready. So the wait ends no later than
     /// `SiteTiming.silence` (4 s by default) after the replica was created.
     ///
     /// - Throws: `Problem` 503 during a failure drill.

@@ -27,8 +27,8 @@ struct AccessState: Sendable {
         return filters
     }
 
-    /// Returns the state for a new configuration, without affecting the running one. The rate limit counters are
-    /// reused, so their limits are not changed yet. `takeOver` does that, once the new configuration is live.
+    /// Returns the state for a new configuration, without affecting the running one. Both share the rate limit
+    /// counters. To apply the new limits to those counters, call `takeOver` once the new configuration is live.
     func prepared(for routes: GatewayPolicy, _ settings: GatewaySettings, logger: Logger) throws(GatewayError) -> Self {
         var next = AccessState(time: time)
         next.identityHeaders.formUnion(routes.listenerPolicies.providers.values.flatMap(\.check.reservedHeaders))

@@ -33,7 +33,7 @@ final class RouteExposure {
     private var entries: [Entry] = []
     /// The precomputed value of the `GatewayRulesHeader`; nil if the value depends on the request.
     private var fixed: String?
-    /// Whether the entries exceed the header's size limits. If so, the header tells the service to deny every RPC call.
+    /// Whether the rules do not fit in the header. To be safe, the service must then deny every RPC call.
     private(set) var isTooLong = false
 
     init(rule index: Int, of table: RouteTable, _ policy: GatewayPolicy) {
@@ -42,7 +42,7 @@ final class RouteExposure {
         let target = traffic.pathAtService(rule.match.path)
         own = table.guards[rule.route]
         isCatchAll = target?.isSpecific != true
-        /// Builds the header's rule for `path`. If the route rewrites `path`, it adds a rule for the new path too.
+        /// Converts `path` to a `GatewayRulesHeader` rule. A rewritten path gives two rules: the old and the new path.
         func spellings(_ path: TextMatch) -> [GatewayRulesHeader.Rule] {
             var spellings = [GatewayRulesHeader.Rule(path)]
             if traffic.pathRewrite != nil, let target, path.bytes.count > rule.match.path.bytes.count,
@@ -62,8 +62,8 @@ final class RouteExposure {
             let isRewritten = route.pathRewrite != nil
             let isSameService: Bool = route.clusters.contains(where: traffic.clusters.contains)
             let protectsSpecificPath: Bool = !isOpen && path.isSpecific
-            // The entries describe the paths of this route's service. So skip `other` if its path is rewritten for a
-            // different service. As a precaution, never skip a route that protects a specific path.
+            // Skip routes that rewrite paths for a different service, since their paths mean nothing to ours. But keep
+            // any route that restricts access to a specific path, in case our service has that path too.
             if isRewritten, !isSameService, !protectsSpecificPath { continue }
             var conditions = RequestMatch(path: .any)
             conditions.conditions = other.match.conditions.filter { $0.subject != .method && $0.subject != .path }
@@ -92,8 +92,8 @@ final class RouteExposure {
 
     /// Returns the header that tells the service which paths this client may use.
     ///
-    /// Only a POST, or a request on a catch-all route, can reach an RPC method whose path the gateway has not checked.
-    /// Any other request needs no header, so the result is nil.
+    /// The service needs the header to check RPC calls that do not use their REST path, such as gRPC or JSON-RPC calls.
+    /// Those are always POSTs. So the result is nil for any other request, unless it matched a catch-all route.
     func header(for request: Request) -> String? {
         guard isCatchAll || request.head.method == .post else { return nil }
         return fixed

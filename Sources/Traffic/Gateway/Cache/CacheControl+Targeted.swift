@@ -27,8 +27,8 @@ extension CacheControl {
             guard name.first?.isLetter == true, name.utf8.allSatisfy(ASCII.isToken),
                 isString || !argument.contains(" "), !member.hasSuffix("=")
             else { return nil }
-            // `?0` means false, so drop that directive. Keep any quotes, so that the invalid `max-age="60"` does not
-            // parse as a number.
+            // `?0` means false, so drop that directive. Keep any quotes: in this header, a quoted number such as
+            // `max-age="60"` is invalid.
             control.directives[String(name)] = argument == "?0" ? nil : String(argument)
         }
         return control.directives.isEmpty ? nil : control

@@ -7,8 +7,8 @@ struct CacheFills {
         case bypass
     }
 
-    /// How long a key bypasses shared fetches after an uncacheable response. Such a response cannot be shared, so
-    /// waiting for another request's fetch would only add delay. A cacheable response ends the bypass early.
+    /// After an uncacheable response, requests for the same key go straight to the service for this long, instead of
+    /// waiting for each other's fetches. A cacheable response ends this period early.
     static let bypassSeconds: Int64 = 120
     /// The number of hash slots in `bypassed`. A key that loses its slot to another key stops bypassing early.
     private static let bypassSlots: Int = 4096

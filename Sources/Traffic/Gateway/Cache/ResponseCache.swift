@@ -35,8 +35,8 @@ public final class ResponseCache: Sendable {
 
     /// Creates a cache with a custom lock timeout. The default is 5 seconds.
     ///
-    /// - Parameter lockTimeout: how long a request waits for another request that is fetching the same response, before
-    ///   it is forwarded to the service itself. Zero turns this waiting (request collapsing) off.
+    /// - Parameter lockTimeout: how long a request waits for a concurrent fetch of the same response. After that, the
+    ///   request is forwarded. Zero turns this waiting (request collapsing) off.
     public convenience init(maxBytes: Int = defaultBytes, maxEntryBytes: Int = defaultEntryBytes, lockTimeout: Duration)
     {
         self.init(maxBytes: maxBytes, maxEntryBytes: maxEntryBytes, lockTimeout: lockTimeout) {

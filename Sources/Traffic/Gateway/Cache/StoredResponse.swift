@@ -25,7 +25,7 @@ struct StoredResponse: Sendable {
     var body: [UInt8] = []
     /// The route that produced the response; see `CacheFilter.scope`.
     var scope = ""
-    /// The fields that `Vary` names, with their values in the original request.
+    /// The request headers that are listed in `Vary`, with their values in the original request.
     var selectors: [String: String?] = [:]
     /// Whether the response may also be served to requests with credentials. That requires `public` or `s-maxage`. RFC
     /// 9111, section 3.5, also accepts `must-revalidate`. But personalized pages use that directive too, so accepting

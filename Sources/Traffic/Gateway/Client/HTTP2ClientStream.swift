@@ -10,7 +10,7 @@ final class HTTP2ClientStream: Downstream {
     private var unconsumed = 0
     /// The latest chunk of the response. It is held until the next flush, so that a final chunk can carry END_STREAM.
     private var pending: ByteBuffer?
-    /// The time of the first check for a stalled client, after the whole response has been queued.
+    /// Once the whole response is queued, this is when to start checking for a stalled client.
     private var restDue = NIODeadline.distantFuture
     /// How long the client may pause reading, once the whole response has been queued. It is copied from the request.
     private var restTimeout: TimeAmount?

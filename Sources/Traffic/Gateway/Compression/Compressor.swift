@@ -30,8 +30,8 @@ final class Compressor: ExchangeObserver {
         guard response.status == 304 || isCovered(response) else { return }
         var edits = HeadEdits()
         let varies = CacheControl.elements(of: response.header("vary")?.lowercased())
-        // A 304's `Vary` replaces the one that the client has cached, so it must list `Accept-Encoding` too. If a 304
-        // has no `Vary`, add none, so that the cached one stays.
+        // A 304's `Vary` replaces the one that the client has cached, so it must list `Accept-Encoding` too. A 304
+        // without any `Vary` replaces nothing, so leave it alone.
         if !varies.contains("accept-encoding"), !varies.contains("*"), response.status != 304 || !varies.isEmpty {
             edits.add = [("vary", "Accept-Encoding")]
         }

@@ -13,7 +13,7 @@ public struct ResponseCompression: Sendable, Hashable {
     func covers(_ contentType: String) -> Bool {
         let type = contentType.prefix { $0 != ";" && !$0.isWhitespace }.lowercased()
         if types.contains(type) { return true }
-        // Wildcards do not match event streams, which are long-lived and would tie up one of the limited encoders.
+        // A wildcard such as `text/*` excludes event streams, which would each occupy an encoder for a long time.
         guard type != "text/event-stream" else { return false }
         return types.contains {
             $0.hasPrefix("*") && type.hasSuffix($0.dropFirst()) || $0.hasSuffix("*") && type.hasPrefix($0.dropLast())

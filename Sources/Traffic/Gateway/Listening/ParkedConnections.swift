@@ -14,7 +14,7 @@ import NIOPosix
 final class ParkedConnections {
     /// How long a connection is idle before it is parked.
     static let delay = TimeAmount.seconds(1)
-    /// The longer idle time for parking a connection a second time, because restoring a channel is expensive.
+    /// The idle time before a connection is parked again. It is longer than `delay`, as each restore is expensive.
     static let laterDelay = TimeAmount.seconds(15)
     /// The most connections that are parked in one iteration of the event loop.
     private static let batch = 64

@@ -54,7 +54,8 @@ final class CanaryStorage: Sendable {
         }
     }
 
-    /// Synchronizes one canary with the directory and the store. Returns the last error's text, or nil on success.
+    /// Merges a canary's progress with its saved copies on disk and in the coordination store. Returns any error's
+    /// text.
     private static func synchronize(
         _ canary: Canary, _ directory: DiskFolder?, _ store: (any CoordinationStore)?, _ logger: Logger
     )
@@ -73,8 +74,8 @@ final class CanaryStorage: Sendable {
                 if own.supersedes(stored) { try await write(JSONCoding.encode(own)) }
             } catch {
                 failure = "\(canary.id): \(error)"
-                // If the read failed, the stored progress is still unknown. But treat "permission denied" like an empty
-                // store: a gateway without access cannot have saved any progress there.
+                // After a failed read, the saved progress is unknown, so clear `isRead`. Do not clear it for
+                // "permission denied", because a gateway without access cannot have saved any progress.
                 if !hasRead, (error as? CoordinationError)?.code.rawValue != "permission denied" { isRead = false }
             }
         }

@@ -14,7 +14,7 @@ protocol Downstream: AnyObject {
     /// Aborts the response so that the client cannot mistake it for complete.
     func truncate(_ code: HTTP2ErrorCode)
 
-    /// Called when the request may be able to accept more of its body, so that paused reading can resume.
+    /// Called when the upstream side may have room for more of the request body, so that paused reading can resume.
     func requestTakesMore()
     /// Called when the deadline `Request.due` may have moved earlier. A postponed deadline needs no call, because the
     /// deadline is read again when the current timer fires.

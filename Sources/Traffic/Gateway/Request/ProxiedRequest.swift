@@ -21,10 +21,10 @@ final class Request {
     var forwarded: ForwardedClient?
     /// The request ID. It is generated lazily, when a configured header first needs it.
     var id: String?
-    /// If the path is ambiguous, the access checks of the other routes that it might refer to. The request must pass
-    /// these checks before this route's own filters run.
+    /// Further access checks, which run before this route's own filters. They belong to other routes that the service
+    /// might take the path to mean, such as `/admin` for `/ADMIN`.
     var otherGuards: [any RequestFilter] = []
-    /// The source of the header that tells the service which paths are restricted; nil in a sidecar.
+    /// Builds the `apus-gateway-rules` header, which tells the service which paths are restricted; nil in a sidecar.
     var exposure: RouteExposure?
     /// The OAuth scopes of the token or API key with which the request was authenticated.
     var scopes: [String] = []
@@ -33,7 +33,7 @@ final class Request {
     /// Whether an external authorization service was asked about the request, whatever its response.
     var isAuthorizedExternally: Bool = false
     var routingKey: Bytes?
-    /// Extra time that is added to the request's timeout because a filter waits, as for external authorization.
+    /// Extra time that is added to the request's timeout while a filter waits, for example for external authorization.
     var injectedDelay = TimeAmount.zero
     private(set) var cors: CORSPolicy?
     private(set) var forwarding: Forwarding?
@@ -44,9 +44,8 @@ final class Request {
     var downstream: (any Downstream)?
     var exchange: Exchange?
     var observers: [any ExchangeObserver] = []
-    /// The number of `observers` that are finished with the response. A response passes through the array from last to
-    /// first. If an observer replaces the response, it and those that came before it are finished, and do not see the
-    /// replacement.
+    /// The number of `observers`, counted from the end, that get no further events. When an observer replaces the
+    /// response, the observers that have already seen the original do not see the replacement.
     var passedObservers = 0
     var replacement: LocalReply?
     /// The status of the response; 0 until the response has begun.
@@ -78,7 +77,7 @@ final class Request {
 
     var trailers: Trailers? { trailerSection.flatMap { Trailers($0, without: editedNames) } }
 
-    /// Whether reading the client's body must pause.
+    /// Whether the gateway must pause reading the request body.
     var holdsBody: Bool { exchange?.holdsRequest ?? (heldBody != nil && awaitedBodyBytes == 0) }
 
     var maxBodyBytes: Int { forwarding?.limits.maxBodyBytes ?? worker.settings.maxBodyBytes }
@@ -138,8 +137,8 @@ final class Request {
         if let editFault { return reject(editFault) }
         switch verdict {
         case .reply(let response):
-            // An ambiguous path must also pass the access checks of other routes (while `nextFilter` is 0). If one of
-            // them fails with 401, send 403, so that the client is not asked to log in to an unrelated route.
+            // If `nextFilter` is 0, the reply comes from `otherGuards`, the checks of other routes. Turn a 401 from
+            // them into a 403, so that the client is not asked to log in to an unrelated route.
             respond(response.status == 401 && nextFilter == 0 ? .forbiddenReading : response)
         case .later: downstream.dueChanged(due)
         case .pass:

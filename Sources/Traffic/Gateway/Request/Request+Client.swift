@@ -8,7 +8,7 @@ extension Request {
 
     var isSecure: Bool { forwarded?.isSecure ?? (peer.isTLS || peer.proxied?.isTLS == true) }
 
-    /// The host that the client asked for, with the port unless that is the default of the scheme.
+    /// The host that the client asked for, including any non-default port.
     var clientAuthority: String {
         let sent = received ?? head
         let authority = forwarded?.authority ?? (sent.authority ?? sent.host).map(sent.text) ?? ""

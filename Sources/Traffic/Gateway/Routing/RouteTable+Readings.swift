@@ -29,9 +29,9 @@ extension RouteTable {
         func checkStrictly(_ view: RequestView, needsRoute: Bool = true) {
             if case .rule(let other) = rules.match(view) { addChecks(other) } else if needsRoute { isUnrouted = true }
         }
-        // A service may treat `/ADMIN` as `/admin`. So match the path again, ignoring case, and add the access checks
-        // of that route too. Do so only if that route takes precedence over the one already chosen. Otherwise the
-        // checks of a catch-all route would also apply to more specific public routes.
+        // A service may treat `/ADMIN` as `/admin`. So look up the route again, ignoring case, and add its access
+        // checks too. Skip it if the originally chosen route takes precedence. Otherwise the checks of a catch-all
+        // route would also apply to more specific public routes.
         func checkLeniently(_ view: RequestView) {
             if case .rule(let other)? = guardedRules?.match(view), other < index { addChecks(other) }
             guard guardedRules != nil, view.path.contains(where: { ASCII.lowercase($0) != $0 }) else { return }
@@ -63,8 +63,8 @@ extension RouteTable {
                 paths($0)
             }
         }
-        // Some services read `/a;v=1` as `/a`. If `/a` has no route, `isUnrouted` is set and the request is rejected.
-        // Make an exception if the matched rule itself contains a `;`, or that rule would reject all its requests.
+        // Some services read `/a;v=1` as `/a`, so a request is normally rejected if `/a` has no route. That would make
+        // a rule with a `;` in its path unusable, so exempt such rules.
         if isUnrouted, own.match.path.bytes.contains(UInt8(ascii: ";")), overrides.isEmpty { isUnrouted = false }
         guard !isUnrouted, !others.contains(where: { guards[$0].rejectsAll }) else {
             return .reply(.forbiddenReading, route: own.route)
@@ -89,9 +89,9 @@ extension RouteTable {
         return paths.compactMap { path in
             guard case .rule(let index) = view.withPath(path, guardedRules.match) else { return nil }
             let (other, route) = (rules.rules[index].match.path, traffic[rules.rules[index].route])
-            // Suppose that the public route `/public/*` is rewritten to `/api/*`. A request that ends up at
-            // `/api/admin` must pass the checks of a route for that path. But ignore general routes such as `/api/*` or
-            // `/*`, whose checks would apply to every request and so make the public route private.
+            // Suppose that `/public/*` is rewritten to `/api/*`. The checks of a route for `/api/admin` must then apply
+            // to `/public/admin`. But ignore a route that covers all of `/api`, because its checks would apply to every
+            // request, and make the public route private.
             let isGeneral =
                 rewriteTarget.withUnsafeBytes(other.matches) || Array("/".utf8).withUnsafeBytes(other.matches)
             let isSameService = route.clusters.contains(where: traffic[own.route].clusters.contains)

@@ -44,8 +44,8 @@ final class RouteTable: Sendable {
         defaultCORS = settings.cors
     }
 
-    /// Returns the value that routing uses in place of `header` when the peer could have forged that header. For
-    /// example, `X-Forwarded-Proto` is replaced by the connection's real scheme.
+    /// Returns what a routing rule on `header` really tests for untrusted peers, who could forge the header. For
+    /// example, a rule on `X-Forwarded-Proto` tests the connection's real scheme.
     private static func asForwarded(_ header: String) -> RequestCondition.Subject {
         switch FieldKind(header) {
         case .forwardedProto: .scheme

@@ -13,7 +13,7 @@ final class Router {
     private final class Listener {
         let name: String
         let table: RouteTable
-        /// The variant of `table` for requests from trusted proxies, whose `X-Forwarded-*` headers can be matched.
+        /// The variant of `table` for requests from trusted proxies. Its rules may match on `X-Forwarded-*` headers.
         let proxied: RouteTable
         let targets: [RouteTarget]
         /// The lazily built `RouteExposure` of each rule: first those of `table`, then those of `proxied`.

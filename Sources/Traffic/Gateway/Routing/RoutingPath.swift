@@ -17,7 +17,7 @@ struct RoutingPath {
     let literal: [[UInt8]]
     /// Whether servers may split the path differently, because it has `%2F`, `//`, `..`, a backslash or the like.
     let isIrregular: Bool
-    /// The path with slashes merged and dot segments resolved. Percent escapes are kept, except for `%2F` and `%2E`.
+    /// The path with slashes merged and dot segments resolved. `%2F` and `%2E` are decoded; other escapes are kept.
     private let escaped: [UInt8]
 
     /// Normalizes the path `sent`. Returns nil if it needs no normalization, as is the case for nearly every path.
@@ -45,7 +45,7 @@ struct RoutingPath {
             || decoded.contains { $0 < ASCII.space || $0 == Self.backslash }
     }
 
-    /// Returns whether another form of the path has the same segments as the normalized one, ignoring empty segments.
+    /// Returns whether the given path has the same segments as this one, ignoring empty segments.
     func isEquivalent(to reading: [UInt8]) -> Bool {
         Self.merged(Self.matchable(reading)) == Self.merged(Self.withSlashes(bytes))
     }

@@ -9,7 +9,7 @@ package struct InboundCall: Sendable {
     package let identity: String?
     package let sourceAddress: String
     package let destinationAddress: String
-    /// Whether the call is an HTTP request. A TCP connection has no method, host, path or headers.
+    /// True for an HTTP request, and false for a TCP connection, which has no method, host, path or headers.
     package let isHTTP: Bool
     /// The place where an asynchronous authorization check stores its full result. The gateway reads it afterwards, to
     /// send a custom denial response or to change the response headers.
@@ -41,8 +41,8 @@ package enum InboundVerdict: Sendable {
 
 final class InboundFilter: RequestFilter {
     private let admit: @Sendable (InboundCall) -> InboundVerdict
-    /// A box for the result of an asynchronous check. Most checks are synchronous and leave it empty, so it is reused
-    /// from call to call. An asynchronous check takes the box for itself, and a new one is then allocated.
+    /// An empty box for the next call's verdict. Only asynchronous checks fill it, so it can usually be reused, which
+    /// saves an allocation.
     private var spare: Locked<MeshVerdict?> = Locked(nil)
 
     init(admit: @escaping @Sendable (InboundCall) -> InboundVerdict) { self.admit = admit }

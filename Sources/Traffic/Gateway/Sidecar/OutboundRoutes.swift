@@ -7,7 +7,7 @@ import NIOCore
 /// Where a sidecar sends its service's outgoing traffic for one requested host name.
 package struct OutboundDestination: Hashable, Sendable {
     package enum Kind: Hashable, Sendable {
-        /// A registered service, or one of its instances, that speaks HTTP or plain TCP.
+        /// A service or instance in the registry, which speaks HTTP or plain TCP respectively.
         case http, tcp
         /// A host outside the mesh. Its traffic is passed on unchanged.
         case foreign

@@ -9,8 +9,8 @@ import NIOCore
 extension Exchange {
     private var isUploading: Bool { bodyDue != .distantFuture }
 
-    /// Whether a chunked or large request body is still arriving. The gateway normally passes the route's timeout to
-    /// the instance in a deadline header. It omits the timeout for such an upload, which can take arbitrarily long.
+    /// Whether a chunked or large request body is still arriving. Such an upload can take arbitrarily long, so the
+    /// route's timeout is not passed on to the instance as a deadline.
     var isLongUpload: Bool {
         guard !state.requestComplete else { return false }
         guard case .bytes(let count) = request.head.body else { return request.head.body == .chunked }
@@ -26,7 +26,7 @@ extension Exchange {
     }
 
     /// When one side stalls an upload, this keeps the other side from timing out. If the instance has stopped reading,
-    /// it restarts the client's timeout. Otherwise it restarts the instance's timeouts.
+    /// the client's timeout is restarted. Otherwise the instance's timeouts are.
     ///
     /// - Returns: true if an upload is in progress and the stalling side has not timed out yet.
     func excusesWaitingSide(at now: NIODeadline) -> Bool {

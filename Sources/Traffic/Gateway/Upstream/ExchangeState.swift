@@ -1,7 +1,7 @@
 /// The state machine that decides whether a request is retried or fails. `Exchange` performs the I/O.
 struct ExchangeState: Hashable {
     enum Phase: Hashable {
-        /// Choosing or connecting to an instance; this attempt has sent nothing. Leads to `sending` and `finished`.
+        /// Choosing or connecting to an instance; nothing is sent yet. The next phase is `sending` or `finished`.
         case connecting
         /// The request, or a part of it, has been sent. The next phase is `responding`, `connecting` or `finished`.
         case sending
@@ -125,8 +125,8 @@ struct ExchangeState: Hashable {
             phase = .finished
             return .truncate
         case (.connecting, _):
-            // A failed reconnect to an instance that had closed its connection does not count toward `maxAttempts`. So
-            // undo the increment, unless `resendsForFree` has skipped it.
+            // A failed reconnect does not count toward `maxAttempts`. `attempts` was incremented when it began (except
+            // with `resendsForFree`), so take that back.
             if isReconnecting, !resendsForFree, attempts > 1 { attempts -= 1 }
             isReconnecting = false
             guard attempts < maxAttempts, retriesConnects else { return noInstanceAvailable() }
@@ -180,7 +180,7 @@ struct ExchangeState: Hashable {
         return .retry
     }
 
-    /// Handles the head of a response. Returns `.retry`, or `.ignore` if the response should be forwarded.
+    /// Handles the head of a response. Returns `.retry`, or `.ignore` (no action) to let the response be forwarded.
     /// - Parameter wantsRetry: whether another attempt might succeed.
     mutating func responded(wantsRetry: Bool) -> Verdict {
         guard phase == .sending else { return .ignore }

@@ -18,7 +18,7 @@ final class UpstreamPool {
     var tls: UpstreamTLS.Contexts?
     /// The number of route destinations (`Forwarding`s) that use this pool. At 0, the worker removes the pool.
     var users = 0
-    /// Whether the newest configuration uses this pool. `users` can stay above 0 longer, until older requests finish.
+    /// Whether the newest configuration uses this pool. Older requests may still use it even if this is false.
     var isRouted: Bool = false
     var connectError: String?
     var requests = 0

@@ -49,8 +49,8 @@ struct StreamSlots<Value: AnyObject> {
 }
 
 extension HTTP2Configuration {
-    /// - Parameter headBytes: the gateway's limit on the size of a head. The HTTP/2 layer gets a higher limit, because
-    ///   it can only reset an oversized stream, whereas the gateway can send an error response.
+    /// - Parameter headBytes: the gateway's limit on the size of the headers. The HTTP/2 layer gets a higher limit, so
+    ///   that the gateway can send an error response where that layer would only reset the stream.
     init(_ settings: GatewaySettings, headBytes: Int) {
         self.init()
         maxConcurrentStreams = settings.maxConcurrentStreams

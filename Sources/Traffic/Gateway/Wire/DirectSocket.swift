@@ -23,7 +23,8 @@ final class DirectSocket: ChannelOutboundHandler, BatchWriter {
     typealias OutboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer
 
-    /// The most bytes that one connection may keep in the `WriteBatch`, where NIO's back-pressure does not count them.
+    /// The most bytes that one connection may keep in the `WriteBatch`. They escape NIO's back-pressure, hence the
+    /// limit.
     static let maxBytes: Int = 16 << 10
     /// The minimum and maximum size of the buffer for `receive`, which grows when a read fills it.
     static let inputBytes: ClosedRange<Int> = (2 << 10)...(16 << 10)
@@ -151,7 +152,7 @@ final class DirectSocket: ChannelOutboundHandler, BatchWriter {
         if promise == nil, unwrapOutboundIn(data).withUnsafeReadableBytes(append) { return }
         mayBeQueued = true
         guard !waiting.isEmpty else { return context.write(data, promise: promise) }
-        // Send the `waiting` bytes and `data` as one write, so that no callback can insert other bytes between them.
+        // Send the `waiting` bytes and `data` as one write, so that a reentrant write cannot get between them.
         var joined = ByteBuffer(bytes: batch.bytes(in: waiting))
         joined.writeImmutableBuffer(unwrapOutboundIn(data))
         waiting = 0..<0

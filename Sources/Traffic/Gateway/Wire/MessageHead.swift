@@ -35,7 +35,7 @@ extension Field {
     /// The span of the whole line, including its CR LF.
     var line: Span { Span(Int(name.start), Int(end)) }
 
-    /// Returns whether this is an ordinary field that has been marked as hop-by-hop, as by the `Connection` header.
+    /// Returns whether this ordinary field was marked as hop-by-hop, for example because `Connection` lists it.
     func isNominated(in bytes: UnsafeRawBufferPointer) -> Bool {
         kind == .hopByHop && FieldKind(bytes[name]) != .hopByHop
     }

@@ -3,8 +3,8 @@ import ApusPrimitives
 
 /// The IDs of the span that the gateway creates for a request. With telemetry on, they are sent to the service.
 ///
-/// With telemetry off, a trace ID is still needed to match an error response to its log line. The IDs are then created
-/// only if the request has not brought its own in a `traceparent` header.
+/// With telemetry off, they only serve to match an error response to its log line. So they are not created for a
+/// request that has its own `traceparent` header.
 struct NewTrace {
     private let high, low, span: UInt64
     /// The parent span's ID; 0 for none.

@@ -20,7 +20,7 @@ struct ForwardedFacts {
     var identity: String?
     /// Whether the gateway is a sidecar and the client is its local service. If so, no `X-Forwarded-*` header is added.
     var isLocal = false
-    /// The value of the `apus-gateway-rules` header, which lists the gateway's path restrictions for this client.
+    /// The value of the `apus-gateway-rules` header, which tells the service which paths this client may use.
     var rules: String?
     /// The complete value to send as `X-Forwarded-For`. If nil, the value is built from `clientAddress`.
     var forwardedFor: String?

@@ -12,7 +12,7 @@ struct ResponseRepair {
     /// The number of bytes that `headLength` has already searched for the blank line that ends the current head.
     private var scanned: Int = 0
 
-    /// Whether a bare LF was seen in this head. `scanned` shows that, because a bare LF is what triggers the scan.
+    /// Whether this head has a bare LF. Scanning starts only after one was found, so `scanned > 0` implies it.
     var hasBareLineFeed: Bool { scanned > 0 }
 
     /// Returns the length of the head in `input`, whose lines may end with LF or CR LF; nil if it is incomplete.
@@ -69,7 +69,8 @@ struct ResponseRepair {
         return Array(parts.joined())
     }
 
-    /// Joins continuation lines, removes blanks before a colon, and drops invalid lines. Returns nil if that is unsafe.
+    /// Joins continuation lines, removes blanks before a colon, and drops invalid lines. Returns nil rather than repair
+    /// a header that frames the body.
     private static func fields(_ lines: ArraySlice<Line>) -> [[UInt8]]? {
         var fields: [[UInt8]] = []
         var last: FieldKind?

@@ -11,9 +11,9 @@ final class WriteBatch {
     static let capacity: Int = 256 << 10
 
     /// The event loop counts as busy if at least this many sockets have pending output. After writing, a busy loop
-    /// reads new input through `ReadBatch` right away, which is cheaper than returning to NIO for it.
+    /// polls the sockets itself, which is cheaper than going through NIO's selector.
     static let busyWriters: Int = 4
-    /// A busy loop returns to NIO once it has done this many reads in a row, to serve timers and other sockets.
+    /// After this many reads in a row, a busy loop yields to NIO's selector, to serve timers and other sockets.
     static let maxReads: Int = 256
 
     let reads: ReadBatch? = ReadBatch()

@@ -33,7 +33,7 @@ extension SQLConnection {
     }
 
     /// - Parameter prepare: runs once before `accept`, for example to load data in bulk. It gets the indices of the
-    ///   calls for which `accept` is expected to run. The list is only an estimate, since calls can affect each other.
+    ///   calls for which `accept` is expected to run. The list is an estimate, as a batch can repeat a step.
     package func barrier(
         each calls: [BranchCall], prepare: ([Int]) throws -> Void, accept: (Int) throws -> Bool
     ) throws -> [BarrierOutcome] {

@@ -1,4 +1,4 @@
-/// The reason why `SQLConnection.barrier` rejected a call. Let it roll back the transaction; a retry cannot help.
+/// The reason why `SQLConnection.barrier` rejected a call. Do not catch it or retry: the transaction must roll back.
 public struct BarrierError: Error, Hashable, Sendable, CustomStringConvertible {
     /// The kind of error. Later versions may add codes.
     public struct Code: RawRepresentable, Hashable, Sendable {
@@ -8,8 +8,8 @@ public struct BarrierError: Error, Hashable, Sendable, CustomStringConvertible {
             self.rawValue = rawValue
         }
 
-        /// The call arrived after it had already been undone: a saga action after its compensation, or the first phase
-        /// of a try-confirm-cancel after its cancel. It must not run.
+        /// The call arrived too late, and must not run. It is a saga action that follows its own compensation, or the
+        /// first phase of a try-confirm-cancel that follows its cancel.
         public static let late = Code(rawValue: "late")
         /// The calls of a branch form a sequence that no coordinator sends: a confirm without a try, both a confirm and
         /// a cancel, or a mix of saga and TCC operations. The cause is either that two transactions share an ID, or

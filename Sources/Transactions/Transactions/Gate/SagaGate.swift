@@ -41,8 +41,8 @@ extension SagaCoordinator {
 
     /// Prepares for a resharding that moves sagas here from the database of `connection`.
     ///
-    /// Each database stores the latest time of its saga clock. If that database's clock is ahead, this advances the
-    /// coordinator's `clock` to match, so that the moved sagas do not run late.
+    /// If the source database has stored a later time than this coordinator's `clock`, the clock is advanced to match.
+    /// Otherwise the moved sagas would run late.
     package func followClock(of connection: any SQLConnection, tables: some Sequence<String>) throws {
         if tables.contains(SagaStore.clockTable) { try clock.synchronize(in: connection, isNeeded: false) }
     }

@@ -9,7 +9,7 @@ extension SagaStore {
     }
 
     /// The minimum wait between searches for due sagas during a resharding. Sagas that are being copied into this
-    /// database look due, but must not run yet. Without the wait, they would cause many useless wake-ups.
+    /// database look due, but must not run yet. Without the wait, the coordinator would keep finding them.
     static let movingIntervalMilliseconds: Int64 = 50
 
     var gate: (any SagaGate)? { gating.withLock { $0.gate } }
@@ -17,7 +17,7 @@ extension SagaStore {
     /// Returns up to `limit` due sagas that this coordinator may run. `gate` rejects the sagas of other partitions.
     /// Rejected sagas may fill the front of the queue, so this method keeps fetching until it has enough.
     ///
-    /// - Parameter due: returns the IDs of the oldest due sagas, given how many are wanted. A shorter result means that
+    /// - Parameter due: returns the IDs of the oldest due sagas, given how many are wanted. Returning fewer means that
     ///   no more are due.
     func admit(_ limit: Int, by gate: any SagaGate, in connection: any SQLConnection, due: (Int) throws -> [String])
         throws -> [(id: String, pass: (any SagaPass)?)]

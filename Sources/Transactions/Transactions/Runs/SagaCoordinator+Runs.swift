@@ -107,7 +107,7 @@ extension SagaCoordinator: RunEngine {
                 record.endedAt = clock.wall()
             }
             // If the saga has an `owner`, that coordinator may be running a step right now. Its claim on the saga
-            // expires at `due_at_ms`. Delay the compensation until then, so that it does not overtake the step.
+            // expires at `due_at_ms`. Delay the compensation until then, so that the step has ended first.
             let expiry: Int64? = try connection.queryValue(
                 "SELECT due_at_ms FROM apus_sagas WHERE id = \(id) AND owner IS NOT NULL")
             try SagaStore.forceSave(record, at: expiry ?? intervention.at, in: connection)

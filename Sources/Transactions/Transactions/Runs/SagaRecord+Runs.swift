@@ -14,8 +14,8 @@ extension SagaRecord {
         case .retry where phase == .stuck:
             try requireResumption()
         case .retry where isSkipped:
-            // A process has skipped this saga because it could not run it. Saving the record clears that mark, which is
-            // useful by itself. So it is not an error if no step is waiting for a retry.
+            // A process has marked this saga as skipped, because it could not run it. Saving the record clears the
+            // mark, so the retry has an effect even if no step is waiting for one.
             try? retryWaitingSteps(.init(kind: .retried, by: request.by, reason: request.reason, at: request.at))
         case .retry:
             try retryWaitingSteps(.init(kind: .retried, by: request.by, reason: request.reason, at: request.at))
@@ -63,7 +63,7 @@ extension SagaRecord {
         let open: [Int] = openSteps
         for (index, step) in steps.enumerated() where step.phase == .succeeded || open.contains(index) {
             if plans[step.name] == nil, step.phase == .succeeded, step.role == nil {
-                // This program version does not define the step, so it can neither undo it nor tell if that is allowed.
+                // This program version does not define the step, so undoing the step is left to another version.
                 throw needsOtherVersion("this one lacks the step \(step.name)")
             }
             guard step.role != .confirm, plans[step.name]?.isPointOfNoReturn != true else {
@@ -75,12 +75,12 @@ extension SagaRecord {
             }
         }
         for index in open where steps[index].phase == .running || steps[index].hasCompensation {
-            // An earlier process may have started even a pending step, so mark it as uncertain to get it compensated.
-            // Skip a pending step that this program version does not define, because its compensation is missing too.
+            // A pending step may have started without that being saved, so treat it as uncertain and compensate it.
+            // That is only possible if this program version defines the step.
             steps[index].isUncertain = steps[index].phase != .pending || plans[steps[index].name] != nil
             steps[index].end(.failed, at: now)
-            // Keep the step's error if the saga was stuck. `readCrashes` resets the saga's crash count only if it finds
-            // an error there that reports repeated crashes.
+            // A stuck saga keeps its step's error. If that error reports repeated crashes, the coordinator needs it to
+            // know that it must reset the crash count. Otherwise the saga would get stuck again.
             if !wasStuck || steps[index].error == nil { steps[index].error = Self.cancellation }
         }
         phase = .compensating

@@ -123,9 +123,9 @@ extension TwoPhaseCoordinator {
                 if let isLive = try? await self.log.commit(decisions, in: run) {
                     if isLive { return true }
                     self.giveUp(run)
-                    // The log no longer accepts this coordinator's writes. Check whether an earlier write stored the
-                    // decision. Finding none proves nothing, because recovery may already have carried out the decision
-                    // and deleted it.
+                    // The log no longer accepts this coordinator's writes, but an earlier try may have stored the
+                    // decision. If there is none, the outcome stays unknown, because recovery deletes a decision after
+                    // carrying it out.
                     return try await !self.log.view(of: decisions.map(\.branch)).decided.isEmpty
                 }
                 try await self.time.sleep(for: Self.decisionRetryInterval)
@@ -171,7 +171,8 @@ extension TwoPhaseCoordinator {
     }
 
     /// Warns that a branch was no longer prepared when this coordinator tried to commit or roll it back. Usually
-    /// another coordinator's recovery has ended it. But it may also have been lost, which nothing else would report.
+    /// another coordinator's recovery has ended it. But the database may also have lost it, which nothing else would
+    /// report.
     private func reportVanished(_ branch: TwoPhaseTransaction.Branch, _ fate: TwoPhaseStatus.Fate) {
         let database = branch.participant.name
         Counter(

@@ -7,8 +7,8 @@ import Logging
 import Metrics
 
 extension TwoPhaseCoordinator {
-    /// The prepared branches still waiting in each database, sorted by database name. It needs no query, so it also
-    /// works during an outage.
+    /// The branches that wait for a commit or rollback, by database in order of name. This property makes no query, so
+    /// it also works during an outage.
     public var status: [TwoPhaseStatus] {
         let now = time.now()
         return participants.map { participant in
@@ -107,8 +107,8 @@ extension TwoPhaseCoordinator {
         let (own, active) = state.withLock { ($0.run, $0.active) }
         let now = time.now()
         var doubtful: [(name: String, run: TwoPhaseRun)] = []
-        // `watched` collects the branches that recovery will report but leave unfinished. It starts with those that
-        // were prepared in a database which has since been replaced by another with the same name.
+        // `watched` collects the branches that recovery only reports. It starts with those that recovery cannot reach,
+        // because their database has been replaced by another one with the same name.
         var watched = ((try? decided.get()) ?? []).filter { $0.identity != found.identity }.map(\.branch)
         for name in found.branches {
             guard let id = TwoPhaseID(branch: name, besides: run) else { continue }
@@ -126,8 +126,8 @@ extension TwoPhaseCoordinator {
         if let failure { throw failure }
     }
 
-    /// Commits or rolls back the given prepared branches, as far as the log says what to do. It continues with the next
-    /// branch after a `busy` or `permissionDenied` error, and returns the first such error.
+    /// Commits or rolls back the given prepared branches, except those whose outcome is still open. It continues with
+    /// the next branch after a `busy` or `permissionDenied` error, and returns the first such error.
     private func end(
         _ branches: [(name: String, run: TwoPhaseRun)], in participant: TwoPhaseParticipant, own: TwoPhaseRun?
     ) async throws -> (any Error)? {

@@ -15,13 +15,13 @@ public import ServiceLifecycle
 /// them, so it must be running while `transaction` is used.
 ///
 /// Several coordinators can share a log. Each must be registered in the log to write decisions. Recovery may have to
-/// roll back the branch of another coordinator, which could be slow rather than dead. So it first evicts that
-/// coordinator's registration, which stops it from deciding to commit. So a wrong guess cannot break atomicity.
+/// roll back the branch of another coordinator, which could be slow rather than dead. To stay atomic, recovery first
+/// revokes the registration, so that the slow coordinator can no longer decide to commit.
 public final class TwoPhaseCoordinator: Service {
     public struct Settings: Sendable {
         /// The timeout for the body of one attempt, and separately for writing its decision.
         public var timeout: Duration = .seconds(10)
-        /// The timeout of each call that ends a branch, and of each call that recovery makes.
+        /// The timeout of each commit or rollback of a branch, and of each call that recovery makes.
         public var callTimeout: Duration = .seconds(5)
         /// The retry policy for a transaction. A transaction is retried after a lock timeout, such as in a deadlock
         /// across servers. It is also retried if another coordinator presumed this one dead and blocked the commit (see
@@ -62,7 +62,7 @@ public final class TwoPhaseCoordinator: Service {
     let state = Locked(State())
     private let registration = Semaphore(permits: 1)
 
-    /// Creates a coordinator. It calls no database, so the databases need not be available yet.
+    /// Creates a coordinator. It does not connect yet, so the databases need not be available yet.
     ///
     /// - Parameters:
     ///   - databases: keyed by name. A name must always mean the same database, in every coordinator that shares `log`.
@@ -116,8 +116,8 @@ public final class TwoPhaseCoordinator: Service {
         }
     }
 
-    /// Returns this coordinator's registration in the log, and creates it if needed. A new registration evicts any
-    /// earlier one with the same `owner`.
+    /// Returns this coordinator's registration in the decision log, and registers it if needed. Registering revokes the
+    /// right of any earlier coordinator with the same `owner` to commit.
     func currentRun() async throws -> TwoPhaseRun {
         if let run = state.withLock({ $0.run }) { return run }
         return try await within(settings.callTimeout, "the log") {
@@ -134,8 +134,8 @@ public final class TwoPhaseCoordinator: Service {
         state.withLock { if $0.run == run { $0.run = nil } }
     }
 
-    /// Runs `body`, and cancels it after `limit`. Unlike `Deadline.run`, it returns the result if `body` still succeeds
-    /// after that, so that a successful commit is never reported as a timeout.
+    /// Runs `body`, and cancels it after `limit`. Unlike `Deadline.run`, it returns the result if `body` succeeds
+    /// despite the cancellation, so that a successful commit is never reported as a timeout.
     ///
     /// - Throws: `SQLError.Code.interrupted` in place of the cancellation.
     func within<T: Sendable>(

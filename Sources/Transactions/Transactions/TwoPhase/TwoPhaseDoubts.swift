@@ -5,7 +5,7 @@ struct TwoPhaseDoubts {
     enum Step: Equatable {
         /// The branch's coordinator may still be working on it.
         case wait
-        /// The branch's coordinator seems to be gone. Unregister it in `TwoPhaseLog`, reread the log, and decide again.
+        /// The branch's coordinator seems to be gone. Revoke its registration, reread the log, and decide again.
         case evict
         case commit
         case rollBack
@@ -43,7 +43,7 @@ struct TwoPhaseDoubts {
     ///
     /// - Parameters:
     ///   - run: the number under which the branch's coordinator is registered in the log.
-    ///   - isOwn: whether this coordinator left the branch behind, in a transaction that ended before `view` was read.
+    ///   - isOwn: whether this coordinator has abandoned the branch. That must have happened before `view` was read.
     ///   - view: a snapshot of the decision log.
     mutating func step(
         for branch: String, of run: Int64, isOwn: Bool, view: TwoPhaseLog.View, takeOverAfter: Duration,
@@ -53,8 +53,8 @@ struct TwoPhaseDoubts {
         let isOrphan = isOwn || !view.liveRuns.contains(run)
         if view.decided.contains(branch) {
             doubts[branch]?.fate = .commit
-            // If the branch's coordinator is still registered, it may be committing the branch right now. A second
-            // commit would raise a false alarm, so wait until the next recovery pass.
+            // If the branch's coordinator is still registered, it may be committing the branch right now. A concurrent
+            // commit would log a misleading error, so wait until the next recovery pass.
             return isOrphan || doubt.sightings > 1 ? .commit : .wait
         }
         guard isOrphan else { return now - doubt.since >= takeOverAfter ? .evict : .wait }

@@ -24,10 +24,9 @@ struct TwoPhaseLog: Sendable {
     /// The maximum number of decisions or branches that one recovery pass handles.
     static let batch = 1_000
 
-    // The foreign key and the UNIQUE constraint exist for their locks. Recovery revokes a coordinator by clearing
-    // `apus_two_phase_runs.run`, and must not miss a decision that the coordinator is still inserting. In PostgreSQL,
-    // the insert takes a key-share lock on the referenced row, and that lock blocks updates of the row's UNIQUE
-    // columns.
+    // The foreign key and the UNIQUE constraint exist for their locks. Recovery evicts a coordinator by clearing
+    // `apus_two_phase_runs.run`. That update must wait for any decision that the coordinator is still inserting. In
+    // PostgreSQL it does, because the insert locks the UNIQUE columns of the row that it references.
     static let migrations = [
         SQLMigration("1 log", group: "apus.two-phase") { connection in
             let statements: [SQLQuery] = [

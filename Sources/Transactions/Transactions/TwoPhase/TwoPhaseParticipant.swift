@@ -2,7 +2,7 @@ import ApusChannels
 import ApusPrimitives
 import ApusSQL
 
-/// One database of a coordinator, and its known in-doubt branches.
+/// A database that takes part in two-phase commits, and the transactions that are known to be left prepared in it.
 final class TwoPhaseParticipant: Sendable {
     let name: String
     let database: any PreparingDatabase

@@ -52,8 +52,8 @@ public final class TwoPhaseTransaction: Sendable {
             var failure = error
             var phase = Branch.Phase.failed
             if var named = error as? SQLError {
-                // It is unknown whether this branch was prepared. But the transaction as a whole will certainly roll
-                // back, so do not report an unknown outcome to the caller.
+                // An `.outcomeUnknown` here is only about preparing this branch. The transaction as a whole will
+                // certainly roll back, so do not report an unknown outcome to the caller.
                 if named.code == .outcomeUnknown { (named.code, phase) = (.unavailable, .unknown) }
                 named.message = "\(database): \(named.message)"
                 failure = named

@@ -28,8 +28,8 @@ public struct WorkflowError: Error, Hashable, Sendable, CustomStringConvertible 
     }
 
     public let code: Code
-    /// A readable explanation. If a step threw an error, the workflow gets only its text, not the original error.
-    /// The run's history stores only the text, and the workflow must see the same error when it is replayed.
+    /// A readable explanation. If a step threw an error, the workflow gets only the error's text, because the text is
+    /// all that a replay can restore from the history.
     public let message: String
 
     init(_ code: Code, _ message: String) {

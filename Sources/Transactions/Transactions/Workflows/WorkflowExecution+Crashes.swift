@@ -10,8 +10,8 @@ extension WorkflowExecution {
     func playUnlessParked(_ definition: WorkflowDefinition) async throws -> WorkflowDefinition.Pass {
         let past: CrashLog.History = claim.fencingToken > 1 ? await crashes.history(of: crashName) : .init()
         let history: WorkflowHistory = try await worker.history(of: claim.id)
-        // At startup, a worker claims all stuck runs to retry them. But a run that got stuck by crashing its process
-        // must wait for an operator, so it is marked as stuck again without being executed.
+        // At startup, a worker claims all stuck runs to retry them. But a run that keeps crashing its process must not
+        // be retried before an operator resumes it. So put it back as stuck ("parked").
         let isParked: Bool =
             history.status.phase == .stuck && history.status.error.map(CrashLog.isParkingReason) == true
         if let reason = isParked ? history.status.error : past.parkingReason {

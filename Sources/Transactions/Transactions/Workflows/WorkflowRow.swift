@@ -115,8 +115,8 @@ struct WorkflowRow {
 
     /// Consumes the oldest signal called `name`. Signals sent after the deadline `until` are left for a later wait.
     ///
-    /// If there is no signal, the run is suspended to wait for one. Once the deadline has passed, the result is an
-    /// event without a value, which stands for a timeout.
+    /// If there is no signal and the deadline is still ahead, the run is suspended. If there is no signal and the
+    /// deadline has passed, the wait ends with a timeout.
     func takeSignal(_ name: String, until: Int64) throws -> Transition {
         let oldest = try connection.queryOne(
             """

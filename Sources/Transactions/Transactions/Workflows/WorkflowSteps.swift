@@ -17,7 +17,7 @@ public final class WorkflowSteps {
 
     /// The ID of the run.
     public let id: String
-    /// The prefix of idempotency keys and child IDs. It includes the creation time, as a purged run's ID can be reused.
+    /// The prefix of idempotency keys and child IDs. It has the run's ID and creation time, since IDs can be reused.
     let prefix: String
     let inputType: any Sendable.Type
     let storedInput: String

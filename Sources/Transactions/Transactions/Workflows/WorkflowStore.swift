@@ -90,7 +90,7 @@ struct WorkflowStore: Sendable {
     }
 
     /// Returns the SQL condition for runs whose claim expires after `time`. The expiry is stored in `due_at_ms`. Adding
-    /// 0 keeps SQLite from using that column's index, which would make it scan every ended or delayed run too.
+    /// 0 keeps SQLite from using that column's index. With the index, it would scan every ended or delayed run too.
     static func isClaimed(after time: Int64) -> SQLQuery { "owner IS NOT NULL AND due_at_ms + 0 > \(time)" }
 
     /// Claims up to `limit` due runs of the workflows in `names`, oldest first.

@@ -4,8 +4,8 @@ public import NIOSSL
 
 /// The TLS configuration for inbound and outbound connections between nodes.
 public struct TCPTransportTLS: Sendable {
-    /// The configuration for inbound connections. Unless its `certificateVerification` is `.none`, a connecting peer
-    /// must present a certificate that its `trustRoots` trust.
+    /// The configuration for inbound connections. Unless `certificateVerification` is `.none`, a connecting peer must
+    /// present a certificate that chains to `server.trustRoots`.
     public var server: TLSConfiguration
     /// The configuration for outbound connections, which verify that the peer's certificate is for the dialed host.
     public var client: TLSConfiguration

@@ -5,7 +5,7 @@ import Logging
 /// Controls and logs the use of the legacy handshake, which older releases used instead of TLS between sites.
 final class LegacyHandshake: Sendable {
     private struct State {
-        /// The endpoints to which this process last connected with the legacy handshake.
+        /// The endpoints whose latest connection from this process used the legacy handshake.
         var callees = Set<DoorID>()
         var callers = 0
         var hasLoggedRejection = false
@@ -76,7 +76,7 @@ final class LegacyHandshake: Sendable {
 
 struct LegacyHandshakeStatus: Sendable, Codable {
     var isOn: Bool
-    /// The sites to which the reporting process last connected with the legacy handshake.
+    /// The sites whose latest connection from this process used the legacy handshake.
     var callees: [String]
     /// The number of authenticated incoming connections that use the legacy handshake.
     var callers: Int

@@ -15,8 +15,8 @@ struct LegacyTransport: LinkTransport {
     private let cipher: LinkCipher
     private let lastNumber = Locked<UInt64>(0)
 
-    /// Connects with the legacy handshake, after TLS has failed. It refuses this downgrade if the endpoint supports
-    /// TLS.
+    /// Connects with the legacy handshake, after TLS has failed. If the endpoint replies that it supports TLS, this
+    /// fails, to prevent a downgrade attack.
     ///
     /// - Throws: `LinkFailure`, `CancellationError`.
     static func connect(to site: String, at address: SiteAddress, key: SiteKey) async throws -> LegacyTransport {

@@ -23,7 +23,7 @@ struct LinkCipher: Sendable {
             return text + HMAC<SHA256>.authenticationCode(for: text, using: key.secret)
         }
 
-        /// Derives the cipher from `other`, the peer's `greeting`. Returns nil if its `SiteKey` or version differs.
+        /// Derives the cipher from the peer's greeting. Returns nil if the peer uses another `SiteKey` or version.
         func finish(_ other: [UInt8], asCaller: Bool) -> LinkCipher? {
             let (text, proof) = (other.prefix(1 + Self.keyBytes), Array(other.dropFirst(1 + Self.keyBytes)))
             guard text.first == Self.version,
@@ -53,7 +53,7 @@ struct LinkCipher: Sendable {
         return box.combined.withUnsafeBytes { Array($0.dropFirst(12)) }
     }
 
-    /// Decrypts a message. Returns nil if it was modified, or sealed with another number.
+    /// Decrypts a message, with the call `number` as the nonce. Returns nil if the message or the number is wrong.
     func open(_ sealed: ArraySlice<UInt8>, number: UInt64) -> [UInt8]? {
         guard
             let box = try? ChaChaPoly.SealedBox(
@@ -71,7 +71,7 @@ struct LinkCipher: Sendable {
     }
 }
 
-/// Detects replayed calls by their numbers. Calls can arrive out of order, so the highest number alone is not enough.
+/// Detects replayed calls by their numbers. It remembers a window of numbers, since calls can arrive out of order.
 struct ReplayWindow {
     /// The number of slots in the window. It is well above the number of calls that a connection allows in flight.
     static let size: UInt64 = 8192

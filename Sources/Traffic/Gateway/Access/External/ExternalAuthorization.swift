@@ -12,7 +12,7 @@ public import ApusTraffic
 public struct ExternalAuthorization: Hashable, Sendable {
     /// The settings of the check. For invalid values, the gateway throws `GatewayError` when it starts or is updated.
     public var check: ExternalCheck
-    /// The authorization service. It is nil if the configuration names an invalid service, and every check then fails.
+    /// The authorization service; nil if it could not be resolved, in which case every check fails.
     let cluster: UpstreamCluster?
 
     /// - Parameters:

@@ -67,7 +67,7 @@ struct ExternalAuthorizationFilter: RequestFilter {
                 check.reserves($0.name) && request.header($0.name) == nil
             }
         }
-        // Describe the request with the host used for routing, not with `X-Forwarded-Host`, which a client could forge.
+        // `MeshRequest` uses the request's real host, and ignores `X-Forwarded-Host`, which a client could forge.
         var described = MeshRequest(request)
         described.sourceAddress = request.provenClientAddress
         return ExternalCheck.Subject(described, scheme: request.isSecure ? "https" : "http", headers: headers)

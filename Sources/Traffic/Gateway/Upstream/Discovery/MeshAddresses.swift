@@ -3,7 +3,7 @@ import ApusHTTP
 import ApusPrimitives
 import NIOCore
 
-/// Looks up the SPIFFE ID of a registered instance by its address. Routes that list addresses need this.
+/// Finds the SPIFFE ID of the instance at an address, for routes that give addresses instead of a service name.
 final class MeshAddresses: Sendable {
     /// How long the index is reused. Building it scans the whole registry, which is too slow to do for each lookup.
     private static let maxAge: TimeAmount = .milliseconds(250)

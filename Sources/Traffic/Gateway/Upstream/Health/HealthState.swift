@@ -7,7 +7,7 @@ struct HealthState: Hashable, Sendable {
     /// How many probe results in a row have disagreed with `isHealthy`; nil before the first probe has ended.
     private var streak: Int?
 
-    /// Starts with the result of another health check of the endpoint, if any. It applies until the first probe ends.
+    /// Starts with the endpoint's last known health, if any, until the first probe has a result.
     init(inheriting previous: HealthState? = nil) {
         isHealthy = previous?.isHealthy
         failure = previous?.failure
