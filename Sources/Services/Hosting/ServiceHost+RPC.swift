@@ -60,7 +60,7 @@ extension ServiceHost {
                 }
             }
         }
-        // Serve the .proto files if they can be generated. If they cannot, `grpcServices` logs the reason.
+        // Serve the .proto files, if they can be generated from the services' types.
         for (name, text) in describesProto ? (try? ProtoFiles(services))?.texts ?? [:] : [:] {
             router.get(RouterPath(name)) { request, _ in
                 try GatewayRules.requireNamedRoute(request)

@@ -48,7 +48,7 @@ extension SagaCoordinator {
     /// The end of a graceful shutdown's first phase, in which sagas are still claimed and run; nil if no shutdown has
     /// begun.
     ///
-    /// The phase is short, so that it ends before the claims of a coordinator that has just died expire.
+    /// The phase is kept short. A coordinator that is about to exit should not take over a dead coordinator's sagas.
     private var finishingEnd: MonotonicTime? {
         active.withLock { $0.stoppingSince }.map { $0 + settings.shutdownTimeout / 3 }
     }

@@ -12,7 +12,7 @@ struct Probes: Sendable {
         let started: MonotonicTime
     }
 
-    /// The number of probes to evaluate before the breaker closes or reopens.
+    /// The maximum number of probes to evaluate before the breaker closes or reopens.
     var limit: Int
     /// How long a probe may run before another call can replace it. Otherwise a probe that never reports its outcome
     /// would keep the breaker half-open forever.

@@ -40,7 +40,7 @@ struct PermitPool: ~Copyable, Sendable {
         return false
     }
 
-    /// Returns whether any permit was unused at some point since this method was last called. The bulkhead uses this to
+    /// Returns whether a permit was returned to a non-empty pool since this method last ran. The bulkhead uses this to
     /// discard measurements that were not taken under full load.
     func takeLull() -> Bool {
         hadLull.load(ordering: .relaxed) && hadLull.exchange(false, ordering: .relaxed)

@@ -65,7 +65,7 @@ struct PolicyState: Sendable {
         }
     }
 
-    /// Records that a call was admitted, and starts its first attempt. Returns the rejection if a breaker refuses it.
+    /// Starts the first attempt of an admitted call. Returns a rejection if it is too late, or a breaker is open.
     mutating func admit(_ call: inout PolicyCall, at now: MonotonicTime) -> PolicyRejection? {
         counts.admitted += 1
         if call.retry != nil { budget.part?.recordCall(at: now) }

@@ -6,9 +6,9 @@ public import ApusPrimitives
 /// towards the value `limit × gradient + √limit`, where `gradient` is `tolerance × baseline ÷ current latency`, clamped
 /// to 0.5...1. The formula is that of Netflix's `Gradient2Limit` (2018).
 ///
-/// The baseline is the latency without queueing, and is measured while less than half of the limit is in use. If the
-/// load never gets that low, the limit is occasionally lowered for a short time to measure the baseline, as in Envoy's
-/// adaptive concurrency.
+/// The baseline is the latency without queueing, and is measured while less than half of the limit is in use. Under
+/// heavy load, the limit is occasionally lowered for a short time to measure the baseline, as in Envoy's adaptive
+/// concurrency.
 ///
 /// Call `acquire` before each request and `release` once after it, even if it failed. `Locked<ConcurrencyLimit>.run`
 /// does both.

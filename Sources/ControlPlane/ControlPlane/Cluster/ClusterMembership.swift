@@ -80,7 +80,7 @@ struct ClusterMembership: Hashable, Sendable {
     }
 }
 
-/// etcd's strict reconfiguration check: after a change, the members that have ever run must still form a quorum.
+/// etcd's strict reconfiguration check: after a change, the voters that count as started must still form a quorum.
 extension ClusterMembership {
     func checkVoterMayJoin() throws(EtcdError) {
         let started = voters.count(where: \.hasStarted)

@@ -7,8 +7,8 @@ enum ControlCommand: Sendable {
     case auth(AuthCommand, Caller?)
     case member(ClusterCommand)
     case alarm(AlarmCommand)
-    /// Revokes an expired lease. The term is that of the leader that saw it expire. After a leader change the command
-    /// is ignored, because a new leader restarts every lease with its full TTL.
+    /// Revokes an expired lease. The term is that of the leader that saw it expire. The command is ignored if it is
+    /// appended in a later term, because a new leader restarts every lease with its full TTL.
     case expire(LeaseID, Term)
 }
 

@@ -119,6 +119,7 @@ public enum SnapshotArchive {
 }
 
 extension KVStore {
-    /// Whether the store's history has any key under `apus/`, where Apus keeps its own locks and settings.
+    /// Whether the store has or had a key under `apus/`, where Apus keeps its own locks and settings. Deleted keys
+    /// count, because releasing a lock deletes its key.
     fileprivate var hasPlatformKeys: Bool { history.contains { $0.kv.key.hasPrefix("apus/") } }
 }

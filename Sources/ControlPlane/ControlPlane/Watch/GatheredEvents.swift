@@ -11,7 +11,8 @@ struct GatheredEvents {
 
     var isEmpty: Bool { batch == nil }
 
-    /// The number of revisions that still fit in the response.
+    /// The number of revisions that still fit. It also works as a limit on events, since n events span at most n
+    /// revisions.
     var room: Int { Self.maximumRevisions - revisions }
 
     func isFull(limitBytes: Int) -> Bool { room <= 0 || bytes >= limitBytes }

@@ -12,7 +12,7 @@ class ProposalWaiter: @unchecked Sendable {
     var sentAt: UInt64 = 0
     /// When the proposal reached the event loop, in nanoseconds of uptime.
     var arrivedAt: UInt64 = 0
-    /// The number that identifies this proposal among this node's proposals, so that duplicates can be detected.
+    /// The proposal's number within this node's current session. It is used to detect duplicates.
     var sequence: UInt64 = 0
     var isCancelled = false
 

@@ -20,8 +20,8 @@ final class LogWorker {
     private var completions: [LogCompletion] = []
     private var buffer = RecordBuffer()
     private var nextRoomCheck = DispatchTime.now()
-    /// The maximum total size of the writes that are combined into one log record. It keeps a record small enough for
-    /// the segment files that are allocated in advance, so that writing still works on a full disk.
+    /// The maximum total size of the writes that are combined into one log record. It keeps a batch from outgrowing the
+    /// preallocated segment files, which are all that is available on a full disk.
     private let maximumBatchBytes: Int
 
     init(

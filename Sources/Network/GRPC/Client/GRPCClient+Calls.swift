@@ -115,7 +115,7 @@ extension GRPCClient {
 }
 
 extension GRPCError {
-    /// Converts any error that ended a call to a `GRPCError`. An error from a streaming call's body becomes
+    /// Converts any error that ended a call to a `GRPCError`. If a stream's body threw a non-gRPC error, the code is
     /// `.cancelled`.
     init(failed error: any Error) {
         if let body = error as? StreamBodyFailure {

@@ -34,7 +34,7 @@ public struct GRPCRetryPolicy: Hashable, Sendable {
 /// Decides whether and when to retry one call (gRPC proposal A6). It does no I/O.
 struct RetryState {
     enum Decision: Hashable {
-        /// `isTransparent` means that the server never saw the call, so the retry does not count as an attempt.
+        /// `isTransparent` means that the server did not process the failed attempt, which then does not count.
         case retry(after: Duration, isTransparent: Bool)
         case giveUp
     }

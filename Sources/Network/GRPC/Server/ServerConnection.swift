@@ -138,7 +138,7 @@ final class ServerConnection: HTTP2Driver, @unchecked Sendable {
         reportedBytes = bytes
     }
 
-    /// Returns how many bytes of the memory budget a queued response takes. A response below 1 MiB takes none.
+    /// Returns the memory budget that a response takes on its way to the event loop. Below 1 MiB, it takes none.
     static func counted(_ result: Result<ByteBuffer, any Error>) -> Int {
         guard case .success(let bytes) = result, bytes.readableBytes >= GRPCMemoryBudget.step else { return 0 }
         return bytes.readableBytes

@@ -3,8 +3,8 @@ import ApusHTTP
 import ApusPrimitives
 import NIOCore
 
-/// Assigns the environment variables `PORT` and `APUS_INSTANCE` to one `ServiceHost` of the process, so that no two
-/// hosts use the same port or ID. Each host has one of these objects.
+/// Decides which `ServiceHost` of the process gets the environment's `PORT`, and which host of each service gets its
+/// `APUS_INSTANCE`, so that hosts do not collide. Each host has one of these objects.
 final class HostClaim: Sendable {
     private struct Entry {
         let token: ULID

@@ -93,8 +93,8 @@ public final class ReloadHandler: Service {
 }
 
 extension Logger {
-    /// A copy of the logger whose level always includes `.notice`. The log is the only place where an operator can see
-    /// the result of a reload.
+    /// A copy of the logger whose level always includes `.notice`. An operator who sends SIGHUP gets no response, and
+    /// looks for the reload's result in the log.
     var withNotices: Logger {
         var logger: Logger = self
         logger.logLevel = min(logLevel, .notice)

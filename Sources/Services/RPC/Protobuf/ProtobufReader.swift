@@ -84,7 +84,7 @@ final class ProtobufReader {
 
     // MARK: Messages
 
-    /// Scans the message in `bytes`, and pushes one `ProtobufSlot` for each of its fields onto the reader's stack.
+    /// Scans the message in `bytes`, and pushes one `ProtobufSlot` per field of `shape` onto the reader's stack.
     private func scan(_ bytes: UnsafeRawBufferPointer, _ shape: ProtobufShape.Pointer) throws {
         let fields = shape.pointee.fields
         reserve(fields.count)

@@ -67,7 +67,7 @@ struct MirroredApplication: Sendable {
     ///
     /// - Parameters:
     ///   - others: the other sites' latest settings, by full key.
-    ///   - wasWatched: false if this process has lost contact with the store since the last merge.
+    ///   - wasWatched: false after a start, a failed merge or a store outage, when changes may be old.
     func next(
         site: String, others: [Bytes: SharedSetting], at now: SharedClock.Reading, wasWatched: Bool
     ) throws -> TxnRequest? {

@@ -20,7 +20,8 @@ public struct DrillReport: Sendable, Codable {
     /// The time until the site had replicated all its changes. When a site returns to service, this also includes
     /// receiving the other sites' changes. It is nil on timeout, and for a `.fail` drill.
     public var copiedMilliseconds: Int64?
-    /// The data keys that the site had not yet replicated at the moment when it received the command.
+    /// The data keys that the site had not replicated just before the command. For a `.fail` drill, the list is updated
+    /// until the wait ends.
     public var delayed: [Keys] = []
     /// The data keys that were still not replicated at the end of the wait.
     public var uncopied: [Keys] = []

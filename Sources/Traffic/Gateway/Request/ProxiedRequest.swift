@@ -22,7 +22,7 @@ final class Request {
     /// The request ID. It is generated lazily, when a configured header first needs it.
     var id: String?
     /// Further access checks, which run before this route's own filters. They belong to other routes that the service
-    /// might take the path to mean, such as `/admin` for `/ADMIN`.
+    /// might take the path to mean, such as `/admin` for `/ADMIN`. `awaitBody` also queues a filter here.
     var otherGuards: [any RequestFilter] = []
     /// Builds the `apus-gateway-rules` header, which tells the service which paths are restricted; nil in a sidecar.
     var exposure: RouteExposure?
@@ -44,8 +44,8 @@ final class Request {
     var downstream: (any Downstream)?
     var exchange: Exchange?
     var observers: [any ExchangeObserver] = []
-    /// The number of `observers`, counted from the end, that get no further events. When an observer replaces the
-    /// response, the observers that have already seen the original do not see the replacement.
+    /// The number of `observers`, counted from the end, that get no further response events. When an observer replaces
+    /// the response, the observers that have already seen the original do not see the replacement.
     var passedObservers = 0
     var replacement: LocalReply?
     /// The status of the response; 0 until the response has begun.

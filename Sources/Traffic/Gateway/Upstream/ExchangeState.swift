@@ -1,7 +1,7 @@
 /// The state machine that decides whether a request is retried or fails. `Exchange` performs the I/O.
 struct ExchangeState: Hashable {
     enum Phase: Hashable {
-        /// Choosing or connecting to an instance; nothing is sent yet. The next phase is `sending` or `finished`.
+        /// The attempt is choosing or connecting to an instance. The next phase is `sending` or `finished`.
         case connecting
         /// The request, or a part of it, has been sent. The next phase is `responding`, `connecting` or `finished`.
         case sending

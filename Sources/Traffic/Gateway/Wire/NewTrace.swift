@@ -3,7 +3,7 @@ import ApusPrimitives
 
 /// The IDs of the span that the gateway creates for a request. With telemetry on, they are sent to the service.
 ///
-/// With telemetry off, they only serve to match an error response to its log line. So they are not created for a
+/// With telemetry off, they still identify the request in logs and error responses. They are then not needed for a
 /// request that has its own `traceparent` header.
 struct NewTrace {
     private let high, low, span: UInt64

@@ -12,7 +12,7 @@ struct ResponseRepair {
     /// The number of bytes that `headLength` has already searched for the blank line that ends the current head.
     private var scanned: Int = 0
 
-    /// Whether this head has a bare LF. Scanning starts only after one was found, so `scanned > 0` implies it.
+    /// Whether this head has a bare LF. This relies on `UpstreamHandler`, which calls `headLength` only for such heads.
     var hasBareLineFeed: Bool { scanned > 0 }
 
     /// Returns the length of the head in `input`, whose lines may end with LF or CR LF; nil if it is incomplete.
@@ -69,8 +69,8 @@ struct ResponseRepair {
         return Array(parts.joined())
     }
 
-    /// Joins continuation lines, removes blanks before a colon, and drops invalid lines. Returns nil rather than repair
-    /// a header that frames the body.
+    /// Joins continuation lines, removes blanks before a colon, and drops invalid lines. Returns nil if a repair would
+    /// be unsafe, for example in `Content-Length`.
     private static func fields(_ lines: ArraySlice<Line>) -> [[UInt8]]? {
         var fields: [[UInt8]] = []
         var last: FieldKind?

@@ -1,4 +1,4 @@
-/// The reason why `SQLConnection.barrier` rejected a call. Do not catch it or retry: the transaction must roll back.
+/// The reason why `SQLConnection.barrier` rejected a call. The transaction must roll back; a retry cannot help.
 public struct BarrierError: Error, Hashable, Sendable, CustomStringConvertible {
     /// The kind of error. Later versions may add codes.
     public struct Code: RawRepresentable, Hashable, Sendable {

@@ -80,7 +80,7 @@ extension SagaRecord {
             steps[index].isUncertain = steps[index].phase != .pending || plans[steps[index].name] != nil
             steps[index].end(.failed, at: now)
             // A stuck saga keeps its step's error. If that error reports repeated crashes, the coordinator needs it to
-            // know that it must reset the crash count. Otherwise the saga would get stuck again.
+            // know that it must reset the crash count. Otherwise one more crash would make it stuck again.
             if !wasStuck || steps[index].error == nil { steps[index].error = Self.cancellation }
         }
         phase = .compensating

@@ -126,8 +126,8 @@ extension TwoPhaseCoordinator {
         if let failure { throw failure }
     }
 
-    /// Commits or rolls back the given prepared branches, except those whose outcome is still open. It continues with
-    /// the next branch after a `busy` or `permissionDenied` error, and returns the first such error.
+    /// Commits or rolls back the given prepared branches, unless their coordinator may still be working on them. It
+    /// continues with the next branch after a `busy` or `permissionDenied` error, and returns the first such error.
     private func end(
         _ branches: [(name: String, run: TwoPhaseRun)], in participant: TwoPhaseParticipant, own: TwoPhaseRun?
     ) async throws -> (any Error)? {

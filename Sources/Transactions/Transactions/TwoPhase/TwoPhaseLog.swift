@@ -26,7 +26,8 @@ struct TwoPhaseLog: Sendable {
 
     // The foreign key and the UNIQUE constraint exist for their locks. Recovery evicts a coordinator by clearing
     // `apus_two_phase_runs.run`. That update must wait for any decision that the coordinator is still inserting. In
-    // PostgreSQL it does, because the insert locks the UNIQUE columns of the row that it references.
+    // PostgreSQL it does: the insert locks the referenced row `FOR KEY SHARE`, which blocks updates of that row's
+    // UNIQUE columns.
     static let migrations = [
         SQLMigration("1 log", group: "apus.two-phase") { connection in
             let statements: [SQLQuery] = [

@@ -18,7 +18,7 @@ struct WorkflowAdmission: Sendable {
         var passes: [String: any SagaPass] = [:]
         /// The names of the workflows that are still below their concurrency limits.
         var names: [String]
-        /// Whether this selection left out a due run because a resharding is moving it.
+        /// Whether this selection left out a due run, for example because a resharding is moving it.
         var isHeldBack: Bool = false
     }
 
