@@ -112,8 +112,8 @@ extension ReplicatedNode {
     }
 
     /// Passes this node's state machine, which may be stale by any amount, to `body`. `body` must neither retain the
-    /// machine nor block. It runs on the node's event loop. If the read cannot be queued, it gets the error on the
-    /// caller's thread.
+    /// machine nor block. `body` runs on the node's event loop, except that an error from queueing the read is passed
+    /// to it on the caller's thread.
     public func readLocally(then body: @escaping @Sendable (Result<Machine, NodeError>) -> Void) {
         submit(MachineReader(mode: nil, then: body))
     }

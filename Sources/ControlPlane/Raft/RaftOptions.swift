@@ -28,10 +28,10 @@ public struct RaftOptions: Hashable, Sendable {
     public var maximumUnappliedBytes = 16 << 20
     /// The maximum bytes of entries in memory. At this limit, a leader rejects proposals until the log is compacted.
     public var maximumLogBytes = 512 << 20
-    /// How many of the entries that a snapshot covers are kept, so that slow followers can catch up from the log.
+    /// The number of entries that stay in the log after a snapshot, so that slow followers can catch up without it.
     public var trailingEntries = 5_000
-    /// The bytes of applied entries to keep in memory, so that slow followers can catch up without a snapshot. When the
-    /// log in memory reaches twice this size, it is trimmed, except for entries that a leader still has to send.
+    /// The bytes of applied entries to keep in memory, so that slow followers can catch up without a snapshot. At twice
+    /// this size, the oldest entries are dropped, unless a leader still has to send them.
     public var trailingBytes = 4 << 20
     /// The maximum number of linearizable reads that wait for confirmation.
     public var maximumPendingReads = 65_536

@@ -34,9 +34,8 @@ extension HostSettings {
         return settings
     }
 
-    /// The default of `maxConcurrentRequests` in an `App`.
-    ///
-    /// A lower limit is taken as deliberate, and then applies to in-process calls too. Otherwise they are not queued.
+    /// The default of `maxConcurrentRequests` in an `App`. In-process calls bypass the admission queue, unless the
+    /// application sets its limit below this default.
     package static let applicationConcurrency: Int = 1_024
     static let waitingRequests: ClosedRange<Int> = 0...1_000_000
     static let connections = 1...1_000_000

@@ -131,7 +131,7 @@ extension ServiceHost {
         recorder.begin(PolicyMetrics(policy.name, logger: logger, factory: metrics))
         let responder = ServiceResponder(self, metrics: requestMetrics)
         let tls = try tlsFront(logger: logger)
-        // `requestFactory` is also nil if file descriptors have run out. Requests then take the slower, ordinary path.
+        // Without a factory, requests take the slower, ordinary path. Creating one fails if file descriptors run out.
         let requestFactory =
             settings.requestsOnEventLoop || directRoutes != nil ? await DirectRequestFactory(logger: logger) : nil
         let channel = ServiceChannel(

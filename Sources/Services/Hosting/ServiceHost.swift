@@ -23,7 +23,7 @@ public struct ServiceHost: Service {
     public let id: String
     /// The settings that the host starts with; see `currentSettings`.
     public let settings: HostSettings
-    /// The host's client for dynamic configuration, which can change the host's limits, log level and `policy`.
+    /// The host's dynamic configuration. Its values can change the host's limits, log level and `policy` at run time.
     public let config: ConfigCenter
     /// The health checks behind `/livez` and `/readyz`. You can register more.
     public let health: HealthRegistry

@@ -20,10 +20,10 @@ struct PartitionCallCounters: Sendable {
 extension ServiceClient {
     var mayCallPartitions: Bool { settings.partition != nil || directory.hasPartitions }
 
-    /// Returns the placeholder that blames another partition of `service` in the `apus-failed-service` header.
+    /// Returns a made-up service name that stands for "another partition of `service`".
     ///
-    /// An instance reports this name when it has forwarded a call to another partition, and the call has failed there.
-    /// The client then knows that the forwarding instance is not to blame.
+    /// An instance sends this name in the `apus-failed-service` header when it has forwarded a call to another
+    /// partition, and the call has failed there. The client then knows that the forwarding instance is not to blame.
     package static func otherPartition(of service: String) -> String { "\(service)-partition" }
 
     /// Sets `call.partition` and returns the `Callee` for that partition. Waits while no instance serves the partition.
@@ -82,17 +82,17 @@ extension ServiceClient {
         return try call.partition != nil && hasOwner(call)
     }
 
-    /// Returns the partition that owns a hash slot, or nil if unknown. The result is also nil if the registry assigns
-    /// the slot to this process's partition, but the local settings disagree.
+    /// Returns the partition that owns a hash slot, or nil if unknown. This process knows which slots it owns, so it
+    /// ignores a registry entry that wrongly gives it this slot.
     private func partition(ofSlot slot: Int, in service: String) -> Int? {
         if let own = settings.partition, own.label.slots.contains(slot) { return own.number }
         let number: Int? = directory.partitions(of: service)?.partition(ofSlot: slot)
         return number == settings.partition?.number ? nil : number
     }
 
-    /// Returns whether an instance serves the call's partition.
-    /// - Throws: `Problem` 503 if that partition is in this process and is stopping. The call must fail rather than
-    ///   wait, or it would delay the shutdown.
+    /// Returns whether any instance serves the call's partition.
+    /// - Throws: `Problem` 503 if this process owns that partition and is stopping it. Waiting for an instance would
+    ///   delay the shutdown.
     private func hasOwner(_ call: ClientCall) throws -> Bool {
         guard instances(for: call).isEmpty else { return true }
         if let own = settings.partition, own.number == call.partition, case .stopped = own.host(of: call.service) {

@@ -5,10 +5,11 @@ import Synchronization
 
 extension ServiceClient {
     /// Calls a streaming method. `sending` and `receiving` run concurrently, and the call ends when `receiving`
-    /// returns. A non-streaming input or output consists of one value.
+    /// returns. If only one direction streams, the other carries one value.
     ///
-    /// The instance is chosen as for any call. A stream may last for days, so the service's `ResiliencePolicy` does not
-    /// apply and the call is not retried. With `.frames`, however, an unreachable instance is skipped for another one.
+    /// The service instance is chosen in the usual way. A stream may last for days, so the service's `ResiliencePolicy`
+    /// does not apply and the call is not retried. With `.frames`, however, an unreachable instance is skipped for
+    /// another one.
     ///
     /// - Parameter wire: `.frames` or `.grpc`; the other protocols cannot stream.
     /// - Throws: the service's `Problem`; `Problem` 502 or 503 if no instance responded; an error from either closure.
@@ -39,7 +40,8 @@ extension ServiceClient {
         while let lease = try pick(for: call) {
             var outcome = EndpointTable.Outcome.ignored
             // A half-open circuit breaker admits only a few trial calls until their outcomes are known. This stream may
-            // be one of them, and may run for days. So record an outcome now, which lets another trial call start.
+            // be one of them, and may run for days. So record a neutral outcome now, which lets another trial call
+            // start.
             endpoints.withLock { $0.record(lease, .ignored, at: time.now()) }
             defer { finish(lease, outcome) }
             do {

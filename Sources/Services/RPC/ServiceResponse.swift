@@ -8,7 +8,7 @@ public struct ServiceResponse: Sendable {
     /// The ID of the instance that responded.
     public let instance: String
     /// True if a 5xx `status` must not count against the instance's health. Examples are a 501 for an unknown RPC
-    /// method, and a net/rpc error, whose status the client has to invent.
+    /// method, and any error over Go's net/rpc, which has no status codes.
     var isInconclusive = false
 
     /// The header that marks a 503 as safe to retry, because the instance has not started the request.

@@ -7,8 +7,8 @@ import Foundation
 /// The secret that all sites share. Any holder is trusted as a site and as an operator.
 public struct SiteKey: Sendable, Equatable {
     private static let byteCount = 32
-    /// A new key consists of this prefix (`apus+tls` in Base64) and 208 random bits. Keys from releases without TLS
-    /// have no prefix.
+    /// A new key consists of this prefix and 208 random bits. Printed in Base64, it begins with `apus+tls`. Keys from
+    /// releases without TLS have no prefix.
     ///
     /// A site whose key has this prefix uses only TLS, unless `SiteMap.legacyHandshake` is true.
     private static let prefix: [UInt8] = [0x6A, 0x9B, 0xAC, 0xFA, 0xD9, 0x6C]
@@ -37,7 +37,7 @@ public struct SiteKey: Sendable, Equatable {
         secret = SymmetricKey(data: bytes)
     }
 
-    /// Whether the key has the format of the releases without TLS. Newer keys start with `prefix`.
+    /// Whether the key was created by an Apus release that had no TLS between sites. Newer keys start with `prefix`.
     var predatesTLS: Bool { !secret.withUnsafeBytes { $0.starts(with: Self.prefix) } }
 
     /// The pre-shared key for TLS. The older, non-TLS protocol between sites uses `secret` too, so TLS gets a separate

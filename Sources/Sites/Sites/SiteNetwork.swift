@@ -18,8 +18,8 @@ public final class SiteNetwork: Service {
     struct State {
         var health: SiteHealth
         var drill: SiteDrill?
-        /// When the last accepted query for `drill` was sent. Responses to older queries are outdated, and are ignored.
-        /// It is `.distantFuture` if `drill` is set locally instead of being queried.
+        /// `drill` is fetched from the site's endpoints. This is the request time of the response that last set it, so
+        /// that slower, older responses can be ignored. It is `.distantFuture` if this process is itself an endpoint.
         var drillAsked = MonotonicTime(nanoseconds: .min)
         /// The error of each endpoint whose last probe failed.
         var failures: [DoorID: String] = [:]

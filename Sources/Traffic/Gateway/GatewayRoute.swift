@@ -32,9 +32,10 @@ public struct GatewayRoute: Sendable, Hashable {
     /// With `Balancing.consistentHash`, the header whose value is hashed to choose the instance. If this is nil or the
     /// header is missing, the request's path is hashed instead.
     public var routingHeader: String?
-    /// Where to find the key that selects a request's partition; nil sends all requests to partition 1. If this is set
-    /// and a request lacks the key, it can go to any partition. This setting has no effect on a service without
+    /// Where to find the key that selects a request's partition. Requests that lack the key are spread over all
     /// partitions.
+    ///
+    /// With nil, all requests go to partition 1. This setting has no effect on a service without partitions.
     public var partitionKey: PartitionKeySource?
     /// The route's CORS policy; nil uses `GatewaySettings.cors`.
     public var cors: CORSPolicy?

@@ -71,8 +71,8 @@ public struct GatewaySettings: Sendable {
     /// How long to wait for more input before closing a connection after its last response. Closing a socket with
     /// unread input causes a TCP reset, which can make the client lose the response.
     ///
-    /// This is only the initial wait. While input keeps arriving, the connection stays open until the client has been
-    /// silent for 5 seconds, but no longer than 30 seconds after the response.
+    /// If input does arrive in that time, the connection stays open until the client has been silent for 5 seconds, but
+    /// no longer than 30 seconds after the response.
     public var lingerTimeout: Duration = .seconds(1)
     /// How long the gateway goes on serving at a graceful shutdown while `/readyz` fails, so that load balancers can
     /// take it out of rotation. `drainTimeout` begins afterwards.

@@ -54,10 +54,10 @@ struct ActiveSagas: Sendable {
         return session
     }
 
-    /// Queues a new saga for running, if `isCreated` says that it was stored. The saga must have a slot from `admit`.
+    /// Takes over a new saga that got a slot from `admit`, and normally queues it for running.
     ///
-    /// If the saga was not stored, its slot is freed. The slot is also freed if the coordinator has stopped since
-    /// `admit`; the saga is then claimed from the database later.
+    /// Its slot is freed instead if storing the saga failed (`isCreated`), or if the coordinator has stopped since
+    /// `admit` (`session`). In the second case, a later poll finds the saga in the database.
     ///
     /// - Returns: whether the caller has to wake the coordinator's main loop.
     mutating func hand(over saga: ClaimedSaga, isCreated: Bool, of session: Int) -> Bool {

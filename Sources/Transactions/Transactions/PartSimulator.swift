@@ -15,8 +15,9 @@ package protocol PartSimulator: AnyObject, Sendable {
 package enum PartRole: Sendable {
     /// The handler of a call or an event. A simulation may lose or duplicate the delivery, but never fails the handler.
     case handler
-    /// A job, a compensation, or a saga step that is not cancellable. The simulation does not cancel such work.
+    /// Work during which the simulation never cancels a saga. Jobs and compensations always have this role.
     case work
-    /// A saga step. The simulation may cancel the saga before this step, or during it if it has a compensation.
+    /// A cancellable saga step. The simulation may cancel the saga before the step. If the step has a compensation, it
+    /// may also cancel the saga during the step.
     case cancellableStep(hasCompensation: Bool)
 }

@@ -13,7 +13,8 @@ public struct Saga<State: Codable & Sendable>: Sendable {
     let stages: [[SagaStep<State>]]
     /// The stored form of each step before it has run. Every new saga starts with a copy of this array.
     let records: [SagaStepRecord]
-    /// Set this to true if the steps only read the state. The state is then encoded only once, and changes are lost.
+    /// Set this to true if the steps only read the state. The state is then encoded only once. If a step changes it
+    /// anyway, the change is not saved.
     public var hasFixedState = false
     /// A custom encoder for a new saga's state, for use with `hasFixedState`. Its JSON must decode as `State`.
     public var encodeFixedState: (@Sendable (State) -> [UInt8])?

@@ -39,8 +39,8 @@ final class SagaAttempt: Sendable {
             fencingToken: saga.fencingToken)
         context.writes = SagaWrite.Collector(list: execution.writes, ticket: work.ticket)
         if role == .timer || role == .signal {
-            // Read the clock before looking for the signal. If the clock were read afterwards, a signal could arrive
-            // just in time between the two reads, and the step would time out without having seen it.
+            // Read the clock now, because the signal is looked up later. In the opposite order, a signal that came
+            // after the lookup but before the deadline would be missed, and the step would time out.
             context.waiting = .init(since: step.startedAt ?? 0, now: coordinator.clock.now())
             context.waiting.lead = coordinator.clock.lead
         }
@@ -145,8 +145,8 @@ final class SagaAttempt: Sendable {
             switch outcome {
             case .waits, .unreadable, .failed(_, .retry), .notSent: return outcome
             case .succeeded, .aborted, .failed:
-                // The step has ended without a signal, which means that it timed out. Tell the store to reject later
-                // signals. If a signal has just arrived, discard the timeout and run the step again to receive it.
+                // The lookup above found no signal, and the step has stopped waiting, so it has timed out. Make the
+                // store reject later signals. If one has arrived since the lookup, run the step again to receive it.
                 let isClosed = try await coordinator.store.close(signal: step, for: context.sagaID)
                 return isClosed ? outcome : .waits(reason: "the signal has just come", pause: .zero)
             }

@@ -17,8 +17,8 @@ extension SagaCoordinator {
         monitor.markStarted()
         defer { metrics.stopped() }
         await withGracefulShutdownHandler {
-            // An application can cancel `run` and call it again later. If a shutdown began in the meantime, the loop
-            // must still run once, to finish the remaining sagas.
+            // An application can pause the coordinator by cancelling `run`, and call `run` again later. If a shutdown
+            // began during that pause, the loop must still run once, to finish the remaining sagas.
             var wasPaused: Bool = active.withLock { $0.isStopping && $0.hasRun }
             while exchange(&wasPaused, with: false) || !isStopping, !Task.isCancelled {
                 do {
@@ -48,7 +48,8 @@ extension SagaCoordinator {
     /// The end of a graceful shutdown's first phase, in which sagas are still claimed and run; nil if no shutdown has
     /// begun.
     ///
-    /// The phase is kept short. A coordinator that is about to exit should not take over a dead coordinator's sagas.
+    /// In a longer phase, the claims of a dead coordinator could expire, and this one would take on its sagas just
+    /// before exiting.
     private var finishingEnd: MonotonicTime? {
         active.withLock { $0.stoppingSince }.map { $0 + settings.shutdownTimeout / 3 }
     }

@@ -82,7 +82,8 @@ extension SagaCoordinator {
         case queued(id: String, hasTrace: Bool)
     }
 
-    /// Creates a saga, whose row the closure `commit` inserts. If `commit` declines, its reason is returned.
+    /// Creates a saga. The closure `commit` must either insert the saga's row and return nil, or return a reason for
+    /// not doing so. This method returns that result.
     func create<State, Reason>(
         _ saga: Saga<State>, id: String, state: State, commit: (SagaStore.NewRow) async throws -> Reason?
     ) async throws -> Reason? {

@@ -90,8 +90,8 @@ final class SagaDefinition: Sendable {
             try checkState(record.state)
             return nil
         } catch {
-            // An undecodable state is normally an obstacle, since another program version may be able to decode it.
-            // There are two exceptions: the state is not even JSON, or no remaining step needs the state.
+            // Leave a saga with an undecodable state to another program version, which may be able to decode it. Take
+            // the saga anyway if the state is not even JSON, or if no remaining step needs the state.
             guard SagaState.isJSON(record.state), !record.neededSteps.isEmpty else { return nil }
             return SagaState.unreadableState(record.state, of: name, error: error)
         }
@@ -121,8 +121,8 @@ final class SagaDefinition: Sendable {
         { attempt in
             var state: State = try attempt.state()
             // A parallel step or another program version may have written parts of the state. To save only this step's
-            // own changes, take a `before` copy to compare with. The stored JSON cannot serve as that copy, because it
-            // may list a `Set` in another order, which would look like a change.
+            // own changes, encode the state before and after the step, and compare. The stored JSON is no good as
+            // `before`, because it may list a `Set` in another order, which would look like a change.
             let before = merges || !attempt.hasOwnState ? try SagaState.encode(state) : nil
             try await body(&state, attempt.context)
             let changed = try SagaState.encode(state)

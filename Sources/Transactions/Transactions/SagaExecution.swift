@@ -178,8 +178,8 @@ final class SagaExecution {
         let now = checkTime()
         switch report {
         case .finished(let attempt, let outcome):
-            // If the called service reports that this call has crashed it several times, do not retry. Park the saga
-            // (mark it as stuck) until an operator resumes it.
+            // A service keeps a log of its own crashes, and rejects a call that has caused several. Do not retry such a
+            // call. Mark the saga as stuck until an operator resumes it.
             if case .failed(let reason, _) = outcome, CrashLog.isParkingReason(reason) {
                 return try step(.parked(reason: reason), at: now, in: &group)
             }

@@ -87,13 +87,12 @@ extension SagaMachine {
         case claimLost
     }
 
-    /// When the machine may skip saving its progress after a successful step. Only sagas with `hasFixedState` skip
-    /// saves.
+    /// Specifies which saves the machine may skip after a successful step. Skipping requires `hasFixedState`.
     enum Skipping: Sendable {
         case nothing
         /// Within a group of parallel steps, saves only after the last one has finished.
         case branches
-        /// Also skips the save between two consecutive steps, if they can be compensated.
+        /// Like `branches`, and does not save between consecutive steps that can be compensated.
         case steps
     }
 }

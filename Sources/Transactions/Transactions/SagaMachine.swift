@@ -150,7 +150,7 @@ struct SagaMachine: Sendable {
     }
 
     /// Decides which steps run next, and saves the record before they begin.
-    /// - Parameter maySkip: allows skipping the save if an earlier save has marked those steps (see `recordToSave`).
+    /// - Parameter maySkip: allows skipping the save if the database already lists those steps as possibly run.
     private mutating func advance(retrying: [Int] = [], maySkip: Bool = false, at now: Int64) -> [Action] {
         for index in record.steps.indices where record.steps[index].role == .try && !isRunning(index) {
             if record.phase == .running, isTooLate(now, for: index) {
@@ -240,8 +240,9 @@ struct SagaMachine: Sendable {
         case .aborted(let reason, _) where record.steps[index].mustEnd:
             backOff(work, because: reason, decision: .retry, at: now, using: &random)
         case .aborted(let reason, let isFinal):
-            // After a final abort, the attempt has no effect to undo. By default, an abort is final unless the step is
-            // a `.try`, where a delayed duplicate of the request could still reserve something.
+            // An abort is "final" if the attempt certainly did nothing, so that there is nothing to undo. That is the
+            // default, except for a `.try` step, where a delayed duplicate of the request could still reserve
+            // something.
             let isCertain: Bool = isFinal ?? (record.steps[index].role != .try)
             if !isCertain { record.steps[index].isUncertain = true }
             fail(index, because: reason, at: now)

@@ -23,8 +23,9 @@ extension SagaRecord {
         steps.firstIndex { $0.phase == .pending && !$0.hasCompensation } ?? steps.count
     }
 
-    /// Returns a copy in which the pending steps among the first `count` are marked as failed and uncertain. Saving
-    /// this copy lets those steps run without further saves, because a rollback after a crash would compensate them.
+    /// Returns a worst-case copy for the database, in which the pending steps among the first `count` look as if they
+    /// had failed and may have taken effect. After a crash, they would then be retried or compensated. So this process
+    /// can run them without saving again.
     func marking(first count: Int) -> SagaRecord {
         var record = self
         for index in 0..<count where steps[index].phase == .pending {
@@ -34,7 +35,8 @@ extension SagaRecord {
         return record
     }
 
-    /// The earliest `overdueAt` of the steps that are still being undone or confirmed; nil if none is overdue.
+    /// The time at which the first of the steps that are still being undone or confirmed became overdue; nil if none
+    /// is.
     var overdueAt: Int64? { steps.lazy.filter(\.mustEnd).compactMap(\.overdueAt).min() }
 
     /// Retries or resolves the step `name` for an operator. Throws `notFound` or `wrongPhase` if that is impossible.
@@ -91,12 +93,12 @@ extension SagaStepRecord.Intervention {
 }
 
 extension SagaStepRecord {
-    /// Whether the step is in an operation that is retried until it succeeds: undoing it, or confirming it.
+    /// Whether the step is being undone or confirmed. Both operations are retried until they succeed.
     var mustEnd: Bool { phase == .compensating || phase == .running && role == .confirm }
 
-    /// Whether `marking(first:)` has marked this step in advance, before the step started.
+    /// Whether the step was saved as "may have run" before it started, so that a crash could not hide it.
     ///
-    /// A marked step looks like a failed step with no attempts, so that older releases can continue the saga too.
+    /// This is stored as a failure with no attempts, a state that older releases also know how to retry or compensate.
     var isMarked: Bool { phase == .failed && attempts == 0 && startedAt == nil }
 
     /// Whether this step waits for an external signal, which had not arrived when the step last checked.

@@ -16,10 +16,10 @@ extension SagaState {
     {
         if stored == before { return after }
         let merged: [UInt8] = applying(after, from: before, to: stored)
-        // A preserved field could override a new value, for example if it is the old name of a renamed property. So use
-        // `merged` only if it decodes to the same value as `after`.
+        // `merged` keeps the stored fields that `State` does not write. One of them could override a new value, if the
+        // decoder still reads a renamed property's old key. So use `merged` only if it decodes to the same value.
         func value(of json: [UInt8]) -> [UInt8]? { try? encode(decode(json) as State).sorted() }
-        // `value(of:)` sorts the bytes, so that the random order of a `Set` does not affect this comparison.
+        // The comparison is rough: it ignores the order of the bytes, because a `Set` is encoded in random order.
         return merged == after || value(of: merged) == value(of: after) ? merged : after
     }
 
@@ -51,8 +51,9 @@ extension SagaCoordinator {
             let completed: String = SagaStore.text(SagaState.applying(json, from: known, to: record.state))
             if isOriginal(completed.replacing("\\/", with: "/")) { return true }
         }
-        // An older version with fewer fields may have started the saga, so compare only the stored fields. That could
-        // make two different requests look equal. So require proof of an upgrade: the saga's steps have changed.
+        // The stored saga may come from an older version with fewer fields. So compare it with the new request again,
+        // ignoring the new fields. Only do this if the saga's steps differ too, which proves an upgrade. Otherwise two
+        // different requests could look equal.
         guard record.steps.map(\.name) != saga.records.map(\.name) else { return false }
         let stored = JSONFragment(accepted: record.state[...])
         return isOriginal(JSONFragment(accepted: json[...]).restricted(toMembersOf: stored).source)
@@ -80,13 +81,12 @@ extension JSONFragment {
         return .object(sorted.map { (name: $0.key, value: $0.value) })
     }
 
-    /// Applies a change to an array, without losing fields that another program version has added to its elements.
+    /// Applies a change to the stored array `self`. `before` and `after` are the array as this program version sees it.
     ///
-    /// `self` is the stored array. `before` and `after` are this version's view of it. Changed elements lose those
-    /// fields.
+    /// Unchanged elements are copied from `self`, and so keep any fields that only another version knows.
     private func changedArray(from before: JSONFragment, to after: JSONFragment) -> JSONFragment {
         var originals: [ArraySlice<UInt8>: ArraySlice<JSONFragment>] = [:]
-        // Match the stored elements to those of `before` by position. Skip mismatches, such as from a reordered `Set`.
+        // `before` is normally in the stored order, but decoding can reorder a `Set`. So use only the pairs that match.
         for (stored, known) in zip(elements, before.elements) where stored.includes(known) {
             originals[known.bytes, default: []].append(stored)
         }

@@ -50,7 +50,7 @@ extension SagaStep {
                 return try receive(&state, payload)
             }
             let end = timeout.map { waiting.since + $0.milliseconds } ?? .max
-            // Wait only if nothing has been received. An empty payload records that an earlier attempt timed out.
+            // A timeout is stored as an empty signal. If an earlier attempt has stored one, do not wait again.
             if waiting.signal == nil, waiting.now < end { throw pause("waiting for the signal", until: end, waiting) }
             guard let onTimeout else { throw SagaAbort("the signal did not come in time") }
             try onTimeout(&state)
@@ -65,9 +65,9 @@ extension SagaStep {
     {
         waiting(name, as: .timer) { state, waiting in
             let end = end(state, waiting)
-            // After the system clock was set back, the saga's clock runs `lead` ahead of it. Correcting the system
-            // clock can then make this timer due up to `lead` earlier than expected. So poll during the last `lead` of
-            // the wait.
+            // `waiting.lead` is normally 0. If the system clock was set back, it is the amount that is added to make up
+            // for that. When the system clock is corrected, this timer may become due up to that much sooner, so check
+            // regularly near the end.
             let next = min(end, max(end - waiting.lead, waiting.now + recheckMilliseconds))
             if waiting.now < end { throw pause("waiting for the timer", until: next, waiting) }
         }

@@ -61,8 +61,8 @@ extension SagaStore {
 
     /// The form of a save's UPDATE statement. On PostgreSQL, saves of the same form are batched into one statement.
     ///
-    /// `kept` keeps the coordinator's claim on the saga, and `released` gives it up. `other` is for the rare saves that
-    /// need extra SQL, because a step is overdue or awaits a signal.
+    /// `kept` keeps the coordinator's claim on the saga, and `released` gives it up. Rare saves that need extra SQL,
+    /// because a step is overdue or awaits a signal, are `other` regardless of the claim.
     fileprivate enum Shape: CaseIterable {
         case kept, released, other
     }

@@ -1,6 +1,7 @@
 import ApusSQL
 
-/// A list of the processes that have skipped a saga or workflow run, because their program version cannot continue it.
+/// A mark on a saga or workflow run. It lists the processes that skipped the run because their version cannot continue
+/// it.
 ///
 /// A listed process normally excludes the run from its polls. Otherwise the same skipped runs would fill every poll,
 /// and crowd out the runs that the process can execute.

@@ -223,7 +223,7 @@ public struct CircuitBreaker: Sendable {
 
 extension CircuitBreaker.Configuration {
     /// Returns why the breaker must open, or nil if the failure and slow-call rates are both below their thresholds.
-    /// The rates are calculated as shares of `all` calls.
+    /// The parameter `all` is the denominator of both rates.
     func verdict(on counts: CircuitBreaker.Counts, of all: Int) -> CircuitBreaker.Verdict? {
         if Double(counts.failures) / Double(all) >= failureRateThreshold {
             return CircuitBreaker.Verdict(counts: counts, threshold: failureRateThreshold)

@@ -95,7 +95,8 @@ struct BulkheadState<Waiter: Sendable>: Sendable {
         discardSample()
     }
 
-    /// Stops measuring the current interval between releases. Only intervals in a full bulkhead predict waiting times.
+    /// Forgets when a permit was last released. The time between releases is used to estimate how long a call must
+    /// wait, so it must be measured only while all permits are in use.
     mutating func discardSample() {
         lastReleased = nil
     }

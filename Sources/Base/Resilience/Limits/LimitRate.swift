@@ -11,7 +11,7 @@ struct LimitRate: Sendable {
     let period: Int64
     let maxWait: Int64
     let capacity: Int128
-    /// How far the level may go below zero through reservations: the refill during `maxWait`, scaled like `capacity`.
+    /// The permits that waiting calls may reserve in advance, in the units described above.
     private let longestDebt: Int128
 
     init(_ configuration: RateLimiter.Configuration) {

@@ -2,8 +2,8 @@ import Synchronization
 
 /// A lock-free pool of a bulkhead's free permits.
 ///
-/// The pool cannot wake waiting calls. So when the pool is empty, and calls may be waiting, a permit must be released
-/// to the bulkhead itself.
+/// The pool cannot wake waiting calls. While the pool is empty, calls may be waiting. A permit must then be released to
+/// the bulkhead, which wakes one of them.
 struct PermitPool: ~Copyable, Sendable {
     private let free: Atomic<Int>
     /// The total number of permits, free or taken.
@@ -40,8 +40,8 @@ struct PermitPool: ~Copyable, Sendable {
         return false
     }
 
-    /// Returns whether a permit was returned to a non-empty pool since this method last ran. The bulkhead uses this to
-    /// discard measurements that were not taken under full load.
+    /// Returns whether the pool has had spare permits since this method last ran: a permit came back while another was
+    /// free. The bulkhead then discards its measurement, which is valid only under full load.
     func takeLull() -> Bool {
         hadLull.load(ordering: .relaxed) && hadLull.exchange(false, ordering: .relaxed)
     }

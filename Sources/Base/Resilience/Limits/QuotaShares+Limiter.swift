@@ -58,7 +58,7 @@ extension QuotaShares {
         let burst = Int128(configuration.burst ?? configuration.permits) * Int128(share) / Int128(total)
         // `share` is in thousandths of a permit, but a limiter needs whole permits. So a small share is expressed over
         // a longer period: 0.5 permits per second becomes 500 per 1,000 seconds. A large share keeps its period and is
-        // rounded down to whole permits, to stay within the limiter's maximum.
+        // rounded down to whole permits, so that `permits` does not get too large.
         let isLarge = share >= Self.unit * Self.unit
         return RateLimiter.Configuration(
             permits: isLarge ? share / Self.unit : share,

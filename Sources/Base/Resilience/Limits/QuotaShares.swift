@@ -64,8 +64,8 @@ public struct QuotaShares: Sendable {
     private let lifetime: Duration
     /// The share that this instance may use until `expires`. It never exceeds the share recorded in the store.
     private var granted = 0
-    /// Set when a write to the store got no response: the revision that the write was conditional on. It is nil once
-    /// the write can no longer take effect.
+    /// The revision on which an unanswered write to the store was conditional; nil if no such write can still take
+    /// effect.
     private var revisionInDoubt: Int64?
     /// The store revision of this instance's share, as seen in the latest read.
     private var revision: Int64 = 0

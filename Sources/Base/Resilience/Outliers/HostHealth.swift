@@ -102,8 +102,8 @@ struct HostHealth: Sendable {
         return now + time
     }
 
-    /// Handles a host that should be ejected, when too many hosts are ejected already. If the host has just failed its
-    /// trial call, it returns to service regardless, but one more failure can eject it again.
+    /// Keeps a failing host in service, because too many hosts are ejected already. A host that was still on trial
+    /// after an ejection is readmitted, but one more failure can eject it again.
     mutating func spared(at now: MonotonicTime, _ settings: OutlierConfiguration) {
         guard case .returning = phase else { return }
         comeBack(at: now, settings)

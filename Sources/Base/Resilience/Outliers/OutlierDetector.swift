@@ -1,6 +1,6 @@
 public import ApusPrimitives
 
-/// Permission for one call to a host. The outcome is ignored if the host was ejected after the call began.
+/// Permission for one call to a host. The detector uses it to ignore calls that began before the host's last ejection.
 public struct OutlierPermit: Hashable, Sendable {
     let period: UInt64
     /// The ID of the trial call (probe) that tests a host after its ejection; nil for an ordinary call.

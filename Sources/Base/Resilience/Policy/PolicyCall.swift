@@ -80,13 +80,13 @@ struct PolicyCall: Sendable {
     @usableFromInline
     struct Start: Sendable {
         @usableFromInline let attempt: ResiliencePolicy.Attempt
-        /// The time at which the policy must cancel the attempt; nil if it need not. Hedged calls use `hedgedCutOff`.
+        /// The time at which the policy cancels the attempt. It is nil if no timer is needed, and for a hedged call.
         @usableFromInline let cutOff: Deadline?
         @usableFromInline let isHedged: Bool
     }
 
-    /// Returns the time limit for one of the parallel requests that hedging sends, starting at `now`. Each request runs
-    /// in its own task, which no timer of the caller covers.
+    /// Returns the time limit for a hedged request that starts at `now`. Such a request runs in its own task. The
+    /// caller's deadline does not cancel that task, so the policy has to do it.
     func hedgedCutOff(at now: MonotonicTime) -> CutOff {
         CutOff(after: attemptTimeout, within: expires, isEnforced: false, from: now)
     }

@@ -1,9 +1,10 @@
 import ApusPrimitives
 
 extension ConcurrencyLimit {
-    /// The smallest factor by which high latency can multiply the concurrency limit in `move(towards:)`.
+    /// Limits how hard high latency pulls the concurrency limit down: the target is at least half of the current limit.
     private static let minGradient = 0.5
-    /// The minimum time between periodic probes, as a multiple of the `baseline` latency.
+    /// The limit is briefly lowered from time to time, to measure the latency without queueing (`baseline`). The
+    /// minimum interval between these probes is `baseline` multiplied by this number.
     private static let latenciesBetweenProbes = 100.0
     /// If halving the limit cuts the latency below this fraction of its previous value, requests were queueing.
     private static let improvement = 0.8
@@ -83,10 +84,10 @@ extension ConcurrencyLimit {
             self.probe = nil
             return settle(baseline, at: now)
         }
-        // If lowering the limit for the probe reduced the latency, requests were queueing. Stop doubling the limit.
+        // The limit starts by doubling until requests queue. They were queueing if this probe has reduced the latency.
         if targetLatency > .zero, median.seconds < last.seconds * Self.improvement { isRising = false }
-        // The probe needs an empty queue to measure `baseline`. A latency that keeps changing suggests that the queue
-        // is not empty yet.
+        // `baseline` must be measured while no requests are queueing. If the latency has changed noticeably since the
+        // last step of the probe, some may still be.
         let mayQueue = median.seconds < last.seconds * Self.improvement || exceeds(median, last)
         // If requests may still be queueing, halve the probe's limit again. Do not bother if the latency is already
         // well within `targetLatency`.

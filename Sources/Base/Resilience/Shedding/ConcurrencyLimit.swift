@@ -133,7 +133,7 @@ public struct ConcurrencyLimit: Sendable {
     @discardableResult
     public mutating func release(_ permit: Permit, _ outcome: Outcome, at now: MonotonicTime) -> Int? {
         inFlight = max(inFlight - 1, 0)
-        // While a `probe` measures the latency under a lowered limit, ignore requests that were admitted before it.
+        // During a `probe`, count only the requests that were admitted under the probe's lowered limit.
         guard outcome != .ignored, probe == nil || permit.probe == probe?.number else { return nil }
         if outcome == .dropped {
             window.dropped += 1
@@ -166,7 +166,7 @@ public struct ConcurrencyLimit: Sendable {
         return ResilienceError(code: .overloaded, message: message, policy: name, retryAfter: roomAfter)
     }
 
-    /// The estimated wait until a rejected request would be admitted, given a throughput of `limit / latency`.
+    /// The suggested wait for a rejected request. It assumes that all recently rejected requests will retry first.
     private var roomAfter: Duration {
         let duration = latency ?? baseline ?? .milliseconds(100)
         let rounds = 1 + Double(max(window.rejected - 1, 0)) / Double(max(limit, 1))

@@ -138,8 +138,8 @@ struct AccessControlService: Sendable {
         service.unary("RoleGrantPermission", by: member) {
             (request: EtcdAuthRoleGrantPermissionRequest, caller) async throws(EtcdError) in
             let permission = request.hasPerm ? AuthPermission(request.perm) : nil
-            // Reject an empty key or range before the request enters the Raft log. Older releases lack this check, so
-            // rejecting it only when the log is applied would make the members' states diverge.
+            // Reject an empty key or range before the request enters the Raft log. Rejecting it later, when the log is
+            // applied, would be unsafe: during an upgrade, older members lack this check and would apply the request.
             if let permission, permission.key.isEmpty || permission.range.isEmpty {
                 try await member.read(linearizable: true) { machine throws(EtcdError) in
                     try machine.auth.checkRoot(caller)

@@ -61,9 +61,9 @@ public struct ControlPlaneSettings: Sendable {
     public var corsOrigins: [String] = []
     /// The Host headers allowed in HTTP requests without TLS. A non-empty list rejects all others; "*" allows all.
     ///
-    /// An empty list allows all, with one exception that prevents DNS rebinding. A request to a loopback address gets
-    /// 403 if its Host is a public domain name. To allow such a name while this list stays empty, add the name to
-    /// `advertiseClientURLs` or to the separate environment variable `APUS_ALLOWED_HOSTS`.
+    /// An empty list allows any Host, except that it guards against DNS rebinding: a request to a loopback address gets
+    /// 403 if its Host is an internet domain. Names in `advertiseClientURLs` or in the environment variable
+    /// `APUS_ALLOWED_HOSTS` are exempt from that guard.
     public var allowedHosts: [String] = []
 
     /// The time between the Raft leader's heartbeats. It must be at least 1 ms, and the same on all members.

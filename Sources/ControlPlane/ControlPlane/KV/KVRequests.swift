@@ -6,9 +6,8 @@ import NIOCore
 import SwiftProtobuf
 
 extension BinaryDecodingOptions {
-    /// Decoding options that allow the deepest valid transaction. Transactions can nest as deep as the limit on
-    /// operations, with two protobuf messages per level. swift-protobuf's default depth limit of 100 is too low for
-    /// that.
+    /// Decoding options that allow the deepest valid transaction. Each nested transaction counts as one operation, so
+    /// the operation limit also bounds the nesting. That can exceed swift-protobuf's default depth limit of 100.
     static let transaction: BinaryDecodingOptions = {
         var options = BinaryDecodingOptions()
         options.messageDepthLimit = 2 * KVStore.maximumOperationsPerTransaction + 4

@@ -70,8 +70,8 @@ struct DatabaseDecoder {
             // Drop the tombstones that remain from before the compaction.
             history: history.filter { !$0.isDeletion || $0.kv.modRevision.rawValue >= compacted }, leases: leases,
             compacted: Revision(finished), minimumLeaseTTLSeconds: Self.minimumLeaseTTLSeconds)
-        // Complete a compaction that etcd had scheduled but not finished. The store's revision comes from its newest
-        // record, which that compaction may already have removed. So also raise the revision to `scheduled` if needed.
+        // Complete a compaction that etcd had scheduled but not finished. That compaction may already have removed the
+        // newest record, which would make the store's revision too low. So raise it to at least `scheduled`.
         if scheduled > finished { try machine.store.compact(advancingTo: Revision(scheduled)) }
         machine.auth = auth
         machine.alarms = alarms

@@ -11,8 +11,7 @@ struct GatheredEvents {
 
     var isEmpty: Bool { batch == nil }
 
-    /// The number of revisions that still fit. It also works as a limit on events, since n events span at most n
-    /// revisions.
+    /// The number of revisions that still fit. Callers may fetch this many events, as each adds at most one revision.
     var room: Int { Self.maximumRevisions - revisions }
 
     func isFull(limitBytes: Int) -> Bool { room <= 0 || bytes >= limitBytes }

@@ -3,7 +3,8 @@
 /// Like etcd, this server puts up to 1,000 past revisions in one response, which can make the response very large. Once
 /// the unread large responses reach a total budget, new responses are made smaller.
 struct WatchResponseBytes {
-    /// The size limit of a response when the memory budget is exhausted. One revision is never split, even if larger.
+    /// The response size that is always allowed, even when the memory budget is exhausted. A single revision may exceed
+    /// it.
     private static let usual = 256 << 10
     /// The approximate memory budget, in bytes, for the large responses that clients have not read yet.
     private static let maximumHeld = 128 << 20

@@ -79,8 +79,9 @@ extension Driver {
                 metrics.applied(waiter, at: applyingAt)
                 finish(waiter) { machine.apply(command, at: index, term: term, for: $0) }
             case .duplicate:
-                // The command was sent twice, and the first copy has already taken effect. If a local caller is still
-                // waiting, that copy was part of a snapshot, so its result is unknown here. Fail the caller.
+                // The command was sent twice, and the first copy has already taken effect. Applying that copy normally
+                // answers the caller. But if this node skipped it by installing a snapshot, the caller is still
+                // waiting, and the result is lost.
                 if isOwn, let waiter = outstanding.remove(header.sequence) {
                     finish(waiter) { $0.fail(answerLost()) }
                 }

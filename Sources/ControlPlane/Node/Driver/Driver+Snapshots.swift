@@ -13,7 +13,8 @@ extension Driver {
         takeSnapshot { _ in }
     }
 
-    /// The upper bound for how many bytes of log a large snapshot waits for. It keeps the replay at a restart short.
+    /// Large snapshots are expensive, so they are taken less often. But the log between two snapshots must be replayed
+    /// at a restart, so the snapshot's size can stretch that interval only up to this many bytes.
     private static let maximumBytesBetweenSnapshots = 256 << 20
     private static let ticksAfterFailedSnapshot: UInt64 = 100
 

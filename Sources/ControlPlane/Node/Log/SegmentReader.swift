@@ -60,7 +60,8 @@ struct SegmentReader {
 
     private enum Found {
         case whole(SegmentRecord.Header)
-        /// There are no more records. The value is the number of partly written bytes that follow, which may be 0.
+        /// The segment has no further complete record. The value is the size of a partly written one, or 0 if there is
+        /// none.
         case torn(Int)
     }
 

@@ -6,7 +6,7 @@ import ApusStorage
 /// Each record is synced before the next is written, so a crash can tear only the last one. The alignment keeps a
 /// header within one disk sector. The header has these little-endian fields:
 /// - The record's length (4 bytes) and the payload's length (4).
-/// - The number of the record's sectors that contain only zeros (4), which helps to recognize a torn write.
+/// - How many of the record's sectors contain only zeros (4 bytes), which helps to recognize a torn write.
 /// - The checksum of the payload and padding (4), and the sequence number (8).
 /// - The header's checksum (4). It also covers the segment's random salt and the record's file offset.
 /// - A magic number whose last byte is not zero (4).

@@ -120,7 +120,8 @@ struct SegmentWriter {
         try folder.installation.add([SegmentDirectory.part(ofSegment: next.number)])
     }
 
-    /// Creates segment `number`, from a preallocated file if there is one. It gets its name once its header is on disk.
+    /// Creates segment `number`, from a preallocated file if there is one. The file keeps a temporary name until the
+    /// segment header is on disk.
     private static func begin(
         _ number: UInt64, bytes: Int, sequence: UInt64, after position: LogPosition,
         in spare: UInt64?, of folder: SegmentDirectory

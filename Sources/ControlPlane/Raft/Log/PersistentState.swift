@@ -18,9 +18,9 @@ public struct PersistentState: Hashable, Sendable {
         self.partialSnapshot = partialSnapshot
     }
 
-    /// Returns the initial state of a new cluster: an empty snapshot with `configuration`. A founding member uses this
-    /// state whenever it starts without a snapshot on disk. Nodes that join later start with an empty
-    /// `PersistentState`.
+    /// Returns the state from which the founding members of a new cluster start: an empty log, with `configuration` as
+    /// its membership. Use it at every start until a snapshot is on disk. Nodes that join later use
+    /// `PersistentState()`.
     public static func bootstrap(_ configuration: Configuration) -> PersistentState {
         PersistentState(snapshot: SnapshotMetadata(index: .zero, term: .zero, configuration: configuration))
     }

@@ -26,7 +26,7 @@ struct RaftLog: Sendable {
     /// messages to all up-to-date followers can share one array.
     private var recent: [Entry] = []
 
-    /// Creates an empty log that follows `snapshot`. Without a snapshot, the log starts at index 0 and has no members.
+    /// Creates an empty log that follows `snapshot`. Without a snapshot, the log starts empty and knows no cluster members.
     init(after snapshot: SnapshotMetadata?) {
         compactedIndex = snapshot?.index ?? .zero
         compactedTerm = snapshot?.term ?? .zero

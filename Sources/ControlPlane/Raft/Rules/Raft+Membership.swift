@@ -2,9 +2,9 @@ import ApusPrimitives
 
 // Membership (Raft, section 6; dissertation, chapter 4).
 extension Raft {
-    /// Proposes a membership change. The change takes effect as soon as its entry is in the log, and is complete once
-    /// that entry is applied. If the entry starts a joint configuration that ends automatically, the change is complete
-    /// only once the final configuration is applied.
+    /// Proposes a membership change. Raft uses the new membership as soon as the entry is in the log. The change is
+    /// complete once the entry is applied. A joint change that ends automatically has a second entry, which must be
+    /// applied too.
     ///
     /// - Throws: `notLeader`; `transferring`; `storage`; `busy`; `changeUnderWay`; `invalid` if no voter would remain,
     ///   or there is no joint configuration to leave.

@@ -84,7 +84,7 @@ extension Raft {
         guard isVoteUnwritten || writtenCommit < durableCommit else { return nil }
         if isVoteUnwritten { voteSequence = sequence }
         isVoteUnwritten = false
-        // The next tick sets this flag again. So a new commit index causes at most one extra write per tick.
+        // This flag allows a write just to store the commit index. Only a tick sets it, so such writes are rare.
         isCommitWriteDue = false
         writtenCommit = max(writtenCommit, durableCommit)
         return HardState(term: term, votedFor: votedFor, commitIndex: writtenCommit)

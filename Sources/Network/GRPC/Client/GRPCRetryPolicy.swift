@@ -34,7 +34,8 @@ public struct GRPCRetryPolicy: Hashable, Sendable {
 /// Decides whether and when to retry one call (gRPC proposal A6). It does no I/O.
 struct RetryState {
     enum Decision: Hashable {
-        /// `isTransparent` means that the server did not process the failed attempt, which then does not count.
+        /// `isTransparent` means that the server did not process the failed attempt, so it does not count toward the
+        /// limit.
         case retry(after: Duration, isTransparent: Bool)
         case giveUp
     }

@@ -68,8 +68,8 @@ public struct GRPCMessageWriter<Element: Sendable>: Sendable {
         self.init(put, all: { for message in $0 { try await put(message) } }, tryPut: { _ in false })
     }
 
-    /// Sends a message, and waits while the peer is not reading. At most 64 KiB plus one message are queued for the
-    /// connection, and the connection buffers the same amount again.
+    /// Sends a message, and waits while the peer is not reading. The stream's send queue holds at most 64 KiB plus one
+    /// message, and so does the connection's buffer for the stream.
     ///
     /// - Throws: the `GRPCError` that ended the stream; `CancellationError` if the task or the call was cancelled.
     public func send(_ message: Element) async throws {
@@ -83,7 +83,7 @@ public struct GRPCMessageWriter<Element: Sendable>: Sendable {
 
     /// Sends all of the messages or none, without waiting.
     ///
-    /// - Returns: false if the send queue has no room; use `send` then. Only a server's writer can return true.
+    /// - Returns: false if the send queue has no room; use `send` then. On a client, the result is always false.
     /// - Throws: the `GRPCError` that ended the stream.
     public func offer(contentsOf messages: [Element]) throws -> Bool {
         try tryPut(messages)

@@ -19,8 +19,8 @@ public struct GRPCServerSettings: Sendable {
     /// The service mesh's mutual TLS; set it instead of `tls`. When it is set, the same port accepts both mutual TLS
     /// and plaintext connections. The client's first byte determines which is used.
     package var mutualTLS: MutualTLS?
-    /// Whether HTTP/2 connections stay unserved until `GRPCServer.releaseConnections()`. It lets a shared port serve
-    /// its other protocols earlier, and has no effect on other ports.
+    /// Whether HTTP/2 connections wait until `GRPCServer.releaseConnections()` is called, while the other protocols on
+    /// the same port are already served. It is ignored if the port has no other protocols.
     package var holdsConnections: Bool = false
     /// The event loops to serve on; nil creates a group with `threads` threads.
     public var eventLoopGroup: (any EventLoopGroup)?

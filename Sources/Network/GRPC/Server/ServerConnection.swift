@@ -138,7 +138,8 @@ final class ServerConnection: HTTP2Driver, @unchecked Sendable {
         reportedBytes = bytes
     }
 
-    /// Returns the memory budget that a response takes on its way to the event loop. Below 1 MiB, it takes none.
+    /// Returns how many bytes to charge to the memory budget while a response waits for the event loop. Responses below
+    /// 1 MiB are not charged.
     static func counted(_ result: Result<ByteBuffer, any Error>) -> Int {
         guard case .success(let bytes) = result, bytes.readableBytes >= GRPCMemoryBudget.step else { return 0 }
         return bytes.readableBytes

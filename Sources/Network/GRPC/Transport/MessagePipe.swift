@@ -61,7 +61,7 @@ final class MessagePipe: Sendable {
 
     let state = Locked(State())
     let port: any MessagePort
-    /// The reader returns flow-control credit to the event loop in batches of this many bytes, to save wake-ups.
+    /// HTTP/2 flow control is notified of consumed input in batches of this many bytes, to save event loop wake-ups.
     private let creditBytes: Int
 
     /// - Parameter window: the stream's flow-control window, in bytes.

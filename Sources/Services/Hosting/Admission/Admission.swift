@@ -133,7 +133,8 @@ final class Admission: Sendable {
                 record(.admitted(waited: time.now() - start))
                 return permit
             }
-            // The client closed its side while queued, so it has probably left. Release the permit and send a 503.
+            // The client half-closed the connection while it waited, so it has probably left. Release the permit, and
+            // send a 503 in case it is still listening.
             release(permit, .ignored, isAbandoned: true, on: time)
         }
         try await reject(client, on: connection, delayingUntil: halfway, on: time)

@@ -11,7 +11,7 @@ extension ServiceResponder {
 
     /// Whether `policy` has a rate limit, a bulkhead or load shedding.
     ///
-    /// If so, the fast path for RPC methods is not used, because it queues a request before these limits can apply.
+    /// If so, RPC requests must take the ordinary path. The fast path would queue them without checking these limits.
     var policyLimitsRequests: Bool {
         let parts: ResiliencePolicy.Configuration = policy.configuration
         return parts.rateLimit != nil || parts.bulkhead != nil || parts.loadShedding != nil
@@ -46,8 +46,8 @@ extension ServiceResponder {
     /// Waits in the admission queue, and then calls `reply` with nil, or with the error if the request was rejected.
     /// This is for requests that bypass Hummingbird's request loop.
     ///
-    /// `reply` is a separate closure because an async function allocates its memory on entry. This way, a request needs
-    /// less memory while it waits.
+    /// Handling a request needs a large async frame. Doing that work in `reply` means that the frame is allocated only
+    /// after the wait, so a queued request takes little memory.
     @inline(never)
     func whenAdmitted(
         _ request: DirectRequest, on channel: any Channel, _ control: ConnectionControl,

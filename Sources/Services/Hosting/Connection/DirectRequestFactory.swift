@@ -32,7 +32,7 @@ struct DirectRequestFactory: Sendable {
         let body = Locked<RequestBody?>(nil)
         let loop = HTTP1Channel { request, _, _ in
             body.withLock { $0 = request.body }
-            // The loop ran only to produce a request body as a template. Throw to end the loop and close the channel.
+            // `init` runs Hummingbird's request loop only to capture one request body. Throw to end that loop.
             throw ClientDisconnected()
         }
         await loop.handle(value: parts, logger: logger)

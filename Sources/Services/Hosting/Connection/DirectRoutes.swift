@@ -3,8 +3,8 @@ import HummingbirdCore
 
 /// Decides which requests may bypass Hummingbird's request loop when `HostSettings.servesMethodsDirectly` is set.
 ///
-/// An ordinary handler may rely on that loop to notice a closed connection. RPC methods do not. So a request may bypass
-/// the loop only if it cannot match an ordinary handler's route.
+/// Ordinary handlers can depend on that loop to notice a closed connection, whereas RPC methods never do. So a request
+/// bypasses the loop unless it could match the route of an ordinary handler.
 struct DirectRoutes: Sendable {
     /// The path patterns of the routes that need Hummingbird's request loop, split into segments, by HTTP method.
     private var others: [Substring: [[Substring]]] = [:]

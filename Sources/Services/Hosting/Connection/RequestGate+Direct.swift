@@ -31,8 +31,8 @@ extension RequestGate {
         }
     }
 
-    /// Starts the request's handler, on the event loop if that is enabled, and otherwise on the global thread pool. The
-    /// pool is also used once a handler on this connection has suspended (see `hasWaited`).
+    /// Starts the request's handler. With `startsOnEventLoop`, it starts on the event loop until a handler on this
+    /// connection has suspended (see `hasWaited`). In all other cases, it starts on the global thread pool.
     func serve(_ head: HTTPRequest, body: ByteBuffer, _ context: ChannelHandlerContext) {
         let request = DirectRequest(head, body: body, arrival: service.responder.arrival(of: head, isDirect: true))
         guard service.startsOnEventLoop else { return startOnPool(request, context) }

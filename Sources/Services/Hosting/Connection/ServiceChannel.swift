@@ -52,8 +52,7 @@ final class ServiceChannel: ServerChildChannel {
     private let connections: OpenConnections
     private let logger: Logger
 
-    /// Whether handlers may start on the event loop. `directRoutes` is set only by hosts that have not opted in to
-    /// that.
+    /// Whether handlers may start on the event loop. A host that forbids this sets `directRoutes` instead.
     var startsOnEventLoop: Bool { directRoutes == nil }
 
     init(

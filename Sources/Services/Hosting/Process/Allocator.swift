@@ -14,8 +14,8 @@ package enum Allocator {
         set(topPad, to: 1 << 20)
     }
 
-    /// Makes glibc map each per-thread heap at its full size of 64 MiB up front. When many connections arrived
-    /// together, the process otherwise spent 10% of its time on growing the heaps.
+    /// Makes glibc map each per-thread heap at its full size of 64 MiB up front. Without this, growing the heaps took
+    /// 10% of the time in a burst of new connections.
     package static func mapWholeHeaps() { set(topPad, to: 64 << 20) }
 
     private static func set(_ parameter: Int32, to value: Int32) {

@@ -3,8 +3,8 @@ import ApusHTTP
 import ApusPrimitives
 import NIOCore
 
-/// Decides which `ServiceHost` of the process gets the environment's `PORT`, and which host of each service gets its
-/// `APUS_INSTANCE`, so that hosts do not collide. Each host has one of these objects.
+/// Shares the environment variables `PORT` and `APUS_INSTANCE` among the `ServiceHost`s of a process. Only one host
+/// gets the port, and only one host per service gets the instance ID. Each host has one of these objects.
 final class HostClaim: Sendable {
     private struct Entry {
         let token: ULID

@@ -68,8 +68,8 @@ package struct GatewayRules: Sendable {
         let first = list.first { rule, regex in
             guard rule.methods.isEmpty || rule.methods.contains(call.method) else { return false }
             if let regex { return path.withUnsafeBytes(regex.matches) }
-            // Ignore rules for "/" when checking a call's "/Service/Method" path. Otherwise the rules "allow /cart,
-            // deny /" would deny a call to /cart, because "deny /" matches the call's second path.
+            // Each call is checked under two paths: its REST path and "/Service/Method". Ignore rules for "/" in the
+            // second check. Otherwise the rules "allow /cart, deny /" would deny even a call to /cart.
             guard call.isREST || rule.path.count > 1 else { return false }
             let foldsCase = call.isREST && !rule.isAllowed
             guard path.starts(with: rule.path, by: { $0 == $1 || foldsCase && $0 | 0x20 == $1 | 0x20 }) else {

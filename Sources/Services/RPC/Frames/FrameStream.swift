@@ -58,8 +58,8 @@ final class FrameStream: RPCStreamPayload {
             let left = credit.withLock { credit -> Int? in
                 guard credit.ours > 0 else { return nil }
                 credit.ours -= Self.cost(of: bytes)
-                // Post under the lock, so that values are sent in the order in which their credit was taken. Otherwise
-                // the peer could see a value after the credit is used up, and reject it.
+                // Post under the lock, so that values are sent in the order in which their credit was taken. One value
+                // may overdraw the credit, but the peer rejects any value that arrives after it.
                 post(Frame(.value, call, bytes))
                 return credit.ours
             }

@@ -4,8 +4,8 @@ import NIOCore
 
 /// A value in a frame. Its first byte gives the format: raw bytes, protobuf, or JSON if protobuf cannot hold the type.
 ///
-/// Protobuf field numbers are only safe if client and server have the same schemas. If the schemas differ, the client
-/// sets `byNameFlag` in the format byte, and both sides use JSON, which identifies fields by name.
+/// Protobuf identifies fields by number, so it could misread a value if client and server have different schemas. In
+/// that case, the client sets `byNameFlag` in the format byte, and both sides use JSON.
 struct FrameValue: RPCPayload {
     private enum Format: UInt8 {
         case bytes, protobuf, json

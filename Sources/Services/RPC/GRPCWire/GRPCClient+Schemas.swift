@@ -33,9 +33,10 @@ extension GRPCClient {
         return try await unary(raw: method.signature.path, named, options: options)
     }
 
-    /// Encodes a stream message as protobuf, preceded by a JSON copy in case the server's schema differs. The copy is
-    /// sent as a precaution, because a stream cannot be retried after a mismatch. Large messages and protoc-generated
-    /// ones get no copy.
+    /// Encodes a stream message as protobuf, preceded by a JSON copy. A server with a different schema reads the JSON.
+    ///
+    /// A unary call adds the copy only when it is retried after a mismatch, but a stream cannot be retried. Large
+    /// messages and protoc-generated ones get no copy.
     static func streamMessage(_ value: some Encodable, _ coding: MessageCoding) throws -> ByteBuffer {
         let protobuf: ByteBuffer = try coding.encode(value)
         guard case .shaped = coding, protobuf.readableBytes <= maxNamedStreamBytes else { return protobuf }

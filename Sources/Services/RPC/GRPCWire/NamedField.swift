@@ -16,7 +16,7 @@ enum NamedField: UInt32 {
     private static let lengthBytes: Int = 4
     private static let tagBytes: Int = 3
 
-    /// Returns a protobuf message whose first field holds `value` as JSON, which does not depend on field numbers.
+    /// Returns a protobuf message that starts with this field, which holds `value` as JSON.
     /// - Parameter protobuf: the ordinary protobuf encoding of `value`, which is appended for peers that ignore the
     ///   JSON field. Omit it if the peer is known to read the JSON.
     /// - Throws: `EncodingError`; `Problem` 413 if the JSON is too long for the length prefix.

@@ -21,8 +21,7 @@ public struct GoInterface: Codable, Sendable {
         registry.withLock { $0.add(type, name) }
     }
 
-    /// Sets `value` to nil. This is called only for formats other than gob, which lack the type name needed to decode
-    /// it.
+    /// Sets `value` to nil. Only gob records the value's concrete type, and gob does not use this initializer.
     public init(from decoder: any Decoder) throws { value = nil }
 
     public func encode(to encoder: any Encoder) throws {

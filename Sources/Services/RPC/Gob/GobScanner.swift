@@ -14,8 +14,8 @@ struct GobScanner {
         case pairs(key: Int, value: Int, left: UInt64)
         /// Reads either an inline type definition or the type ID of an interface value.
         case concrete
-        /// An inline type definition splits a value into two parts, each with a byte count. This step skips the second
-        /// part's count, moving on to the next gob message if necessary.
+        /// Continues a value that was interrupted by a type definition. It skips the byte count that gob writes before
+        /// the remaining data, which may be in the next message.
         case continued
     }
 

@@ -2,7 +2,7 @@ import ApusPrimitives
 
 /// Encodes one value as the content of a gob message: its type ID, then its bytes.
 ///
-/// Only one encoding uses a writer at a time, so Swift's exclusivity checks are turned off for speed.
+/// A writer encodes only one value at a time, so Swift's exclusivity checks are turned off for speed.
 final class GobWriter {
     @exclusivity(unchecked) var bytes: [UInt8] = []
     let plan: GobPlan

@@ -8,7 +8,8 @@
 /// | -32603, -32099 to -32000 | 500 |
 /// | 400 to 599 | the same number |
 ///
-/// The last row is for a handler's other errors. `data` holds the full problem, so that the client can restore it.
+/// A status that has no standard code is used as the code itself. In all cases, `data` holds the full problem, so that
+/// the client can restore it.
 struct JSONRPCError: Error {
     static let parseError = JSONRPCError(-32700, "Parse error")
     static let invalidRequest = JSONRPCError(-32600, "Invalid Request")

@@ -6,7 +6,7 @@ struct NetRPCClientState {
 
     private var codec: NetRPCCodec
     private var output = ByteBuffer()
-    /// The server's partial response to HTTP CONNECT; nil once calls may be sent.
+    /// The bytes of the response to HTTP CONNECT that have arrived so far; nil once calls may be sent.
     private var opening: ByteBuffer?
     private var greeting: String?
     private var nextSequence: UInt64 = 0

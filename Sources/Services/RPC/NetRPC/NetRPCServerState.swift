@@ -100,8 +100,8 @@ struct NetRPCServerState {
     private mutating func open() {
         guard let first = opening.getInteger(at: opening.readerIndex, as: UInt8.self) else { return }
         let second = opening.getInteger(at: opening.readerIndex + 1, as: UInt8.self)
-        // Detect gob by its first two bytes. A gob message starts with its length, and then its type ID. Either the
-        // length's first byte is at least 0x80, or the length is one byte and the type ID starts with at least 0x7F.
+        // Detect gob by its first two bytes. A gob message starts with its length and its type ID. Because of how these
+        // are encoded, either the first byte is at least 0x80, or the second byte is at least 0x7F.
         if first >= 0x80 || second.map({ $0 >= 0x7F }) == true {
             begin(.gob(NetRPCGob(isServer: true, maxBytes: settings.maxMessageBytes)))
         } else if second == nil {

@@ -13,10 +13,10 @@ final class ProtobufKeys: Sendable {
     /// The address of the lookup table, which is never freed; 0 until the table is built.
     private let table = Atomic<UInt>(0)
 
-    /// Returns a table that maps a coding key to its index in `fields`. A simple enum key is stored as one byte, and
-    /// that byte is the index into the table.
+    /// Returns a lookup table for finding a coding key in `fields`, or nil if there is no table for `Key`.
     ///
-    /// Only the first such key type gets a table. For every other type, the result is nil.
+    /// A `CodingKeys` enum occupies one byte, which serves as the index into the table. This object builds just one
+    /// table, for the first such enum that it is asked about.
     func fieldIndices<Key: CodingKey>(
         of type: Key.Type, _ fields: UnsafeBufferPointer<ProtobufField>
     ) -> UnsafeMutablePointer<Int16>? {

@@ -114,7 +114,7 @@ package struct RESTMethod: Sendable {
     private func members(_ pairs: [(name: String, value: String)]) throws -> [(name: String, value: JSONFragment)] {
         var (names, values): ([String], [String: [String]]) = ([], [:])
         for (name, value) in pairs {
-            // Ignore repeats of an unknown parameter. It would count as single-valued, so a repeat would be an error.
+            // Ignore repeats of an unknown parameter. Otherwise they would be rejected as duplicates.
             if values[name] != nil, schema != nil, field(name) == nil { continue }
             if values[name] == nil { names.append(name) }
             values[name, default: []].append(value)

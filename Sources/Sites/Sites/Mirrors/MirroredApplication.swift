@@ -16,7 +16,8 @@ struct MirroredApplication: Sendable {
         var incoming: SharedSetting?
     }
 
-    /// The store key under which the settings' write times are kept. `ConfigLayout` must use the same key.
+    /// The name of the store entry that records when each setting was written. It must match the name in
+    /// `ConfigLayout`.
     private static let stamps: Bytes = ".written"
     /// The key prefix of config files. It must match the name in `ConfigLayout`.
     private static let files: Bytes = ".files/"
@@ -67,7 +68,7 @@ struct MirroredApplication: Sendable {
     ///
     /// - Parameters:
     ///   - others: the other sites' latest settings, by full key.
-    ///   - wasWatched: false after a start, a failed merge or a store outage, when changes may be old.
+    ///   - wasWatched: whether this process has followed the store without a gap, so that any change is recent.
     func next(
         site: String, others: [Bytes: SharedSetting], at now: SharedClock.Reading, wasWatched: Bool
     ) throws -> TxnRequest? {
@@ -88,7 +89,7 @@ struct MirroredApplication: Sendable {
 
     /// Returns the timestamp for a change made at this site. Between sites, the change with the later timestamp wins.
     ///
-    /// Normally the write has recorded its own time. If it has not, the time is guessed:
+    /// Normally the store records when a setting was written. Without that record, the time is guessed:
     /// - If the store was watched without interruption, the change has only just happened, and gets `now`.
     /// - If the watch was interrupted, the store may have been restored from a backup in the meantime. The change is
     ///   then dated just after the setting's previous version, so that an old value cannot overwrite newer ones.

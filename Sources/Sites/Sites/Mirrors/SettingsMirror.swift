@@ -3,16 +3,16 @@ import ApusCoordination
 import ApusPrimitives
 import ApusResilience
 
-/// Replicates the settings of some applications between sites. For each key, the greatest `SettingVersion` wins.
+/// Replicates the settings of selected applications between sites. For each key, the newest version wins.
 ///
 /// This site keeps a full copy of every other site's settings. A periodic `round` compares the local store with those
-/// copies, and repairs the differences. This also repairs a store that was emptied or restored from a backup.
+/// copies, and stores any newer values. This also repairs a store that was emptied or restored from a backup.
 struct SettingsMirror: Sendable {
     private struct State {
         var fetched: [String: FeedExchange.Fetched] = [:]
         var uncopied: [String] = []
-        /// Whether the local store was unavailable at some point since the last merge. It may then have been restored
-        /// from a backup, so the next merge cannot assume that changed values are recent edits.
+        /// Whether the local store was unavailable at some point since the last merge. If it was restored from a backup
+        /// meanwhile, its old values look like changes. The next merge must not treat them as new edits.
         var hasGap: Bool = false
     }
 
@@ -103,7 +103,8 @@ struct SettingsMirror: Sendable {
         _ application: inout MirroredApplication, others: [Bytes: SharedSetting], lead: Int64, wasWatched: Bool
     ) async throws {
         for _ in 0..<Self.maxTransactions {
-            // Read the clock in every iteration, so that newly found changes are not dated too early.
+            // Changes get this time as their timestamp. Read it in every iteration, so that it is never before the
+            // change.
             let now = SharedClock.Reading(lead: lead)
             guard let request = try application.next(site: site, others: others, at: now, wasWatched: wasWatched) else {
                 return

@@ -22,8 +22,8 @@ struct SharedClock: Sendable {
     private static let tolerance: UInt64 = 1_000_000
 
     private let key: Bytes
-    /// The clock offset of each other site, in microseconds. The offsets are also saved in the store, for use while a
-    /// site is unreachable.
+    /// How far the clocks of the other sites differ from this machine's, in microseconds. The values are also saved in
+    /// the store, for use while a site is unreachable.
     private var stored: [String: Int64]?
 
     init(site: String) { key = Bytes("apus/sites/clocks/\(site)") }

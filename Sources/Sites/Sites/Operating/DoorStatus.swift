@@ -15,7 +15,7 @@ public struct DoorStatus: Sendable, Codable {
     /// How long the current drill has lasted; nil if there is no drill.
     public var drillMilliseconds: Int64?
     public var view: SiteView
-    /// The health report of the endpoint's own site. It includes how far settings and service instances are replicated.
+    /// The health report of the endpoint's own site. It includes the replication progress of settings and registry.
     public var report: SiteReport
     public var lastReports: [LastReport]
     /// The error of the latest health probe, for each site whose probes are currently failing.

@@ -17,15 +17,16 @@ public struct DrillReport: Sendable, Codable {
     public var previousDrillMilliseconds: Int64?
     /// The time until all other responding sites saw the site's new `SiteCondition`; nil on timeout.
     public var agreedMilliseconds: Int64?
-    /// The time until the site had replicated all its changes. When a site returns to service, this also includes
-    /// receiving the other sites' changes. It is nil on timeout, and for a `.fail` drill.
+    /// The time from the drill command until the site had replicated all its changes. When a site returns to service,
+    /// this also includes receiving the other sites' changes. It is nil on timeout, and for a `.fail` drill.
     public var copiedMilliseconds: Int64?
-    /// The data keys that the site had not replicated just before the command. For a `.fail` drill, the list is updated
-    /// until the wait ends.
+    /// The data keys that were not yet replicated when the operator issued the drill command. For a simulated failure
+    /// (`.fail`), these are the keys that were last seen as unreplicated.
     public var delayed: [Keys] = []
     /// The data keys that were still not replicated at the end of the wait.
     public var uncopied: [Keys] = []
-    /// The unreplicated keys of a site that has stopped responding, according to its last report; otherwise empty.
+    /// The unreplicated keys according to the site's last report, if the site has stopped responding. Empty if it
+    /// responds.
     public var lost: [Keys] = []
     /// The conditions that were unmet at the timeout; empty if the drill is complete.
     public var waitingFor: [String] = []

@@ -93,8 +93,8 @@ extension SiteSurvey {
             ? "\(left) of \(sites.count) sites would be left, which is not a majority" : nil
     }
 
-    /// Lists the sites that have not yet noticed the effect of `drill` on `site`. After a `.fail` drill, they should
-    /// report the site as `.down`. Without a majority of live sites, they should report `.unknown` instead.
+    /// Lists the sites that have not yet noticed the effect of `drill` on `site`. For example, after a `.fail` drill
+    /// they should report the site as `.down`, or as `.unknown` if at most half of all sites are alive.
     fileprivate func disagreeing(with drill: SiteDrill?, at site: String) -> [String] {
         let hasQuorum = alive.count > sites.count / 2
         let expected: SiteCondition =

@@ -38,7 +38,8 @@ final class ACMEManager: Sendable {
 
     let challenges: ACMEChallenges = ACMEChallenges()
     let clock: Locked<WallClock> = Locked(.system)
-    /// The state of each certificate, by file path. The path survives a configuration reload, and so does any backoff.
+    /// The state of each certificate, including its backoff. It is keyed by file path, so a configuration reload keeps
+    /// it.
     private let entries: Locked<[String: Entry]> = Locked([:])
     /// The URL of the gateway's account with each certificate authority, keyed by `ACMESettings.authorityDirectory`.
     private let accounts: Locked<[String: String]> = Locked([:])

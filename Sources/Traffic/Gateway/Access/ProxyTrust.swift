@@ -48,8 +48,8 @@ struct ProxyTrust {
 
     /// Returns a warning if an `allow` list of IP addresses will be applied to a proxy instead of its clients.
     ///
-    /// That happens with `trustForwarded` on and no `trustedProxies`. The list then ignores `X-Forwarded-For`, which
-    /// anyone could forge, and sees only the proxy's own address.
+    /// That happens with `trustForwarded` on and no `trustedProxies`. Every peer could then forge `X-Forwarded-For`. So
+    /// the list ignores that header, and sees only the proxy's own address.
     func warnings(for policies: [AccessPolicy]) -> [String] {
         guard isEnabled, proxies.isEmpty, policies.contains(where: { $0.addresses.allow != nil }) else { return [] }
         return [

@@ -33,7 +33,7 @@ final class RouteExposure {
     private var entries: [Entry] = []
     /// The precomputed value of the `GatewayRulesHeader`; nil if the value depends on the request.
     private var fixed: String?
-    /// Whether the rules do not fit in the header. To be safe, the service must then deny every RPC call.
+    /// Whether the path rules for the service are too long for their header. The header then denies all RPC calls.
     private(set) var isTooLong = false
 
     init(rule index: Int, of table: RouteTable, _ policy: GatewayPolicy) {
@@ -62,8 +62,8 @@ final class RouteExposure {
             let isRewritten = route.pathRewrite != nil
             let isSameService: Bool = route.clusters.contains(where: traffic.clusters.contains)
             let protectsSpecificPath: Bool = !isOpen && path.isSpecific
-            // Skip routes that rewrite paths for a different service, since their paths mean nothing to ours. But keep
-            // any route that restricts access to a specific path, in case our service has that path too.
+            // A route to another service is irrelevant here if it rewrites its paths, so skip it. The exception is a
+            // route that restricts access to a specific path, because this service might have the same path.
             if isRewritten, !isSameService, !protectsSpecificPath { continue }
             var conditions = RequestMatch(path: .any)
             conditions.conditions = other.match.conditions.filter { $0.subject != .method && $0.subject != .path }

@@ -16,7 +16,7 @@ struct ShadowCheck {
 
     init(_ policy: GatewayPolicy) { self.policy = policy }
 
-    /// The warnings about unreachable rules, and about rules whose access checks an earlier rule lets clients avoid.
+    /// The warnings about unreachable rules, and about access checks that clients can bypass through an earlier rule.
     var findings: [(route: Int, message: String)] {
         rules.compactMap { rule in
             (reachable.contains(rule) ? bypassed[rule] : unreachable[rule]).map { (rule.route, $0) }

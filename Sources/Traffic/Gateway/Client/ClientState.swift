@@ -12,8 +12,8 @@ struct ClientState: Hashable {
         case body
         /// The request is complete, and its response is pending. Leads to `idle`, `lingering`, `closed`.
         case waiting
-        /// The response is sent, and the rest of a short request body is dropped. Leads to `idle`, `lingering`,
-        /// `closed`.
+        /// The response was sent before the request body ended. The small remainder of the body is being discarded.
+        /// Leads to `idle`, `lingering`, `closed`.
         case discarding
         /// The last response is written and the output is closed; further input is discarded. Leads to `closed`.
         case lingering

@@ -75,8 +75,8 @@ final class HTTP2ClientStream: Downstream {
     private func outputMoves(at now: NIODeadline) -> Bool {
         guard request == nil || !isWritable else { return false }
         let limit = request?.stallTimeout ?? restTimeout ?? connection.worker.timeouts.stall
-        // Check whether any output was sent recently. Look at this stream alone if its flow-control window is used up.
-        // Otherwise the stream is just queued behind other streams, so progress anywhere on the connection counts.
+        // Check whether any output was sent recently. If the stream's flow-control window is used up, only its own
+        // progress counts. If not, it is just queued behind other streams, so any progress on the connection counts.
         let position = connection.http2.bytesAwaitingWindow(of: id) ?? connection.http2.dequeuedBytes
         return unsentWatch.hasMoved(to: position, at: now, within: limit)
     }

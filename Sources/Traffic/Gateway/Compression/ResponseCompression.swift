@@ -13,7 +13,7 @@ public struct ResponseCompression: Sendable, Hashable {
     func covers(_ contentType: String) -> Bool {
         let type = contentType.prefix { $0 != ";" && !$0.isWhitespace }.lowercased()
         if types.contains(type) { return true }
-        // A wildcard such as `text/*` excludes event streams, which would each occupy an encoder for a long time.
+        // A wildcard such as `text/*` does not match event streams, which would each occupy an encoder for a long time.
         guard type != "text/event-stream" else { return false }
         return types.contains {
             $0.hasPrefix("*") && type.hasSuffix($0.dropFirst()) || $0.hasSuffix("*") && type.hasPrefix($0.dropLast())

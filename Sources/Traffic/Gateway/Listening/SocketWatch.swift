@@ -15,8 +15,8 @@
         private let source: any DispatchSourceRead
         private let isWatching = Locked(true)
 
-        /// - Parameter report: called once when a socket becomes readable. It runs on another thread, never after
-        ///   `deinit`.
+        /// - Parameter report: called once per socket, when the socket becomes readable. It runs on another thread, and
+        ///   never after `deinit`.
         init?(report: @escaping @Sendable (CInt) -> Void) {
             epoll = epoll_create1(O_CLOEXEC)
             guard epoll >= 0 else { return nil }

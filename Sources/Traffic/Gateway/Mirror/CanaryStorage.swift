@@ -74,8 +74,8 @@ final class CanaryStorage: Sendable {
                 if own.supersedes(stored) { try await write(JSONCoding.encode(own)) }
             } catch {
                 failure = "\(canary.id): \(error)"
-                // After a failed read, the saved progress is unknown, so clear `isRead`. Do not clear it for
-                // "permission denied", because a gateway without access cannot have saved any progress.
+                // If the saved progress could not be read, the canary must not be treated as loaded. The exception is
+                // "permission denied": a gateway without access has never saved anything, so there is nothing to load.
                 if !hasRead, (error as? CoordinationError)?.code.rawValue != "permission denied" { isRead = false }
             }
         }

@@ -47,8 +47,8 @@ final class MirrorFilter: RequestFilter {
 private final class MirroredExchange: ExchangeObserver {
     private let filter: MirrorFilter
     private let request: Request
-    /// The request's head as it is now, and as the client sent it. They are copied early, because later filters may add
-    /// credentials for the real service, which the mirror must not see.
+    /// Copies of the request's head, with and without the edits of earlier filters. They are taken before later filters
+    /// can add credentials for the real service, which the mirror must not see.
     private let heads: (current: RequestHead, received: RequestHead?)
     private let title: String
     private var body: ByteBuffer? = ByteBuffer()

@@ -21,8 +21,9 @@ final class Request {
     var forwarded: ForwardedClient?
     /// The request ID. It is generated lazily, when a configured header first needs it.
     var id: String?
-    /// Further access checks, which run before this route's own filters. They belong to other routes that the service
-    /// might take the path to mean, such as `/admin` for `/ADMIN`. `awaitBody` also queues a filter here.
+    /// Access checks of other routes, which this request must pass first. For example, a service might treat `/ADMIN`
+    /// as `/admin`, so the checks of `/admin` apply too. A filter that waits for the body is also queued here, to run
+    /// again.
     var otherGuards: [any RequestFilter] = []
     /// Builds the `apus-gateway-rules` header, which tells the service which paths are restricted; nil in a sidecar.
     var exposure: RouteExposure?
@@ -33,7 +34,7 @@ final class Request {
     /// Whether an external authorization service was asked about the request, whatever its response.
     var isAuthorizedExternally: Bool = false
     var routingKey: Bytes?
-    /// Extra time that is added to the request's timeout while a filter waits, for example for external authorization.
+    /// The time that filters spend waiting, as for external authorization. It is added to the request's timeout.
     var injectedDelay = TimeAmount.zero
     private(set) var cors: CORSPolicy?
     private(set) var forwarding: Forwarding?
@@ -44,8 +45,8 @@ final class Request {
     var downstream: (any Downstream)?
     var exchange: Exchange?
     var observers: [any ExchangeObserver] = []
-    /// The number of `observers`, counted from the end, that get no further response events. When an observer replaces
-    /// the response, the observers that have already seen the original do not see the replacement.
+    /// A response visits the `observers` from last to first. If one of them replaces the response, this counts the
+    /// observers that it has already visited. They do not see the replacement.
     var passedObservers = 0
     var replacement: LocalReply?
     /// The status of the response; 0 until the response has begun.

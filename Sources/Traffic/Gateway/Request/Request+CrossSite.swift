@@ -2,8 +2,8 @@ import ApusHTTP
 import ApusJSON
 
 extension Request {
-    /// Guards against requests from malicious web pages. Returns a 403 reply, or nil if the request may pass. A service
-    /// behind the gateway does not repeat this check for requests with the gateway's `Via` header.
+    /// Guards against requests from malicious web pages. Returns a 403 reply, or nil if the request may pass. The
+    /// gateway must do this check, because services skip their own for requests that came through it.
     func crossSiteRejection(_ decision: Router.Decision?) -> LocalReply? {
         // Check only requests that a web page could send. A page cannot use a mesh certificate, gRPC or CONNECT.
         guard peer.mutual?.identity == nil, !isGRPC, head.method != .connect else { return nil }
@@ -20,8 +20,8 @@ extension Request {
             guard peer.listener == GatewayPolicy.adminListener else { return nil }
             checksHost = true
         case nil:
-            // Any website may call a public gateway. But a gateway on localhost is private, and a malicious page could
-            // reach it through the user's browser. So check the origin of local browser requests that change data.
+            // A malicious web page could use the browser to reach a gateway on localhost. So check the origin of
+            // requests that come straight from a local browser and can change data. Public gateways need no such check.
             let changes = head.wantsUpgrade || !isRead && head.method != .options
             guard changes, head.withValue(of: "origin", { $0 != nil }), isDirect else { return nil }
             checksHost = worker.router?.namesHost(of: self) != true

@@ -7,7 +7,7 @@ extension RouteTable {
     /// Applies access rules to the other ways in which a service might interpret the request. For example, a service
     /// may treat `/a//b` as `/a/b`, or honor `X-HTTP-Method-Override`. Each such "reading" must be allowed too.
     ///
-    /// - Parameter further: additional readings of the path. They need not match any route.
+    /// - Parameter further: additional readings of the path. Unlike the others, these are not required to have a route.
     func checked(
         _ resolution: Resolution, _ head: RequestHead, _ view: RequestView, _ readings: PathReadings?,
         routed: RoutingPath? = nil, further: [[UInt8]] = []
@@ -29,9 +29,9 @@ extension RouteTable {
         func checkStrictly(_ view: RequestView, needsRoute: Bool = true) {
             if case .rule(let other) = rules.match(view) { addChecks(other) } else if needsRoute { isUnrouted = true }
         }
-        // A service may treat `/ADMIN` as `/admin`. So look up the route again, ignoring case, and add its access
-        // checks too. Skip it if the originally chosen route takes precedence. Otherwise the checks of a catch-all
-        // route would also apply to more specific public routes.
+        // A service may treat `/ADMIN` as `/admin`. So find the route that matches when case is ignored, and add its
+        // access checks. Ignore a route with lower precedence than the request's own, such as a catch-all, whose checks
+        // would otherwise block the more specific public routes.
         func checkLeniently(_ view: RequestView) {
             if case .rule(let other)? = guardedRules?.match(view), other < index { addChecks(other) }
             guard guardedRules != nil, view.path.contains(where: { ASCII.lowercase($0) != $0 }) else { return }
@@ -63,8 +63,8 @@ extension RouteTable {
                 paths($0)
             }
         }
-        // Some services read `/a;v=1` as `/a`, so a request is normally rejected if `/a` has no route. That would make
-        // a rule with a `;` in its path unusable, so exempt such rules.
+        // Some services read `/a;v=1` as `/a`. If the gateway has no route for `/a`, such a request could reach a path
+        // that is not exposed, so it is normally rejected. But allow it if its own rule explicitly contains a `;`.
         if isUnrouted, own.match.path.bytes.contains(UInt8(ascii: ";")), overrides.isEmpty { isUnrouted = false }
         guard !isUnrouted, !others.contains(where: { guards[$0].rejectsAll }) else {
             return .reply(.forbiddenReading, route: own.route)

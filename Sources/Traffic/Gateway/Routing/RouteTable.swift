@@ -44,7 +44,7 @@ final class RouteTable: Sendable {
         defaultCORS = settings.cors
     }
 
-    /// Returns what a routing rule on `header` really tests for untrusted peers, who could forge the header. For
+    /// For an untrusted peer, which could forge `header`, returns what a routing rule on that header tests instead. For
     /// example, a rule on `X-Forwarded-Proto` tests the connection's real scheme.
     private static func asForwarded(_ header: String) -> RequestCondition.Subject {
         switch FieldKind(header) {

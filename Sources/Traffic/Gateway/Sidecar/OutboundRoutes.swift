@@ -7,7 +7,7 @@ import NIOCore
 /// Where a sidecar sends its service's outgoing traffic for one requested host name.
 package struct OutboundDestination: Hashable, Sendable {
     package enum Kind: Hashable, Sendable {
-        /// A service or instance in the registry, which speaks HTTP or plain TCP respectively.
+        /// A destination in the registry: `http` if it speaks HTTP, and `tcp` for plain TCP.
         case http, tcp
         /// A host outside the mesh. Its traffic is passed on unchanged.
         case foreign

@@ -5,8 +5,8 @@ import ApusTraffic
 import Logging
 
 extension Exchange {
-    /// Returns the error response for `failure`. The status is 500 if the route's service does not exist, and the
-    /// route's `statusAfterReset` if the connection was lost.
+    /// Returns the error response for `failure`. A route to a nonexistent service gives a 500. A lost connection gives
+    /// the status that the route has set in `statusAfterReset`.
     func problem(for failure: ExchangeState.Failure, budgetError: ResilienceError?) -> Problem {
         let problem = Problem(failure, budgetError: budgetError)
         if failure == .unavailable, forwarding.isUndefined, pool.set.endpoints.allSatisfy({ $0.address == nil }) {

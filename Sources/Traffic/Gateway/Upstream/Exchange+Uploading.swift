@@ -25,10 +25,10 @@ extension Exchange {
         restartInstanceTimeouts(at: now)
     }
 
-    /// When one side stalls an upload, this keeps the other side from timing out. If the instance has stopped reading,
-    /// the client's timeout is restarted. Otherwise the instance's timeouts are.
+    /// Keeps a stalled upload from being blamed on the wrong party. If the service instance has stopped reading, the
+    /// client's timeout is restarted. If the client has stopped sending, the instance's timeouts are restarted.
     ///
-    /// - Returns: true if an upload is in progress and the stalling side has not timed out yet.
+    /// - Returns: true if an upload is in progress and the stalling party has not timed out yet.
     func excusesWaitingSide(at now: NIODeadline) -> Bool {
         guard isUploading else { return false }
         if holdsRequest { bodyDue = now + forwarding.limits.body } else { restartInstanceTimeouts(at: now) }

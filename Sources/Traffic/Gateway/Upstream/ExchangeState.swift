@@ -125,8 +125,8 @@ struct ExchangeState: Hashable {
             phase = .finished
             return .truncate
         case (.connecting, _):
-            // A failed reconnect does not count toward `maxAttempts`. `attempts` was incremented when it began (except
-            // with `resendsForFree`), so take that back.
+            // A failed reconnect does not count toward `maxAttempts`. `attempts` was incremented when the reconnect
+            // began (except with `resendsForFree`), so take that back.
             if isReconnecting, !resendsForFree, attempts > 1 { attempts -= 1 }
             isReconnecting = false
             guard attempts < maxAttempts, retriesConnects else { return noInstanceAvailable() }

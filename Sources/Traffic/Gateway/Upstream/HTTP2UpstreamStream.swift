@@ -85,8 +85,8 @@ final class HTTP2UpstreamStream: UpstreamLink, BatchWriter {
             exchange?.upstreamLost(.broken)
             return
         }
-        // A response with `content-length: 0` is parsed as having no body (`.none`), so the code below would end the
-        // response. But the stream is still open, and trailers may follow. So treat it as a body of zero bytes.
+        // `content-length: 0` is parsed as `.none`, which would end the response right away. But the stream is still
+        // open, and trailers may follow. With `.bytes(0)`, the response stays open until the stream ends.
         if !endStream, !isBodiless, head.body == .none { head.body = .bytes(0) }
         exchange?.responseBegan(head)
         // Defer flushing the head, because the body usually arrives in the same read and can go out in the same write.

@@ -49,8 +49,8 @@ struct StreamSlots<Value: AnyObject> {
 }
 
 extension HTTP2Configuration {
-    /// - Parameter headBytes: the gateway's limit on the size of the headers. The HTTP/2 layer gets a higher limit, so
-    ///   that the gateway can send an error response where that layer would only reset the stream.
+    /// - Parameter headBytes: the gateway's limit on the size of the headers. The HTTP/2 layer gets a higher limit,
+    ///   because it would only reset the stream. The gateway's own check sends a proper error response.
     init(_ settings: GatewaySettings, headBytes: Int) {
         self.init()
         maxConcurrentStreams = settings.maxConcurrentStreams

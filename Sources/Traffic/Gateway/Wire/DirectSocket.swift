@@ -23,8 +23,7 @@ final class DirectSocket: ChannelOutboundHandler, BatchWriter {
     typealias OutboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer
 
-    /// The most bytes that one connection may keep in the `WriteBatch`. They escape NIO's back-pressure, hence the
-    /// limit.
+    /// The most bytes that one connection may keep in the `WriteBatch`. NIO does not count them for back-pressure.
     static let maxBytes: Int = 16 << 10
     /// The minimum and maximum size of the buffer for `receive`, which grows when a read fills it.
     static let inputBytes: ClosedRange<Int> = (2 << 10)...(16 << 10)

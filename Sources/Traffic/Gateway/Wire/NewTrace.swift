@@ -3,8 +3,7 @@ import ApusPrimitives
 
 /// The IDs of the span that the gateway creates for a request. With telemetry on, they are sent to the service.
 ///
-/// With telemetry off, they still identify the request in logs and error responses. They are then not needed for a
-/// request that has its own `traceparent` header.
+/// With telemetry off, they only label logs and error responses, and only if the request has no `traceparent` header.
 struct NewTrace {
     private let high, low, span: UInt64
     /// The parent span's ID; 0 for none.

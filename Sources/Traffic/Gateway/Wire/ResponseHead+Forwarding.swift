@@ -34,7 +34,7 @@ extension ResponseHead {
     }
 
     /// Writes the response headers that HTTP/1.1 and HTTP/2 clients both get. Hop-by-hop headers, such as `Connection`
-    /// and `Upgrade`, are left out. For HTTP/1.1, they are added separately.
+    /// and `Upgrade`, are left out. HTTP/1.1 responses get their own hop-by-hop headers elsewhere.
     func writeFields(to out: inout HeadWriter, answering request: Request, isOwn: Bool) {
         let cors = request.cors
         let leavesCORSAlone = cors == nil || isOwn && request.forwarding == nil

@@ -10,8 +10,8 @@ final class WriteBatch {
     /// The size of the output buffer that all `DirectSocket`s of a loop share. Bytes that do not fit go through NIO.
     static let capacity: Int = 256 << 10
 
-    /// The event loop counts as busy if at least this many sockets have pending output. After writing, a busy loop
-    /// polls the sockets itself, which is cheaper than going through NIO's selector.
+    /// The event loop counts as busy if at least this many sockets have pending output. In that case, after writing,
+    /// the batch polls the sockets itself, which is cheaper than going through NIO's selector.
     static let busyWriters: Int = 4
     /// After this many reads in a row, a busy loop yields to NIO's selector, to serve timers and other sockets.
     static let maxReads: Int = 256

@@ -22,8 +22,8 @@ extension SQLConnection {
     /// The result is the same as if each call ran `barrier(_:)` in its own transaction, in order. Several calls may
     /// belong to the same saga step or TCC branch. The database needs `Barrier.migrations`.
     ///
-    /// - Parameter accept: is called with the index of each call that passes the filter, and does its work. Return
-    ///   false to decline a saga action or a TCC try. Compensations, confirms and cancels must succeed.
+    /// - Parameter accept: is called with the index of each call that passes the filter, and carries out that call.
+    ///   Return false to decline a saga action or a TCC try. Compensations, confirms and cancels must succeed.
     /// - Returns: one outcome for each call.
     /// - Throws: `SQLError`, and what `accept` throws.
     public func barrier(
@@ -33,7 +33,7 @@ extension SQLConnection {
     }
 
     /// - Parameter prepare: runs once before `accept`, for example to load data in bulk. It gets the indices of the
-    ///   calls for which `accept` is expected to run. The list is an estimate, as a batch can repeat a step.
+    ///   calls for which `accept` is expected to run. The list can be wrong if a step occurs twice in the batch.
     package func barrier(
         each calls: [BranchCall], prepare: ([Int]) throws -> Void, accept: (Int) throws -> Bool
     ) throws -> [BarrierOutcome] {
@@ -86,7 +86,7 @@ extension SQLConnection {
     }
 }
 
-/// The in-memory copy of one branch's row in `apus_barrier`, which the calls of a batch update in order.
+/// An in-memory copy of one step's row in `apus_barrier`. Each call for that step updates it in turn.
 private struct BarrierRow {
     let transactionID: String
     let branch: String

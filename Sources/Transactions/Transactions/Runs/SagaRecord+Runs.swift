@@ -14,8 +14,8 @@ extension SagaRecord {
         case .retry where phase == .stuck:
             try requireResumption()
         case .retry where isSkipped:
-            // A process has marked this saga as skipped, because it could not run it. Saving the record clears the
-            // mark, so the retry has an effect even if no step is waiting for one.
+            // A process has marked this saga as skipped, because it could not run it. Just saving the record clears the
+            // mark. So ignore the error if there is no step to retry.
             try? retryWaitingSteps(.init(kind: .retried, by: request.by, reason: request.reason, at: request.at))
         case .retry:
             try retryWaitingSteps(.init(kind: .retried, by: request.by, reason: request.reason, at: request.at))
@@ -75,12 +75,12 @@ extension SagaRecord {
             }
         }
         for index in open where steps[index].phase == .running || steps[index].hasCompensation {
-            // A pending step may have started without that being saved, so treat it as uncertain and compensate it.
-            // That is only possible if this program version defines the step.
+            // A pending step may already have started without a save, so mark it for compensation too. The exception is
+            // a step that this program version does not define, and therefore cannot compensate.
             steps[index].isUncertain = steps[index].phase != .pending || plans[steps[index].name] != nil
             steps[index].end(.failed, at: now)
-            // A stuck saga keeps its step's error. If that error reports repeated crashes, the coordinator needs it to
-            // know that it must reset the crash count. Otherwise one more crash would make it stuck again.
+            // Keep the step's error if the saga was stuck. The error may say that the saga kept crashing the process.
+            // When the coordinator sees that message, it resets the saga's crash count.
             if !wasStuck || steps[index].error == nil { steps[index].error = Self.cancellation }
         }
         phase = .compensating

@@ -7,8 +7,8 @@ import Logging
 import Metrics
 
 extension TwoPhaseCoordinator {
-    /// The branches that wait for a commit or rollback, by database in order of name. This property makes no query, so
-    /// it also works during an outage.
+    /// The branches that wait for a commit or rollback, with one entry per database, sorted by name. This property
+    /// makes no query, so it also works during an outage.
     public var status: [TwoPhaseStatus] {
         let now = time.now()
         return participants.map { participant in
@@ -107,8 +107,8 @@ extension TwoPhaseCoordinator {
         let (own, active) = state.withLock { ($0.run, $0.active) }
         let now = time.now()
         var doubtful: [(name: String, run: TwoPhaseRun)] = []
-        // `watched` collects the branches that recovery only reports. It starts with those that recovery cannot reach,
-        // because their database has been replaced by another one with the same name.
+        // `watched` collects the branches that recovery reports, but does not commit or roll back. It starts with those
+        // whose database has been replaced by another one with the same name.
         var watched = ((try? decided.get()) ?? []).filter { $0.identity != found.identity }.map(\.branch)
         for name in found.branches {
             guard let id = TwoPhaseID(branch: name, besides: run) else { continue }

@@ -43,7 +43,8 @@ struct TwoPhaseDoubts {
     ///
     /// - Parameters:
     ///   - run: the number under which the branch's coordinator is registered in the log.
-    ///   - isOwn: whether this coordinator has abandoned the branch. That must have happened before `view` was read.
+    ///   - isOwn: whether the branch is from one of this coordinator's own transactions. Pass true only if that
+    ///     transaction had ended before `view` was read.
     ///   - view: a snapshot of the decision log.
     mutating func step(
         for branch: String, of run: Int64, isOwn: Bool, view: TwoPhaseLog.View, takeOverAfter: Duration,

@@ -25,9 +25,9 @@ struct TwoPhaseLog: Sendable {
     static let batch = 1_000
 
     // The foreign key and the UNIQUE constraint exist for their locks. Recovery evicts a coordinator by clearing
-    // `apus_two_phase_runs.run`. That update must wait for any decision that the coordinator is still inserting. In
-    // PostgreSQL it does: the insert locks the referenced row `FOR KEY SHARE`, which blocks updates of that row's
-    // UNIQUE columns.
+    // `apus_two_phase_runs.run`. That update has to wait for any decision that is still being inserted, or recovery
+    // would miss it. In PostgreSQL, the insert locks the referenced row `FOR KEY SHARE`, which blocks updates of that
+    // row's UNIQUE columns.
     static let migrations = [
         SQLMigration("1 log", group: "apus.two-phase") { connection in
             let statements: [SQLQuery] = [
@@ -104,8 +104,8 @@ struct TwoPhaseLog: Sendable {
             let (named, identity): (SQLQuery, String) = (
                 "database_name = \(name) AND database_identity", identity ?? ""
             )
-            // `others` are decisions for an earlier database with the same name. They are never deleted, and may exceed
-            // the query's row limit. Sort them, so that every pass reports the same ones.
+            // `others` are decisions for an earlier database with the same name. They are never deleted, so there may
+            // be more than one batch of them. Sort them, so that recovery always reports the same ones.
             let others = try Self.decisions(where: "\(named) <> \(identity) ORDER BY branch", in: connection)
             return try Self.decisions(where: "\(named) = \(identity)", in: connection) + others
         }

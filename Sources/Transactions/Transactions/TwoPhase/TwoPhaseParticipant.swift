@@ -2,7 +2,7 @@ import ApusChannels
 import ApusPrimitives
 import ApusSQL
 
-/// A database that takes part in two-phase commits, and the transactions that are known to be left prepared in it.
+/// A database that takes part in two-phase commits. It tracks the prepared transactions that still need an outcome.
 final class TwoPhaseParticipant: Sendable {
     let name: String
     let database: any PreparingDatabase

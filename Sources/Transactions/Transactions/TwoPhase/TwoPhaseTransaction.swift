@@ -34,8 +34,8 @@ public final class TwoPhaseTransaction: Sendable {
     /// Runs and prepares one database's part of the transaction. Calls for different databases may overlap.
     ///
     /// - Parameter body: the work in this database. It follows the rules for the body of `SQLDatabase.transaction`.
-    /// - Throws: what `body` throws; `SQLError`, with the database's name; `misuse` for a name that is unknown or was
-    ///   used before. After any error the whole transaction is rolled back, even if the error is caught.
+    /// - Throws: what `body` throws; `SQLError`, with the database's name; `SQLError.Code.misuse` if `database` is
+    ///   unknown or was used before. After any error the whole transaction is rolled back, even if the error is caught.
     @discardableResult
     public func prepare<T: Sendable>(
         on database: String, _ body: @escaping @Sendable (any SQLConnection) throws -> T

@@ -89,8 +89,8 @@ extension WorkflowSteps {
         return try outcome(of: event, by: coding)
     }
 
-    /// Saves the attempt as pending before the step runs, so that the step's possible effect is on record after a
-    /// crash. A replay can then detect new workflow code that wrongly omits the step.
+    /// Records that the step is about to run. If the process then crashes and restarts with new workflow code, this
+    /// record shows that the step may have run, even if the new code omits the step.
     private func beginAttempt(of name: String, key: String, in execution: WorkflowExecution) async throws
         -> WorkflowStepContext
     {

@@ -17,7 +17,8 @@ public final class WorkflowSteps {
 
     /// The ID of the run.
     public let id: String
-    /// The prefix of idempotency keys and child IDs. It has the run's ID and creation time, since IDs can be reused.
+    /// The prefix of idempotency keys and child IDs. A run's ID can be reused, so the prefix includes the creation
+    /// time.
     let prefix: String
     let inputType: any Sendable.Type
     let storedInput: String

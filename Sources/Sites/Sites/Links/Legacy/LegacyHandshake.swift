@@ -76,7 +76,7 @@ final class LegacyHandshake: Sendable {
 
 struct LegacyHandshakeStatus: Sendable, Codable {
     var isOn: Bool
-    /// The sites that this process currently reaches, at one of their endpoints, with the legacy handshake.
+    /// The sites that have at least one endpoint to which this process connects with the legacy handshake.
     var callees: [String]
     /// The number of authenticated incoming connections that use the legacy handshake.
     var callers: Int
