@@ -28,7 +28,8 @@ public struct RaftOptions: Hashable, Sendable {
     public var maximumUnappliedBytes = 16 << 20
     /// The maximum bytes of entries in memory. At this limit, a leader rejects proposals until the log is compacted.
     public var maximumLogBytes = 512 << 20
-    /// The number of entries that stay in the log after a snapshot, so that slow followers can catch up without it.
+    /// How many old entries to keep after a snapshot has covered them, so that slow followers can catch up from the
+    /// log.
     public var trailingEntries = 5_000
     /// The bytes of applied entries to keep in memory, so that slow followers can catch up without a snapshot. At twice
     /// this size, the oldest entries are dropped, unless a leader still has to send them.

@@ -37,7 +37,7 @@ public struct SiteKey: Sendable, Equatable {
         secret = SymmetricKey(data: bytes)
     }
 
-    /// Whether the key was created by an Apus release that had no TLS between sites. Newer keys start with `prefix`.
+    /// Whether the key lacks `prefix`, as keys from the Apus releases without TLS do.
     var predatesTLS: Bool { !secret.withUnsafeBytes { $0.starts(with: Self.prefix) } }
 
     /// The pre-shared key for TLS. The older, non-TLS protocol between sites uses `secret` too, so TLS gets a separate

@@ -42,8 +42,7 @@ extension SiteEndpoint {
                 let labels: [(String, String)] = [("site", endpoint.site), ("store", copy.store)]
                 Gauge.set("apus_site_unreplicated_keys", labels, to: Double(copy.uncopiedCount))
                 for peer in copy.peers {
-                    // A peer that was never reached has no `age`. Report this process's uptime, since 0 would look
-                    // healthy.
+                    // A peer that was never reached has no `age`. Report our uptime, since 0 would look healthy.
                     let lag: Duration = peer.age ?? network.time.now() - start
                     Gauge.set("apus_site_replication_lag_seconds", labels + [("peer", peer.name)], to: lag.seconds)
                 }

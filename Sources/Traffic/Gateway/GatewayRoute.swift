@@ -32,8 +32,7 @@ public struct GatewayRoute: Sendable, Hashable {
     /// With `Balancing.consistentHash`, the header whose value is hashed to choose the instance. If this is nil or the
     /// header is missing, the request's path is hashed instead.
     public var routingHeader: String?
-    /// Where to find the key that selects a request's partition. Requests that lack the key are spread over all
-    /// partitions.
+    /// Where to find the key that selects a request's partition. A request without the key may go to any partition.
     ///
     /// With nil, all requests go to partition 1. This setting has no effect on a service without partitions.
     public var partitionKey: PartitionKeySource?

@@ -48,8 +48,7 @@ extension SagaCoordinator {
     /// The end of a graceful shutdown's first phase, in which sagas are still claimed and run; nil if no shutdown has
     /// begun.
     ///
-    /// In a longer phase, the claims of a dead coordinator could expire, and this one would take on its sagas just
-    /// before exiting.
+    /// The phase is short, to make it less likely that an exiting coordinator takes on the sagas of a dead one.
     private var finishingEnd: MonotonicTime? {
         active.withLock { $0.stoppingSince }.map { $0 + settings.shutdownTimeout / 3 }
     }

@@ -309,8 +309,7 @@ final class SagaExecution {
             coordinator.metrics.ended(record)
             let status = SagaStatus(record, fencingToken: saga.fencingToken)
             for observer in coordinator.observers.withLock({ $0 }) { observer.ended?(status) }
-            // Log a failed saga at `notice`, which is visible by default. This may be the only log line about the
-            // failure.
+            // Log a failed saga at `notice`, which is visible by default. This may be the failure's only log line.
             let level: Logger.Level = record.phase == .succeeded ? .debug : .notice
             guard coordinator.logger.logLevel <= level else { return }
             logger.log(

@@ -35,8 +35,7 @@ extension SagaRecord {
         return record
     }
 
-    /// The time at which the first of the steps that are still being undone or confirmed became overdue; nil if none
-    /// is.
+    /// The time since which a step has been overdue, considering only unfinished steps; nil if none is overdue.
     var overdueAt: Int64? { steps.lazy.filter(\.mustEnd).compactMap(\.overdueAt).min() }
 
     /// Retries or resolves the step `name` for an operator. Throws `notFound` or `wrongPhase` if that is impossible.

@@ -11,8 +11,7 @@ struct BulkheadState<Waiter: Sendable>: Sendable {
 
     private(set) var configuration: Bulkhead.Configuration
     private(set) var running = 0
-    /// The waiters, keyed by ticket number. `next` is the ticket at the front of the queue, and `last` the one at the
-    /// end.
+    /// The waiters, keyed by ticket number. `next` is the first ticket in the queue, and `last` is the final one.
     private var waiters: [UInt64: Waiter] = [:]
     private var next: UInt64 = 1
     private var last: UInt64 = 0
@@ -68,8 +67,7 @@ struct BulkheadState<Waiter: Sendable>: Sendable {
         return passOn()
     }
 
-    /// Frees a permit, and returns the waiter that gets it next. Unlike `release`, this does not count as a finished
-    /// call.
+    /// Frees a permit, and returns the waiter that gets it. Unlike `release`, this does not count as a finished call.
     mutating func passOn() -> Waiter? {
         running = max(running - 1, 0)
         return admitNext()

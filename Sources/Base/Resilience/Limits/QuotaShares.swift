@@ -39,8 +39,7 @@ public struct QuotaShares: Sendable {
     public enum Standing: String, Hashable, Sendable {
         /// The instance has not started or has stopped, and the share is zero.
         case stopped
-        /// The share is zero until the store first responds. The next state is `granted`, or `alone` if the store
-        /// fails.
+        /// The share is zero until the store first responds. The next state is `granted`, or `alone` after an error.
         case starting
         /// The store has reserved the share for this instance. If the grant expires, the state becomes `cautious`.
         case granted
@@ -64,8 +63,7 @@ public struct QuotaShares: Sendable {
     private let lifetime: Duration
     /// The share that this instance may use until `expires`. It never exceeds the share recorded in the store.
     private var granted = 0
-    /// The revision on which an unanswered write to the store was conditional; nil if no such write can still take
-    /// effect.
+    /// The revision on which an unanswered write was conditional; nil if no such write can still take effect.
     private var revisionInDoubt: Int64?
     /// The store revision of this instance's share, as seen in the latest read.
     private var revision: Int64 = 0

@@ -67,8 +67,7 @@ struct PolicyCall: Sendable {
         begun = now
         if isHedged {
             attempts += 1
-            // With hedging, `attemptTimeout` is applied later to each concurrent request. Only the deadline applies
-            // here.
+            // With hedging, `attemptTimeout` is applied later to each request. Only the deadline applies here.
             cutOff = CutOff(moment: expires, isOurs: false)
         } else {
             cutOff = CutOff(after: attemptTimeout, within: expires, isEnforced: isEnforced, from: now)
@@ -85,8 +84,8 @@ struct PolicyCall: Sendable {
         @usableFromInline let isHedged: Bool
     }
 
-    /// Returns the time limit for a hedged request that starts at `now`. Such a request runs in its own task. The
-    /// caller's deadline does not cancel that task, so the policy has to do it.
+    /// Returns the time limit for a hedged request that starts at `now`. Such a request runs in a child task, so the
+    /// policy always sets its own timer for it, instead of relying on the caller's deadline.
     func hedgedCutOff(at now: MonotonicTime) -> CutOff {
         CutOff(after: attemptTimeout, within: expires, isEnforced: false, from: now)
     }

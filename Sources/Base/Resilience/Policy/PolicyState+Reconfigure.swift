@@ -48,8 +48,7 @@ extension PolicyState {
 }
 
 extension PolicySlot {
-    /// Creates the part with `make`, or updates the existing part with `change`. If `settings` is nil, removes the
-    /// part.
+    /// Creates the part with `make`, or updates an existing one with `change`. If `settings` is nil, removes the part.
     mutating func update<Settings>(
         _ settings: Settings?, make: (Settings) -> Part, change: (inout Part, Settings) -> Void
     ) {

@@ -65,8 +65,7 @@ struct PolicyState: Sendable {
         }
     }
 
-    /// Starts the first attempt of an admitted call. Returns a rejection if the deadline has passed or a breaker is
-    /// open.
+    /// Starts an admitted call's first attempt. Returns a rejection if the deadline has passed or a breaker is open.
     mutating func admit(_ call: inout PolicyCall, at now: MonotonicTime) -> PolicyRejection? {
         counts.admitted += 1
         if call.retry != nil { budget.part?.recordCall(at: now) }

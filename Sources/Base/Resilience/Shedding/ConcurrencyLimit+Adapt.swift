@@ -1,10 +1,10 @@
 import ApusPrimitives
 
 extension ConcurrencyLimit {
-    /// Limits how hard high latency pulls the concurrency limit down: the target is at least half of the current limit.
+    /// In `move(towards:)`, high latency can lower the target to this fraction of the current limit, but no further.
     private static let minGradient = 0.5
-    /// The limit is briefly lowered from time to time, to measure the latency without queueing (`baseline`). The
-    /// minimum interval between these probes is `baseline` multiplied by this number.
+    /// The limit is briefly lowered from time to time, to measure the latency without queueing (`baseline`). Routinely,
+    /// the interval between these probes is at least `baseline` multiplied by this number.
     private static let latenciesBetweenProbes = 100.0
     /// If halving the limit cuts the latency below this fraction of its previous value, requests were queueing.
     private static let improvement = 0.8

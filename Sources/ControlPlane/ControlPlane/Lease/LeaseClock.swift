@@ -18,8 +18,7 @@ struct LeaseClock: Sendable {
 
     private struct Entry: Sendable {
         var ends: MonotonicTime
-        /// The lease's sort key in `queue`. It can be earlier than `ends`, because a renewal does not re-sort the
-        /// queue.
+        /// The lease's sort key in `queue`. It can be earlier than `ends`, as a renewal does not re-sort the queue.
         var queued: MonotonicTime
     }
 

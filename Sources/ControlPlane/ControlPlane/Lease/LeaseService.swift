@@ -63,8 +63,7 @@ struct LeaseService: Sendable {
         }
     }
 
-    /// Serves `LeaseTimeToLive`. The remaining time comes from the leader, and the other fields from a linearizable
-    /// read.
+    /// Serves `LeaseTimeToLive`. The leader supplies the remaining time, and a linearizable read the other fields.
     private func timeToLive(
         _ request: EtcdLeaseTimeToLiveRequest, _ head: GRPCRequestHead, _ answer: GRPCAnswer
     ) {

@@ -3,8 +3,7 @@
 /// Like etcd, this server puts up to 1,000 past revisions in one response, which can make the response very large. Once
 /// the unread large responses reach a total budget, new responses are made smaller.
 struct WatchResponseBytes {
-    /// The response size that is always allowed, even when the memory budget is exhausted. A single revision may exceed
-    /// it.
+    /// Once the memory budget is exhausted, responses are cut to this size. A single revision is never split.
     private static let usual = 256 << 10
     /// The approximate memory budget, in bytes, for the large responses that clients have not read yet.
     private static let maximumHeld = 128 << 20

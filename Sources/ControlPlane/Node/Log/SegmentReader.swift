@@ -60,8 +60,7 @@ struct SegmentReader {
 
     private enum Found {
         case whole(SegmentRecord.Header)
-        /// The segment has no further complete record. The value is the size of a partly written one, or 0 if there is
-        /// none.
+        /// The segment has no further complete record. The value is the size of a partly written one, if any, or 0.
         case torn(Int)
     }
 

@@ -20,8 +20,8 @@ public final class DiskStorage: NodeStorage {
         self.log = log
         var recovered = recovered
         // A cluster created from existing data starts with a snapshot of term 1, while the node's own term is still 0.
-        // Peers ignore a vote request whose log term is higher than the sender's term. So raise the node's term to the
-        // snapshot's.
+        // Peers ignore a vote request unless its term is higher than the sender's last log term. So raise the node's
+        // term to the snapshot's.
         if let snapshot = recovered.snapshot, snapshot.term > recovered.hardState.term {
             recovered.hardState = HardState(term: snapshot.term, commitIndex: recovered.hardState.commitIndex)
         }

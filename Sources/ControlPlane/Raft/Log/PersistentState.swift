@@ -19,7 +19,7 @@ public struct PersistentState: Hashable, Sendable {
     }
 
     /// Returns the state from which the founding members of a new cluster start: an empty log, with `configuration` as
-    /// its membership. Use it at every start until a snapshot is on disk. Nodes that join later use
+    /// its membership. At a restart, its `snapshot` stands in for a missing stored snapshot. Nodes that join later use
     /// `PersistentState()`.
     public static func bootstrap(_ configuration: Configuration) -> PersistentState {
         PersistentState(snapshot: SnapshotMetadata(index: .zero, term: .zero, configuration: configuration))

@@ -31,8 +31,7 @@ extension Raft {
         commit(through: min(leaderCommit, last))
     }
 
-    /// Returns the position of the first uncommitted element of `entries` that this node's log does not already
-    /// contain.
+    /// Returns the position of the first uncommitted element of `entries` that this node's log does not contain.
     private func firstUnknown(of entries: [Entry]) -> Int? {
         guard let first = entries.first, let last = entries.last, last.index > commitIndex else { return nil }
         if first.index > log.lastIndex { return 0 }

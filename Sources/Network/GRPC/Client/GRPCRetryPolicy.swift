@@ -34,8 +34,7 @@ public struct GRPCRetryPolicy: Hashable, Sendable {
 /// Decides whether and when to retry one call (gRPC proposal A6). It does no I/O.
 struct RetryState {
     enum Decision: Hashable {
-        /// `isTransparent` means that the server did not process the failed attempt, so it does not count toward the
-        /// limit.
+        /// `isTransparent` means that the server never processed the failed attempt, so the retry is free.
         case retry(after: Duration, isTransparent: Bool)
         case giveUp
     }

@@ -52,7 +52,7 @@ final class ServiceChannel: ServerChildChannel {
     private let connections: OpenConnections
     private let logger: Logger
 
-    /// Whether handlers may start on the event loop. A host that forbids this sets `directRoutes` instead.
+    /// Whether direct requests may start on the event loop. `directRoutes` is set only if `requestsOnEventLoop` is off.
     var startsOnEventLoop: Bool { directRoutes == nil }
 
     init(

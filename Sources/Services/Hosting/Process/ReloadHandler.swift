@@ -53,8 +53,7 @@ public final class ReloadHandler: Service {
         }
     }
 
-    /// Creates a handler for files that cannot be reloaded. After a change, the handler reports that a restart is
-    /// needed.
+    /// Creates a handler for files that cannot be reloaded. After a change, it reports that a restart is needed.
     package convenience init(needingRestart paths: [String]) {
         let contents: [Data?] = paths.map { FileManager.default.contents(atPath: $0) }
         self.init("startup files") {

@@ -35,7 +35,7 @@ extension GRPCClient {
 
     /// Encodes a stream message as protobuf, preceded by a JSON copy. A server with a different schema reads the JSON.
     ///
-    /// A unary call adds the copy only when it is retried after a mismatch, but a stream cannot be retried. Large
+    /// A unary call adds the copy only after a mismatch. That takes a retry, which is impossible for a stream. Large
     /// messages and protoc-generated ones get no copy.
     static func streamMessage(_ value: some Encodable, _ coding: MessageCoding) throws -> ByteBuffer {
         let protobuf: ByteBuffer = try coding.encode(value)

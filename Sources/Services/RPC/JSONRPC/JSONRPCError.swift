@@ -8,7 +8,7 @@
 /// | -32603, -32099 to -32000 | 500 |
 /// | 400 to 599 | the same number |
 ///
-/// A status that has no standard code is used as the code itself. In all cases, `data` holds the full problem, so that
+/// A handler's error uses its status as the code, except for 422 and 500. Its `data` holds the full problem, so that
 /// the client can restore it.
 struct JSONRPCError: Error {
     static let parseError = JSONRPCError(-32700, "Parse error")

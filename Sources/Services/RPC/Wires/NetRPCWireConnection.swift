@@ -21,8 +21,7 @@ final class NetRPCWireConnection: WireConnection {
         -> any RPCPayload
     {
         let address = ServiceClient.authority(host, port)
-        // Try twice. If the server has closed the cached connection, the first try sends nothing, so it is safe to
-        // repeat.
+        // Try twice. If the server has closed the cached connection, the first try sends nothing, so a retry is safe.
         for isLast in [false, true] {
             let task = opened()
             let client: NetRPCClient

@@ -103,8 +103,7 @@ struct SettingsMirror: Sendable {
         _ application: inout MirroredApplication, others: [Bytes: SharedSetting], lead: Int64, wasWatched: Bool
     ) async throws {
         for _ in 0..<Self.maxTransactions {
-            // Changes get this time as their timestamp. Read it in every iteration, so that it is never before the
-            // change.
+            // Changes are dated no later than `now`, so read the clock again after each `refresh`.
             let now = SharedClock.Reading(lead: lead)
             guard let request = try application.next(site: site, others: others, at: now, wasWatched: wasWatched) else {
                 return

@@ -25,8 +25,7 @@ public struct DrillReport: Sendable, Codable {
     public var delayed: [Keys] = []
     /// The data keys that were still not replicated at the end of the wait.
     public var uncopied: [Keys] = []
-    /// The unreplicated keys according to the site's last report, if the site has stopped responding. Empty if it
-    /// responds.
+    /// If the site has stopped responding, this lists the unreplicated keys from its last report.
     public var lost: [Keys] = []
     /// The conditions that were unmet at the timeout; empty if the drill is complete.
     public var waitingFor: [String] = []

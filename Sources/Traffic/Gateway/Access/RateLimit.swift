@@ -7,8 +7,8 @@ public struct RateLimit: Hashable, Sendable {
     public enum Key: Hashable, Sendable {
         /// Counts each client address separately. All IPv6 addresses in one /64 network count together.
         case address
-        /// Counts each token subject or API key name separately. On a route without authentication, it counts by
-        /// address.
+        /// Counts each token subject or API key name separately. Without `AccessPolicy.credentials`, it acts as
+        /// `address`.
         case user
         /// Counts each value of this header separately. Requests without the header count together.
         case header(String)

@@ -57,8 +57,7 @@ struct ClientState: Hashable {
 
     var takesRequests: Bool { phase == .idle || phase == .head }
 
-    /// Whether the whole response has been handed to the output buffers, so that it only remains for the client to
-    /// drain them.
+    /// Whether the whole response is in the output buffers, so that the client only has to read it.
     var waitsForOutput: Bool { phase == .idle || phase == .discarding || phase == .lingering }
 
     mutating func bytesArrived(at now: NIODeadline) {

@@ -54,8 +54,7 @@ final class CanaryStorage: Sendable {
         }
     }
 
-    /// Merges a canary's progress with its saved copies on disk and in the coordination store. Returns any error's
-    /// text.
+    /// Merges a canary's progress with its saved copies on disk and in the store. Returns any error's text.
     private static func synchronize(
         _ canary: Canary, _ directory: DiskFolder?, _ store: (any CoordinationStore)?, _ logger: Logger
     )

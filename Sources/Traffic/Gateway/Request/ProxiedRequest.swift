@@ -34,7 +34,7 @@ final class Request {
     /// Whether an external authorization service was asked about the request, whatever its response.
     var isAuthorizedExternally: Bool = false
     var routingKey: Bytes?
-    /// The time that filters spend waiting, as for external authorization. It is added to the request's timeout.
+    /// The longest time that filters may wait, as for external authorization. It extends the request's stall timeout.
     var injectedDelay = TimeAmount.zero
     private(set) var cors: CORSPolicy?
     private(set) var forwarding: Forwarding?
@@ -46,7 +46,8 @@ final class Request {
     var exchange: Exchange?
     var observers: [any ExchangeObserver] = []
     /// A response visits the `observers` from last to first. If one of them replaces the response, this counts the
-    /// observers that it has already visited. They do not see the replacement.
+    /// observers that it has already visited. They get no further response events. In a tunnel, that applies to all
+    /// observers.
     var passedObservers = 0
     var replacement: LocalReply?
     /// The status of the response; 0 until the response has begun.

@@ -3,7 +3,7 @@ import ApusJSON
 
 extension Request {
     /// Guards against requests from malicious web pages. Returns a 403 reply, or nil if the request may pass. The
-    /// gateway must do this check, because services skip their own for requests that came through it.
+    /// gateway must do this check, because services skip their own for requests with its `Via` header.
     func crossSiteRejection(_ decision: Router.Decision?) -> LocalReply? {
         // Check only requests that a web page could send. A page cannot use a mesh certificate, gRPC or CONNECT.
         guard peer.mutual?.identity == nil, !isGRPC, head.method != .connect else { return nil }

@@ -43,8 +43,7 @@ extension RequestHead {
         bytes.withUnsafeReadableBytes { out.writeBytes($0[target]) }
     }
 
-    /// Writes the request headers that are common to HTTP/1.1 and HTTP/2. Headers such as `Upgrade` are added
-    /// separately.
+    /// Writes the request headers that are common to HTTP/1.1 and HTTP/2. Headers like `Upgrade` are added separately.
     func writeFields(to out: inout HeadWriter, _ facts: ForwardedFacts) {
         let replacesChain = facts.forwardedFor != nil && !facts.isLocal
         bytes.withUnsafeReadableBytes { bytes in

@@ -17,8 +17,7 @@ public final class WorkflowSteps {
 
     /// The ID of the run.
     public let id: String
-    /// The prefix of idempotency keys and child IDs. A run's ID can be reused, so the prefix includes the creation
-    /// time.
+    /// The prefix of idempotency keys and child IDs. Run IDs can be reused, so the prefix includes the creation time.
     let prefix: String
     let inputType: any Sendable.Type
     let storedInput: String

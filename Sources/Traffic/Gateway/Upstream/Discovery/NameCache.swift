@@ -38,8 +38,7 @@ final class NameCache: Sendable {
         self.logger = logger
     }
 
-    /// Returns the last known addresses. The result is nil until the first lookup ends, and empty if every lookup
-    /// failed.
+    /// Returns the last known addresses. It is nil until the first lookup ends, and empty if every lookup failed.
     func addresses(of name: String, settings: GatewaySettings) -> [IPAddress]? {
         let now: NIODeadline = .now()
         let interval = TimeAmount(settings.dnsRefreshInterval)
