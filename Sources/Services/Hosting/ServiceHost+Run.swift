@@ -131,7 +131,8 @@ extension ServiceHost {
         recorder.begin(PolicyMetrics(policy.name, logger: logger, factory: metrics))
         let responder = ServiceResponder(self, metrics: requestMetrics)
         let tls = try tlsFront(logger: logger)
-        // Without a factory, requests take the slower, ordinary path. Creating one fails if file descriptors run out.
+        // The factory creates the requests that bypass Hummingbird's request loop. It is nil if file descriptors have
+        // run out, and all requests then go through that loop.
         let requestFactory =
             settings.requestsOnEventLoop || directRoutes != nil ? await DirectRequestFactory(logger: logger) : nil
         let channel = ServiceChannel(

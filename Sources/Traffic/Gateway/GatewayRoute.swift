@@ -34,7 +34,8 @@ public struct GatewayRoute: Sendable, Hashable {
     public var routingHeader: String?
     /// Where to find the key that selects a request's partition. A request without the key may go to any partition.
     ///
-    /// With nil, all requests go to partition 1. This setting has no effect on a service without partitions.
+    /// If this property is nil, all requests go to partition 1. This setting has no effect on a service without
+    /// partitions.
     public var partitionKey: PartitionKeySource?
     /// The route's CORS policy; nil uses `GatewaySettings.cors`.
     public var cors: CORSPolicy?

@@ -38,7 +38,7 @@ public final class ControlPlaneServer: Service {
 
     /// The address of the first client URL. Waits until the server listens on it.
     ///
-    /// - Throws: the error that prevented listening, `CancellationError`.
+    /// - Throws: the error that prevented listening, or `CancellationError`.
     public var clientAddress: SocketAddress {
         get async throws { try await listening.value }
     }
@@ -46,7 +46,7 @@ public final class ControlPlaneServer: Service {
     /// Waits until the cluster has a leader and has recorded this member's name and client URLs. Until then, client
     /// requests are held back, but HTTP health probes are served.
     ///
-    /// - Throws: the error that prevented joining, `CancellationError`.
+    /// - Throws: the error that prevented joining, or `CancellationError`.
     public func waitUntilJoined() async throws { try await joined.value }
 
     /// A liveness check: returns once the Raft node's event loop responds, even if the cluster has no quorum.

@@ -27,8 +27,8 @@ public struct ControlPlaneSettings: Sendable {
     public var name = "default"
     /// The data directory, which is created if it is missing. Only one process can use it at a time.
     public var dataFolder: String
-    /// When migrating from etcd, its `--wal-dir`. A new member refuses to start while that directory still has `.wal`
-    /// files, because etcd's data have then probably not been migrated.
+    /// The `--wal-dir` of the etcd member that this one replaces, if any. A new member refuses to start while that
+    /// directory still has `.wal` files, because etcd's data have then probably not been migrated.
     public var formerLogFolder: String?
     /// A string that is hashed into the member and cluster IDs, to distinguish clusters with the same peer URLs.
     public var clusterToken = "etcd-cluster"

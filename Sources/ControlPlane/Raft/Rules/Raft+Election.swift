@@ -54,7 +54,7 @@ extension Raft {
             transferTarget = nil
             chunkRequests = []
             needsSnapshot = false
-            // Followers normally withhold votes while they have a live leader. There is none now, so allow voting.
+            // A node withholds votes while it has a live leader. This node has just stopped leading, so let it vote.
             ticksSinceLeader = options.electionTicks
         }
         role = .follower

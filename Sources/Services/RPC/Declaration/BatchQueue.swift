@@ -50,7 +50,7 @@ package final class BatchQueue<Input: Sendable, Output: Sendable>: BatchHolding 
 
     package init(_ handler: @escaping Handler) { self.handler = handler }
 
-    /// - Throws: the handler's error for this input, `CancellationError`.
+    /// - Throws: the handler's error for this input, or `CancellationError`.
     package func output(for input: Input) async throws -> Output {
         let call = RPCCall(input)
         var batch: Batch?

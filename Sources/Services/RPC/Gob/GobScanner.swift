@@ -12,10 +12,10 @@ struct GobScanner {
         case fields(GobStructure, last: Int)
         case elements(Int, left: UInt64)
         case pairs(key: Int, value: Int, left: UInt64)
-        /// Reads either an inline type definition or the type ID of an interface value.
+        /// Reads the ID of the concrete type inside an interface value. A definition of that type may come first.
         case concrete
-        /// Continues a value that was interrupted by a type definition. It skips the byte count that gob writes before
-        /// the remaining data, which may be in the next message.
+        /// Gob can insert a type definition in the middle of a value, and then writes a new byte count. This step skips
+        /// that count, so that scanning of the value can go on.
         case continued
     }
 

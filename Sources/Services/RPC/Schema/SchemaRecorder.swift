@@ -51,8 +51,8 @@ final class SchemaRecorder {
         } catch let error as TypeSchema.Unknown {
             throw TypeSchema.Unknown(place: "\(recorder.name).\(error.place)", reason: error.reason)
         } catch {
-            // Decoding stopped early, so an unexamined field might be a class. Assume that it is. That only makes
-            // in-process calls encode the value instead of sharing it.
+            // A value that contains a class cannot safely be shared with a callee in the same process. Decoding stopped
+            // early, so an unexamined field might be a class. To be safe, assume that it is.
             Self.hasMetClass?.withLock { $0 = true }
             let example = (type as? any SchemaExample.Type)?.schemaExample
             guard example != nil || recorder.schema == .array(.json) && !needsValue else {

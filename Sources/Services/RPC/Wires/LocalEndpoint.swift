@@ -41,7 +41,7 @@ package final class LocalEndpoint: Sendable {
     package func waitUntilDrained() async throws { try await drained.value }
 
     /// Calls the method `name` and returns its output, or returns nil if the endpoint is closed.
-    /// - Throws: the `Problem` of the handler, `CancellationError`.
+    /// - Throws: the `Problem` of the handler, or `CancellationError`.
     @inline(__always)
     func call<Input: Encodable, Output>(_ name: String, _ input: Input, returning output: Output.Type) async throws -> (
         any RPCPayload

@@ -21,9 +21,8 @@ final class Request {
     var forwarded: ForwardedClient?
     /// The request ID. It is generated lazily, when a configured header first needs it.
     var id: String?
-    /// Access checks of other routes, which this request must pass first. For example, a service might treat `/ADMIN`
-    /// as `/admin`, so the checks of `/admin` apply too. A filter that waits for the body is also queued here, to run
-    /// again.
+    /// The filters to run before the route's next filter. Mostly these are the access checks of other routes. For
+    /// example, a service might treat `/ADMIN` as `/admin`, so the checks of `/admin` apply too.
     var otherGuards: [any RequestFilter] = []
     /// Builds the `apus-gateway-rules` header, which tells the service which paths are restricted; nil in a sidecar.
     var exposure: RouteExposure?

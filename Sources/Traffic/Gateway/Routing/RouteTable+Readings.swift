@@ -5,9 +5,10 @@ import NIOCore
 
 extension RouteTable {
     /// Applies access rules to the other ways in which a service might interpret the request. For example, a service
-    /// may treat `/a//b` as `/a/b`, or honor `X-HTTP-Method-Override`. Each such "reading" must be allowed too.
+    /// may treat `/a//b` as `/a/b`, or honor `X-HTTP-Method-Override`. Each such "reading" must have a route that
+    /// allows it.
     ///
-    /// - Parameter further: additional readings of the path. Unlike the others, these are not required to have a route.
+    /// - Parameter further: less likely readings of the path, which are checked only if they match a route.
     func checked(
         _ resolution: Resolution, _ head: RequestHead, _ view: RequestView, _ readings: PathReadings?,
         routed: RoutingPath? = nil, further: [[UInt8]] = []

@@ -41,8 +41,8 @@ extension SagaCoordinator {
 
     /// Prepares for a resharding that moves sagas here from the database of `connection`.
     ///
-    /// If the source database has stored a later time than this coordinator's `clock`, the clock is advanced to match.
-    /// Otherwise the moved sagas would run late.
+    /// The moved sagas were scheduled by the clock of that database. So that they do not run late, this coordinator's
+    /// `clock` is advanced to at least the same time.
     package func followClock(of connection: any SQLConnection, tables: some Sequence<String>) throws {
         if tables.contains(SagaStore.clockTable) { try clock.synchronize(in: connection, isNeeded: false) }
     }
