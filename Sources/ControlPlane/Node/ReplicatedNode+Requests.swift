@@ -111,9 +111,9 @@ extension ReplicatedNode {
         try await submitRead(nil, body)
     }
 
-    /// Passes this node's state machine, which may be stale by any amount, to `body`. `body` must neither retain the
-    /// machine nor block. `body` runs on the node's event loop, except that an error from queueing the read is passed
-    /// to it on the caller's thread.
+    /// Passes this node's state machine, which may be stale by any amount, to `body`. The closure must neither retain
+    /// the machine nor block. It normally runs on the node's event loop. If the read cannot be queued, the closure gets
+    /// the error on the caller's thread.
     public func readLocally(then body: @escaping @Sendable (Result<Machine, NodeError>) -> Void) {
         submit(MachineReader(mode: nil, then: body))
     }

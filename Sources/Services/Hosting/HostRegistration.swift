@@ -19,9 +19,8 @@ struct HostRegistration: Service {
     func run() async throws {
         let partition: PartitionAnnouncement? = host.settings.partition
         defer { partition?.set(.stopped, of: host.name) }
-        // A partition's registry entry is normally left to expire. But a registry client that is shared with other
-        // hosts keeps running, and would keep the entry alive. So remove the entry on exit, even if this task is
-        // cancelled.
+        // A host with a partition normally lets its registry entry expire. But a registry client that is shared with
+        // other hosts would keep the entry alive. So remove the entry on exit, even if this task is cancelled.
         let entry = ServiceInstance(service: host.name, id: host.id, host: "", port: 0)
         defer {
             if partition != nil, host.settings.sharedRegistry != nil { Task { try? await registry.deregister(entry) } }

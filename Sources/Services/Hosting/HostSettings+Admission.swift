@@ -4,9 +4,9 @@ public import ApusResilience
 extension HostSettings {
     /// The initial configuration of `ServiceHost.policy`, which decides whether a request is served or rejected.
     ///
-    /// Without queueing, the policy lowers its concurrency limit once the latency is twice that of an idle host. A
-    /// smaller rise is ignored, because a mix of fast and slow requests can cause it without any overload. The limit
-    /// never falls below `minConcurrentRequests`.
+    /// By default, the policy lowers its concurrency limit once the latency is twice that of an idle host. A smaller
+    /// rise is ignored, because a mix of fast and slow requests can cause it without any overload. The limit never
+    /// falls below `minConcurrentRequests`.
     ///
     /// With queueing (`maxWaitingRequests` above 0), the queues limit the concurrency, and the policy only limits the
     /// rate.
@@ -34,8 +34,8 @@ extension HostSettings {
         return settings
     }
 
-    /// The default of `maxConcurrentRequests` in an `App`. In-process calls bypass the admission queue, unless the
-    /// application sets its limit below this default.
+    /// The default of `maxConcurrentRequests` in an `App`. In-process calls normally bypass the admission queue. If an
+    /// application lowers the setting, it evidently wants a strict limit, so they are queued too.
     package static let applicationConcurrency: Int = 1_024
     static let waitingRequests: ClosedRange<Int> = 0...1_000_000
     static let connections = 1...1_000_000

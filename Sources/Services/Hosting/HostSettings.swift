@@ -39,8 +39,8 @@ public struct HostSettings: Sendable {
     /// The data centre or rack of this instance, which is stored in the service registry.
     public var zone: String?
     /// The partition of a partitioned service that this host serves. It is published in the host's registry entry. No
-    /// other process can take over the partition until this host has stopped. To speed up a takeover, such a host
-    /// limits `deregistrationDelay` to 50 ms.
+    /// other process can take over the partition until this host has stopped. To speed up a takeover, this host limits
+    /// `deregistrationDelay` to 50 ms.
     public var partition: PartitionAnnouncement?
     /// Extra domain names allowed in the `Host` header of a plaintext loopback request. Unknown names get 403, which
     /// prevents DNS rebinding. `*` stands for any text, as in `*.shop.example`. See docs/guides/network/security.md.

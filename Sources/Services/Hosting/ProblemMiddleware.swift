@@ -2,8 +2,8 @@ package import Hummingbird
 
 /// The first middleware of every router.
 ///
-/// Hummingbird's router sends its own response for error types that it knows. So this middleware wraps each error in an
-/// unknown type, which lets the host respond with a `Problem`. It also percent-decodes path parameters.
+/// Hummingbird's router sends its own response for error types that it knows. So this middleware wraps each error in a
+/// type of our own, which lets the host respond with a `Problem`. It also percent-decodes path parameters.
 package struct ProblemMiddleware: RouterMiddleware {
     package typealias Context = ServiceContext
 

@@ -12,7 +12,7 @@ public struct ServiceContext: RequestContext, RemoteAddressRequestContext {
     /// The span of this request. It is also available as `TraceContext.current`.
     public internal(set) var trace: TraceContext
     /// The authenticated caller, set by `HostSettings.authenticate` or by a middleware. RPC handlers see it as
-    /// `Caller.current`. For them, a caller from `authenticate` takes precedence over one from a middleware.
+    /// `Caller.current`. If both have set it, `Caller.current` is the one from `authenticate`.
     public var identity: Identity?
     public let remoteAddress: SocketAddress?
     public let maxUploadSize: Int

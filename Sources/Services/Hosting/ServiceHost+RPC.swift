@@ -38,7 +38,8 @@ extension ServiceHost {
                 let path = method.pathNames.map { context.parameters.get($0) ?? "" }
                 let body = try await method.hasBody ? json(of: request, context) : ByteBuffer()
                 // A gateway's catch-all route can reach any RPC method. So enforce the access rules that the gateway
-                // has sent in a header. No check is needed if the gateway has a route for this specific path.
+                // has sent in a header. If the gateway has a route for this specific path, it has checked the request
+                // itself.
                 let rules = GatewayRules(request).flatMap { $0.isCatchAll ? $0 : nil }
                 return try await GatewayRules.applying(rules) {
                     try await context.runningCalls {

@@ -131,8 +131,8 @@ extension ServiceHost {
         recorder.begin(PolicyMetrics(policy.name, logger: logger, factory: metrics))
         let responder = ServiceResponder(self, metrics: requestMetrics)
         let tls = try tlsFront(logger: logger)
-        // The factory creates the requests that bypass Hummingbird's request loop. It is nil if file descriptors have
-        // run out, and all requests then go through that loop.
+        // The factory creates the requests that bypass Hummingbird's request loop. Setting it up opens a pipe. If that
+        // fails, the factory is nil, and all requests go through the loop.
         let requestFactory =
             settings.requestsOnEventLoop || directRoutes != nil ? await DirectRequestFactory(logger: logger) : nil
         let channel = ServiceChannel(
@@ -143,7 +143,7 @@ extension ServiceHost {
         let inProcess =
             requestFactory != nil && directRoutes == nil && tls == nil && settings.mesh == nil
             ? InProcessListener(channel, all: connections, logger: logger) : nil
-        // NIO accepts connections in batches. Keep them small, because a batch can overshoot `maxConnections`.
+        // NIO accepts connections in batches. Use small batches, because a batch can overshoot `maxConnections`.
         let accepts: Int = min(max(settings.maxConnections / 64, 4), Self.maxAcceptsPerTick)
         let server = Server(
             childChannelSetup: channel,

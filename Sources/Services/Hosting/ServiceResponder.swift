@@ -182,7 +182,7 @@ final class ServiceResponder: Sendable {
                 }
             }
         } catch let rejection as ResilienceError {
-            // Convert only a rejection by this host's admission control. Errors from the handler's outgoing calls pass.
+            // Turn a rejection by this host's admission control into a `Problem`. Rethrow any other error unchanged.
             if let problem = Problem(refusal: rejection, of: policy) { throw problem }
             throw rejection
         }

@@ -136,7 +136,7 @@ struct ClientEndpoints {
 
     /// Returns the indices of the targets that run in this process, so that calls can prefer them to remote ones.
     private func preferred(among targets: [Target]) -> [Int] {
-        // Prefer none if the user has asked for a specific distribution of calls, by a strategy other than
+        // Prefer no instance if the user has asked for a specific distribution of calls, by a strategy other than
         // `leastRequest` or by unequal weights (as in a canary rollout).
         let weight = targets[0].instance.weight
         guard configuration.balancing == .leastRequest, targets.allSatisfy({ $0.instance.weight == weight }) else {

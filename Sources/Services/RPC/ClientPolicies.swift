@@ -33,8 +33,8 @@ struct ClientPolicies {
 
     /// Gives `service` a dedicated policy, unless it already has one.
     ///
-    /// - Returns: the existing dedicated policy, or nil if a new one was created. The caller must apply `configuration`
-    ///   to an existing policy, after releasing the client's lock.
+    /// - Returns: the existing dedicated policy, or nil if a new one was created. If a policy is returned, the caller
+    ///   must apply `configuration` to it, after releasing the client's lock.
     mutating func dedicate(
         _ configuration: ResiliencePolicy.Configuration, to service: String, on time: TimeSource, _ logger: Logger
     ) -> Callee? {

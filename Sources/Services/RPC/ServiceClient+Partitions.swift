@@ -82,8 +82,8 @@ extension ServiceClient {
         return try call.partition != nil && hasOwner(call)
     }
 
-    /// Returns the partition that owns a hash slot, or nil if unknown. This process knows which slots it owns, so it
-    /// ignores a registry entry that wrongly gives it this slot.
+    /// Returns the partition that owns a hash slot, or nil if unknown. For this process's own partition, the local
+    /// settings override the registry, which may be stale.
     private func partition(ofSlot slot: Int, in service: String) -> Int? {
         if let own = settings.partition, own.label.slots.contains(slot) { return own.number }
         let number: Int? = directory.partitions(of: service)?.partition(ofSlot: slot)

@@ -40,8 +40,8 @@ extension ServiceClient {
         while let lease = try pick(for: call) {
             var outcome = EndpointTable.Outcome.ignored
             // A half-open circuit breaker admits only a few trial calls until their outcomes are known. This stream may
-            // be one of them, and may run for days. So record a neutral outcome now, which lets another trial call
-            // start.
+            // be one of them, and may run for days. So that it does not block other trial calls, record a neutral
+            // outcome now.
             endpoints.withLock { $0.record(lease, .ignored, at: time.now()) }
             defer { finish(lease, outcome) }
             do {

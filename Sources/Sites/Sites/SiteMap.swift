@@ -19,7 +19,8 @@ public struct SiteMap: Sendable, Equatable {
     /// To rotate keys without downtime, set the new key here at every site, and then swap the two keys at each site.
     public var secondaryKey: SiteKey?
     /// Whether connections between sites may use the legacy handshake of releases that predate TLS, for a rolling
-    /// upgrade. If nil, the legacy handshake is allowed only if `key` has the format of those releases.
+    /// upgrade. If nil, the legacy handshake is allowed only if `key` was created by such a release (it does not begin
+    /// with `apus+tls`).
     public var legacyHandshake: Bool?
 
     /// - Parameter key: The secret that the sites share. The default is a new random key.

@@ -18,8 +18,8 @@ public final class SiteNetwork: Service {
     struct State {
         var health: SiteHealth
         var drill: SiteDrill?
-        /// `drill` is fetched from the site's endpoints. This is the request time of the response that last set it, so
-        /// that slower, older responses can be ignored. It is `.distantFuture` if this process is itself an endpoint.
+        /// When the request that fetched the current `drill` was sent. Responses to earlier requests are ignored. It is
+        /// `.distantFuture` if this process is a site endpoint, which knows the drill without asking.
         var drillAsked = MonotonicTime(nanoseconds: .min)
         /// The error of each endpoint whose last probe failed.
         var failures: [DoorID: String] = [:]

@@ -10,7 +10,7 @@ public struct HeaderRules: Hashable, Sendable {
 
     /// - Parameters:
     ///   - set: headers that replace those of the same name. In a request, `Host` may be one of them.
-    ///   - add: headers that are added to those of the same name.
+    ///   - add: headers that are sent in addition to any of the same name.
     /// - Throws: `GatewayError` for an invalid name or value, and for a framing or hop-by-hop header, such as
     ///   `Content-Length` or `Connection`.
     public init(

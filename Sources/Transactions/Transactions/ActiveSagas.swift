@@ -56,8 +56,8 @@ struct ActiveSagas: Sendable {
 
     /// Takes over a new saga that got a slot from `admit`, and normally queues it for running.
     ///
-    /// Its slot is freed instead if storing the saga failed (`isCreated`), or if the coordinator has stopped since
-    /// `admit` (`session`). In the second case, a later poll finds the saga in the database.
+    /// Its slot is freed instead if `isCreated` is false, or if the coordinator has stopped since `admit`. In the
+    /// second case, a later poll finds the saga in the database.
     ///
     /// - Returns: whether the caller has to wake the coordinator's main loop.
     mutating func hand(over saga: ClaimedSaga, isCreated: Bool, of session: Int) -> Bool {

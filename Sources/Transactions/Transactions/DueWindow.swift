@@ -7,7 +7,8 @@
 /// miss a saga whose transaction was slow to commit, so one search per second is unrestricted.
 struct DueWindow: Sendable {
     static let all: ClosedRange<Int64> = Int64.min...(SagaStore.never - 1)
-    /// The interval between unrestricted searches. It is also the safety margin at each end of a restricted search.
+    /// The interval between unrestricted searches. A restricted search's range is also widened by this much at each
+    /// end.
     private static let spanMilliseconds: Int64 = 1_000
 
     private var completeAt: Int64?

@@ -15,9 +15,9 @@ package protocol PartSimulator: AnyObject, Sendable {
 package enum PartRole: Sendable {
     /// The handler of a call or an event. A simulation may lose or duplicate the delivery, but never fails the handler.
     case handler
-    /// Work during which the simulation never cancels a saga. Jobs and compensations always have this role.
+    /// Work that the simulation does not cancel: jobs, compensations, and the saga steps that cannot be cancelled.
     case work
-    /// A cancellable saga step. The simulation may cancel the saga before the step. If the step has a compensation, it
-    /// may also cancel the saga during the step.
+    /// A cancellable saga step. The simulation may cancel the saga before the step. If the step has a compensation, the
+    /// saga may also be cancelled during the step.
     case cancellableStep(hasCompensation: Bool)
 }

@@ -39,8 +39,8 @@ final class SagaAttempt: Sendable {
             fencingToken: saga.fencingToken)
         context.writes = SagaWrite.Collector(list: execution.writes, ticket: work.ticket)
         if role == .timer || role == .signal {
-            // Read the clock now, because the signal is looked up later. In the opposite order, a signal that came
-            // after the lookup but before the deadline would be missed, and the step would time out.
+            // This time decides whether the step times out, so read it before looking up the signal. In the opposite
+            // order, a signal that came after the lookup but before the deadline would be missed.
             context.waiting = .init(since: step.startedAt ?? 0, now: coordinator.clock.now())
             context.waiting.lead = coordinator.clock.lead
         }
@@ -61,8 +61,8 @@ final class SagaAttempt: Sendable {
         self.context = context
     }
 
-    /// Whether this process created the saga and has kept it in memory since. If false, another version of the program
-    /// may have written the state. A step must then preserve the JSON fields that this version does not know.
+    /// Whether this process created the saga and has kept it in memory since. If not, another program version may have
+    /// written the state, so a step must preserve the JSON fields that this version does not know.
     var hasOwnState: Bool { saga.begun != nil }
 
     func state<State: Decodable>() throws(SagaState.Unreadable) -> State {
@@ -145,8 +145,8 @@ final class SagaAttempt: Sendable {
             switch outcome {
             case .waits, .unreadable, .failed(_, .retry), .notSent: return outcome
             case .succeeded, .aborted, .failed:
-                // The lookup above found no signal, and the step has stopped waiting, so it has timed out. Make the
-                // store reject later signals. If one has arrived since the lookup, run the step again to receive it.
+                // The step got no signal and no longer waits, so its timeout has expired. Make the store reject later
+                // signals. If a signal has arrived in the meantime, run the step again to receive it.
                 let isClosed = try await coordinator.store.close(signal: step, for: context.sagaID)
                 return isClosed ? outcome : .waits(reason: "the signal has just come", pause: .zero)
             }

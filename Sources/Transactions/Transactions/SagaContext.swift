@@ -60,7 +60,7 @@ public struct SagaContext: Sendable, Hashable {
         idempotencyKey = key
     }
 
-    /// Creates a context for an action, or for a compensation if `idempotencyKey` is `<sagaID>/<step>/compensate`.
+    /// Creates a context. It is for a compensation if `idempotencyKey` is `<sagaID>/<step>/compensate`.
     public init(sagaID: String, step: String, idempotencyKey: String, attempt: Int = 1, fencingToken: Int64 = 1) {
         self.sagaID = sagaID
         self.step = step

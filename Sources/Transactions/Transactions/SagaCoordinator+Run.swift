@@ -45,10 +45,8 @@ extension SagaCoordinator {
 
     var isStopping: Bool { active.withLock { $0.isStopping } }
 
-    /// The end of a graceful shutdown's first phase, in which sagas are still claimed and run; nil if no shutdown has
-    /// begun.
-    ///
-    /// The phase is short, to make it less likely that an exiting coordinator takes on the sagas of a dead one.
+    /// The end of a graceful shutdown's first phase, in which the coordinator works as usual to finish its sagas; nil
+    /// if no shutdown has begun. The phase is short, so that the coordinator picks up little new work before it exits.
     private var finishingEnd: MonotonicTime? {
         active.withLock { $0.stoppingSince }.map { $0 + settings.shutdownTimeout / 3 }
     }

@@ -54,9 +54,9 @@ public final class SagaCoordinator: Service {
 
     /// An optional migration that stores progress compactly and needs fewer index entries. It follows `migrations`.
     ///
-    /// Apply it to a new database, or once every program that uses the database includes this migration. After it is
-    /// applied, older programs can neither migrate the database nor read the compact sagas. The migration rebuilds an
-    /// index, and blocks writes while it does so.
+    /// Apply it to a new database, or once every program that uses the database has been upgraded to list it. After it
+    /// is applied, older programs can neither migrate the database nor read the compact sagas. The migration rebuilds
+    /// an index, and blocks writes while it does so.
     public static let compactMigration: SQLMigration = SagaStore.compactMigration
 
     public let owner: String

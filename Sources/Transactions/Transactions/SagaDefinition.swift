@@ -90,15 +90,16 @@ final class SagaDefinition: Sendable {
             try checkState(record.state)
             return nil
         } catch {
-            // Leave a saga with an undecodable state to another program version, which may be able to decode it. Take
-            // the saga anyway if the state is not even JSON, or if no remaining step needs the state.
+            // Another program version may be able to decode this state, so leave the saga to it. There are two
+            // exceptions. No version can decode a state that is not JSON. And the state does not matter if no remaining
+            // step needs it.
             guard SagaState.isJSON(record.state), !record.neededSteps.isEmpty else { return nil }
             return SagaState.unreadableState(record.state, of: name, error: error)
         }
     }
 
-    /// Returns whether a rollback can start at `step` without the step's code asking for it. That is possible if the
-    /// step has a deadline or an attempt limit, or if an operator can still cancel the saga at that step.
+    /// Returns whether a rollback can start at `step` even if the step never throws `SagaAbort`. That is possible if
+    /// the step has a deadline or an attempt limit, or if an operator can still cancel the saga at that step.
     private static func canCompensate<State>(
         at step: SagaStep<State>, of saga: Saga<State>, plans: [String: SagaMachine.Plan]
     ) -> Bool {
@@ -121,8 +122,8 @@ final class SagaDefinition: Sendable {
         { attempt in
             var state: State = try attempt.state()
             // A parallel step or another program version may have written parts of the state. To save only this step's
-            // own changes, encode the state before and after the step, and compare. The stored JSON is no good as
-            // `before`, because it may list a `Set` in another order, which would look like a change.
+            // own changes, encode the state before and after the step, and compare. Do not compare with the stored
+            // JSON, which may list a `Set` in another order and so look changed.
             let before = merges || !attempt.hasOwnState ? try SagaState.encode(state) : nil
             try await body(&state, attempt.context)
             let changed = try SagaState.encode(state)

@@ -14,8 +14,8 @@ extension SagaExecution {
     func readCrashes() async -> CrashLog.History {
         let (log, steps): (CrashLog, [SagaStepRecord]) = (coordinator.store.crashes, saga.record.steps)
         if steps.contains(where: \.isUnderWay) { return await log.history(of: saga.crashName) }
-        // If a step's error reports repeated crashes, the saga was stuck and an operator has now resumed it. Reset its
-        // crash count, so that it gets a fresh start.
+        // A step error about repeated crashes means that the saga was stuck, and has been resumed by an operator. Reset
+        // its crash count, so that it gets a fresh start.
         if steps.contains(where: { $0.error.map(CrashLog.isParkingReason) == true }) {
             await log.forget(saga.crashName)
         }

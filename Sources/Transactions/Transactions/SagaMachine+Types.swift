@@ -87,12 +87,12 @@ extension SagaMachine {
         case claimLost
     }
 
-    /// Specifies which saves the machine may skip after a successful step. Skipping requires `hasFixedState`.
+    /// Specifies which saves the machine may skip. Only a saga whose state never changes can skip any.
     enum Skipping: Sendable {
         case nothing
-        /// Within a group of parallel steps, saves only after the last one has finished.
+        /// The machine saves once for a group of parallel steps, after the last one has finished.
         case branches
-        /// Like `branches`, and does not save between consecutive steps that can be compensated.
+        /// The machine also runs a series of steps without saving, as long as each of them can be compensated.
         case steps
     }
 }

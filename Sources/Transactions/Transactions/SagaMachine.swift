@@ -150,7 +150,7 @@ struct SagaMachine: Sendable {
     }
 
     /// Decides which steps run next, and saves the record before they begin.
-    /// - Parameter maySkip: allows skipping the save if the database already lists those steps as possibly run.
+    /// - Parameter maySkip: allows skipping the save if an earlier save has already announced those steps.
     private mutating func advance(retrying: [Int] = [], maySkip: Bool = false, at now: Int64) -> [Action] {
         for index in record.steps.indices where record.steps[index].role == .try && !isRunning(index) {
             if record.phase == .running, isTooLate(now, for: index) {
@@ -240,9 +240,8 @@ struct SagaMachine: Sendable {
         case .aborted(let reason, _) where record.steps[index].mustEnd:
             backOff(work, because: reason, decision: .retry, at: now, using: &random)
         case .aborted(let reason, let isFinal):
-            // An abort is "final" if the attempt certainly did nothing, so that there is nothing to undo. That is the
-            // default, except for a `.try` step, where a delayed duplicate of the request could still reserve
-            // something.
+            // A final abort means that the attempt certainly did nothing, so there is nothing to undo. If `isFinal` is
+            // nil, an abort is final except in a `.try` step, where a delayed request could still reserve something.
             let isCertain: Bool = isFinal ?? (record.steps[index].role != .try)
             if !isCertain { record.steps[index].isUncertain = true }
             fail(index, because: reason, at: now)

@@ -23,9 +23,9 @@ extension SagaRecord {
         steps.firstIndex { $0.phase == .pending && !$0.hasCompensation } ?? steps.count
     }
 
-    /// Returns a worst-case copy for the database, in which the pending steps among the first `count` look as if they
-    /// had failed and may have taken effect. After a crash, they would then be retried or compensated. So this process
-    /// can run them without saving again.
+    /// Returns a copy to save before running the first `count` steps without further saves. In the copy, the pending
+    /// ones among them look like failed steps that may have taken effect. After a crash, they are thus retried or
+    /// compensated.
     func marking(first count: Int) -> SagaRecord {
         var record = self
         for index in 0..<count where steps[index].phase == .pending {
@@ -35,7 +35,7 @@ extension SagaRecord {
         return record
     }
 
-    /// The time since which a step has been overdue, considering only unfinished steps; nil if none is overdue.
+    /// The earliest time at which an unfinished step became overdue; nil if none is overdue.
     var overdueAt: Int64? { steps.lazy.filter(\.mustEnd).compactMap(\.overdueAt).min() }
 
     /// Retries or resolves the step `name` for an operator. Throws `notFound` or `wrongPhase` if that is impossible.
@@ -92,7 +92,8 @@ extension SagaStepRecord.Intervention {
 }
 
 extension SagaStepRecord {
-    /// Whether the step is being undone or confirmed. Both operations are retried until they succeed.
+    /// Whether the step is being undone or confirmed. These operations are never given up, but retried until they
+    /// succeed.
     var mustEnd: Bool { phase == .compensating || phase == .running && role == .confirm }
 
     /// Whether the step was saved as "may have run" before it started, so that a crash could not hide it.

@@ -16,10 +16,10 @@ extension SagaState {
     {
         if stored == before { return after }
         let merged: [UInt8] = applying(after, from: before, to: stored)
-        // `merged` keeps the stored fields that `State` does not write. One of them could override a new value, if the
-        // decoder still reads a renamed property's old key. So use `merged` only if it decodes to the same value.
+        // `merged` keeps unknown stored fields. Such a field could override a new value, for example as the old key of
+        // a renamed property. So use `merged` only if it decodes to the same value as `after`.
         func value(of json: [UInt8]) -> [UInt8]? { try? encode(decode(json) as State).sorted() }
-        // The comparison is rough: it ignores the order of the bytes, because a `Set` is encoded in random order.
+        // This is a rough comparison of the sorted JSON bytes, because a `Set` encodes its elements in random order.
         return merged == after || value(of: merged) == value(of: after) ? merged : after
     }
 
@@ -51,9 +51,8 @@ extension SagaCoordinator {
             let completed: String = SagaStore.text(SagaState.applying(json, from: known, to: record.state))
             if isOriginal(completed.replacing("\\/", with: "/")) { return true }
         }
-        // The stored saga may come from an older version with fewer fields. So compare it with the new request again,
-        // ignoring the new fields. Only do this if the saga's steps differ too, which proves an upgrade. Otherwise two
-        // different requests could look equal.
+        // The stored saga may come from an older version with fewer fields. So compare the states again, ignoring the
+        // new fields. That could make different states look equal, so do it only if the list of steps has changed too.
         guard record.steps.map(\.name) != saga.records.map(\.name) else { return false }
         let stored = JSONFragment(accepted: record.state[...])
         return isOriginal(JSONFragment(accepted: json[...]).restricted(toMembersOf: stored).source)
@@ -81,12 +80,13 @@ extension JSONFragment {
         return .object(sorted.map { (name: $0.key, value: $0.value) })
     }
 
-    /// Applies a change to the stored array `self`. `before` and `after` are the array as this program version sees it.
+    /// Updates the stored array `self` with the change from `before` to `after`.
     ///
-    /// Unchanged elements are copied from `self`, and so keep any fields that only another version knows.
+    /// Unchanged elements are copied from `self`, and so keep any fields that only another program version knows.
     private func changedArray(from before: JSONFragment, to after: JSONFragment) -> JSONFragment {
         var originals: [ArraySlice<UInt8>: ArraySlice<JSONFragment>] = [:]
-        // `before` is normally in the stored order, but decoding can reorder a `Set`. So use only the pairs that match.
+        // Pair the elements by position. Skip a pair whose elements differ, as happens if decoding has reordered a
+        // `Set`.
         for (stored, known) in zip(elements, before.elements) where stored.includes(known) {
             originals[known.bytes, default: []].append(stored)
         }

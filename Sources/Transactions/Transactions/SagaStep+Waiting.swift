@@ -50,7 +50,8 @@ extension SagaStep {
                 return try receive(&state, payload)
             }
             let end = timeout.map { waiting.since + $0.milliseconds } ?? .max
-            // A timeout is stored as an empty signal. If an earlier attempt has stored one, do not wait again.
+            // An empty signal is a stored marker for "timed out". If an earlier attempt has left one, do not wait
+            // again.
             if waiting.signal == nil, waiting.now < end { throw pause("waiting for the signal", until: end, waiting) }
             guard let onTimeout else { throw SagaAbort("the signal did not come in time") }
             try onTimeout(&state)
@@ -65,9 +66,9 @@ extension SagaStep {
     {
         waiting(name, as: .timer) { state, waiting in
             let end = end(state, waiting)
-            // `waiting.lead` is normally 0. If the system clock was set back, it is the amount that is added to make up
-            // for that. When the system clock is corrected, this timer may become due up to that much sooner, so check
-            // regularly near the end.
+            // Saga time is the system time plus `waiting.lead`, which is 0 unless the system clock was set back. When
+            // that clock is corrected, saga time can jump ahead by up to `lead`. So poll during that last part of the
+            // wait.
             let next = min(end, max(end - waiting.lead, waiting.now + recheckMilliseconds))
             if waiting.now < end { throw pause("waiting for the timer", until: next, waiting) }
         }
@@ -82,9 +83,9 @@ extension SagaStep {
         SagaWait(reason, pause: .milliseconds(min(end - max(waiting.now, 0), maxWaitMilliseconds)))
     }
 
-    /// Returns a timer or signal step that runs `body`.
+    /// Returns a step that waits for a timer or a signal by running `body`.
     ///
-    /// If a single attempt at the step takes too long (a `ResilienceError`), it is retried.
+    /// The step is retried if one of its checks times out with a `ResilienceError`.
     private static func waiting(
         _ name: String, as role: SagaStepRole,
         _ body: @escaping @Sendable (inout State, SagaContext.Waiting) throws -> Void

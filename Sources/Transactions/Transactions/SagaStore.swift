@@ -120,7 +120,7 @@ final class SagaStore: Sendable {
     }
 
     /// Claims up to `limit` due sagas of the types in `names`, oldest first, except those in `active`. Stuck sagas are
-    /// included if they were only waiting for a program version that can run them.
+    /// included if they got stuck only because another program version could not run them.
     ///
     /// - Parameters:
     ///   - definitions: the sagas that this program defines. A stored saga that does not match its definition is left

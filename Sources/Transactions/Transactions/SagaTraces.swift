@@ -1,8 +1,8 @@
 import ApusObservability
 import ApusPrimitives
 
-/// Remembers in memory the tracing span in which each saga was started. If that span is unknown, because it was evicted
-/// or another process started the saga, the saga gets a new trace, which can be found by the saga's ID.
+/// An in-memory cache of the tracing span that started each saga. On a cache miss, the saga gets a new trace, which can
+/// be found by the saga's ID.
 struct SagaTraces: Sendable {
     /// The number of spans per generation. New spans go into the `young` generation. When that is full, it becomes
     /// the `old` generation, and the previous `old` is dropped.

@@ -36,7 +36,7 @@ extension SagaContext {
     /// the step is compensated if the saga rolls back. A step with writes is always saved before the next one begins,
     /// even if `Saga.checkpoints` would skip that save.
     ///
-    /// Call it before the step returns, and only on a context that a coordinator has passed to a step.
+    /// Call this method before the step returns, and only on a context that a coordinator has passed to a step.
     ///
     /// - Parameter body: runs again if the transaction is retried. It sees no task-local values. Several bodies of one
     ///   attempt run in the order of the calls.

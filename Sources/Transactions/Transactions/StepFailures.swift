@@ -4,9 +4,9 @@ import ApusResilience
 /// Counts the failed attempts of a saga or workflow step toward `RetryPolicy.maxAttempts`.
 ///
 /// Two kinds of attempt do not count: those interrupted by a restart, and those whose call could not be sent during a
-/// short outage. Timestamps are in milliseconds since 1970.
+/// short outage. `now` is in milliseconds since 1970.
 struct StepFailures: Hashable, Sendable, Codable {
-    /// For a step without a deadline: if an outage lasts longer than this, further attempts count as failures.
+    /// How long calls can be unsendable before they count as failures. A step with a deadline has no such limit.
     private static let maxFreeOutage: Duration = .seconds(60)
     /// The minimum backoff, before jitter, while calls cannot be sent. Without it, a policy with no backoff would spin.
     private static let minOutageInterval: Duration = .milliseconds(500)
@@ -24,8 +24,8 @@ struct StepFailures: Hashable, Sendable, Codable {
         return true
     }
 
-    /// Keeps a late retry from making the called service's outage look longer. The retry may be late because no
-    /// coordinator was running, which says nothing about that service.
+    /// Moves the start of the outage forward by as much as this retry is late. The retry may be late because no
+    /// coordinator was running, which says nothing about the called service.
     mutating func beginRetry(due: Int64?, at now: Int64) {
         outageStart = outageStart.map { $0 + max(0, now - (due ?? now)) }
     }

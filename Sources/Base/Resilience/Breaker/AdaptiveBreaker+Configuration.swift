@@ -3,7 +3,7 @@ extension AdaptiveBreaker {
     public struct Configuration: Hashable, Sendable {
         /// The period over which calls, and the successes among them, are counted: 1 s to an hour.
         public let window: Duration
-        /// The breaker starts rejecting once there are more than `k` calls for each successful call: 1.01 to 100. A
+        /// The breaker starts rejecting once there are more than `k` calls per success. It ranges from 1.01 to 100. A
         /// higher value detects recovery sooner, and a lower value protects the callee more.
         public let k: Double
         /// Nothing is rejected until the window holds this many requests: 1 to 65,536.

@@ -13,7 +13,7 @@ public struct CircuitBreaker: Sendable {
         /// Calls are rejected until the given time, when the breaker becomes half-open.
         case open(until: MonotonicTime)
         /// A fixed number of trial calls (probes) are admitted. The breaker opens as soon as too many have failed or
-        /// been slow. It closes as soon as enough have succeeded that the rest no longer matter.
+        /// been slow. It closes as soon as the remaining probes could no longer reach a threshold.
         case halfOpen
         /// Calls are rejected until `forceClosed` or `reset`.
         case forcedOpen

@@ -45,8 +45,8 @@ struct BulkheadState<Waiter: Sendable>: Sendable {
         waiters[number] = nil
     }
 
-    /// Takes all free permits so that the caller can put them in the lock-free `PermitPool`, and returns their number.
-    /// Takes none if a call is waiting. From then on, `running` counts these permits as taken.
+    /// Takes all free permits for the lock-free `PermitPool`, unless a call is waiting, and returns their number.
+    /// `running` counts the permits in that pool as taken.
     mutating func lend() -> Int {
         guard waiters.isEmpty, running < configuration.maxConcurrent else { return 0 }
         defer { running = configuration.maxConcurrent }
@@ -93,8 +93,8 @@ struct BulkheadState<Waiter: Sendable>: Sendable {
         discardSample()
     }
 
-    /// Forgets when a permit was last released. The time between releases is used to estimate how long a call must
-    /// wait, so it must be measured only while all permits are in use.
+    /// Discards the current measurement of the time between two releases. That time is used to estimate how long a call
+    /// must wait, and is meaningful only while all permits are in use.
     mutating func discardSample() {
         lastReleased = nil
     }

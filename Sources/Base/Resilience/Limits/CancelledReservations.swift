@@ -24,7 +24,7 @@ struct CancelledReservations: Sendable {
         reservations.insert(Reservation(due: due, permits: permits), at: index)
     }
 
-    /// Takes `permits` from the earliest reservation that has enough, and returns the nanoseconds until it is due.
+    /// Reuses the earliest cancelled reservation that has enough `permits`, and returns the wait in nanoseconds.
     /// Returns nil if there is no such reservation, or if the wait would be `limit` nanoseconds or more.
     mutating func take(_ permits: Int, at now: MonotonicTime, before limit: Int64) -> Int64? {
         dropPast(now)

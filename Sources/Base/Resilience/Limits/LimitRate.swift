@@ -2,8 +2,8 @@ import ApusPrimitives
 
 /// A rate limit of `permits` permits per `period` nanoseconds.
 ///
-/// To avoid rounding errors, amounts are counted in units of `1 / period` of a permit. The number of units that accrue
-/// in a nanosecond is then a whole number.
+/// To avoid rounding errors, amounts are stored as a number of permits multiplied by `period`. The refill per
+/// nanosecond is then a whole number.
 struct LimitRate: Sendable {
     let permits: Int
     let burst: Int
@@ -11,7 +11,7 @@ struct LimitRate: Sendable {
     let period: Int64
     let maxWait: Int64
     let capacity: Int128
-    /// The permits that waiting calls may reserve in advance, in the units described above.
+    /// The most permits that can be reserved in advance, multiplied by `period` like all amounts here.
     private let longestDebt: Int128
 
     init(_ configuration: RateLimiter.Configuration) {

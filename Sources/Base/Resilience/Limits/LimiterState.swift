@@ -34,8 +34,8 @@ struct LimiterState: Sendable {
     /// Makes reserved permits available to later calls, after the call that waited for them was cancelled. `due` is the
     /// time for which the permits were reserved.
     mutating func giveBack(_ count: Int, _ rate: LimitRate, due: MonotonicTime, at now: MonotonicTime) {
-        // Ignore an implausible `due`. A real reservation is never later than the time at which a new call would run.
-        // (With `limit: -1`, `take` reserves nothing, and only returns how long a new call would wait.)
+        // Ignore a `due` that this limiter cannot have issued, because it is later than a new call would run. (With
+        // `limit: -1`, `take` reserves nothing, and only returns how long a new call would wait.)
         guard now + .nanoseconds(take(1, rate, at: now, limit: -1)) >= due else { return }
         cancelled.add(count, due: due, at: now)
     }

@@ -30,7 +30,7 @@ public struct LoginThrottle: Sendable {
     }
 
     private var records: [String: Record] = [:]
-    /// The accounts in order of their failures. An account can appear several times; only its latest entry is current.
+    /// The accounts by time of failure, oldest first. If an account appears twice, only its latest entry counts.
     private var queue: [(order: UInt64, account: String)] = []
     private var nextOrder: UInt64 = 0
 

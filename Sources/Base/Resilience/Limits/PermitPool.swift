@@ -2,8 +2,8 @@ import Synchronization
 
 /// A lock-free pool of a bulkhead's free permits.
 ///
-/// The pool cannot wake waiting calls. While the pool is empty, calls may be waiting. A permit must then be released to
-/// the bulkhead, which wakes one of them.
+/// Calls may be waiting while the pool is empty, and the pool cannot wake them. So an empty pool refuses a returned
+/// permit, and the bulkhead passes it to a waiting call instead.
 struct PermitPool: ~Copyable, Sendable {
     private let free: Atomic<Int>
     /// The total number of permits, free or taken.
@@ -41,7 +41,7 @@ struct PermitPool: ~Copyable, Sendable {
     }
 
     /// Returns whether the pool has had spare permits since this method last ran: a permit came back while another was
-    /// free. The bulkhead then discards its measurement, which is valid only under full load.
+    /// free. The bulkhead times its releases only under full load.
     func takeLull() -> Bool {
         hadLull.load(ordering: .relaxed) && hadLull.exchange(false, ordering: .relaxed)
     }

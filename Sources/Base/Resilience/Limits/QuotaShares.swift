@@ -45,7 +45,7 @@ public struct QuotaShares: Sendable {
         case granted
         /// The grant could not be renewed in time. Other instances may still hold valid grants, so this one uses only
         /// the smaller of its previous share and an even split. The next state is `granted` on renewal, or `alone` once
-        /// all grants must have expired.
+        /// all grants have certainly expired.
         case cautious
         /// The store is unavailable, and the instances split the limit evenly until it is back.
         case alone
@@ -63,7 +63,7 @@ public struct QuotaShares: Sendable {
     private let lifetime: Duration
     /// The share that this instance may use until `expires`. It never exceeds the share recorded in the store.
     private var granted = 0
-    /// The revision on which an unanswered write was conditional; nil if no such write can still take effect.
+    /// If a compare-and-swap write got no response, the revision that it expected; nil once it cannot take effect.
     private var revisionInDoubt: Int64?
     /// The store revision of this instance's share, as seen in the latest read.
     private var revision: Int64 = 0

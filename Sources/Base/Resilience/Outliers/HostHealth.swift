@@ -102,8 +102,8 @@ struct HostHealth: Sendable {
         return now + time
     }
 
-    /// Keeps a failing host in service, because too many hosts are ejected already. A host that was still on trial
-    /// after an ejection is readmitted, but one more failure can eject it again.
+    /// Handles a failing host that cannot be ejected, because too many hosts already are. If the host was being tested
+    /// after an earlier ejection, it returns to service, but one more failure can eject it again.
     mutating func spared(at now: MonotonicTime, _ settings: OutlierConfiguration) {
         guard case .returning = phase else { return }
         comeBack(at: now, settings)

@@ -14,8 +14,8 @@ public struct OutlierConfiguration: Hashable, Sendable {
     /// The least amount by which a host's success rate must be below the mean for an ejection: 0 to 1. Without it, a
     /// tiny difference among nearly perfect hosts would be many standard deviations, and would eject a good host.
     public let successRateMargin: Double
-    /// The length of the first ejection: 1 ms to an hour. It is multiplied by the number of times that the host has
-    /// been ejected. That number drops by one for each `interval` that the host stays healthy.
+    /// The length of the first ejection: 1 ms to an hour. A later ejection lasts this long times the host's ejection
+    /// count. That count drops by one for each `interval` that the host stays healthy.
     public let baseEjection: Duration
     /// The longest ejection: `baseEjection` to a day.
     public let maxEjection: Duration

@@ -32,7 +32,7 @@ public struct OutlierDetector<Host: Hashable & Sendable>: Sendable {
         /// The host returned an error. The request itself may be at fault, and could fail on every host. So at most
         /// `maxEjectedShare` of the hosts are ejected for errors. That limit is never less than one host.
         case failure
-        /// The host did not respond. Such hosts are ejected regardless of `maxEjectedShare`, except for the last one.
+        /// The host did not respond. `maxEjectedShare` does not apply, but one host always stays in service.
         case unreachable
         /// The call says nothing about the host's health, and is not counted.
         case ignored

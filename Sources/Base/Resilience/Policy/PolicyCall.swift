@@ -79,13 +79,13 @@ struct PolicyCall: Sendable {
     @usableFromInline
     struct Start: Sendable {
         @usableFromInline let attempt: ResiliencePolicy.Attempt
-        /// The time at which the policy cancels the attempt. It is nil if no timer is needed, and for a hedged call.
+        /// The time at which the policy cancels the attempt, if it has to. Hedged calls get a limit per request
+        /// instead.
         @usableFromInline let cutOff: Deadline?
         @usableFromInline let isHedged: Bool
     }
 
-    /// Returns the time limit for a hedged request that starts at `now`. Such a request runs in a child task, so the
-    /// policy always sets its own timer for it, instead of relying on the caller's deadline.
+    /// Returns the time limit for a hedged request that starts at `now`. The policy always sets its own timer for it.
     func hedgedCutOff(at now: MonotonicTime) -> CutOff {
         CutOff(after: attemptTimeout, within: expires, isEnforced: false, from: now)
     }

@@ -1,10 +1,11 @@
 import ApusPrimitives
 
 extension ConcurrencyLimit {
-    /// In `move(towards:)`, high latency can lower the target to this fraction of the current limit, but no further.
+    /// In `move(towards:)`, high latency can lower the target limit to this fraction of the current limit, but no
+    /// further.
     private static let minGradient = 0.5
-    /// The limit is briefly lowered from time to time, to measure the latency without queueing (`baseline`). Routinely,
-    /// the interval between these probes is at least `baseline` multiplied by this number.
+    /// The normal minimum interval between probes, as a multiple of the `baseline` latency. A probe briefly lowers the
+    /// limit, to measure the latency without queueing.
     private static let latenciesBetweenProbes = 100.0
     /// If halving the limit cuts the latency below this fraction of its previous value, requests were queueing.
     private static let improvement = 0.8
@@ -84,10 +85,11 @@ extension ConcurrencyLimit {
             self.probe = nil
             return settle(baseline, at: now)
         }
-        // The limit starts by doubling until requests queue. They were queueing if this probe has reduced the latency.
+        // The probe has lowered the limit. If that reduced the latency, requests were queueing, so end the start-up
+        // phase in which the limit keeps doubling.
         if targetLatency > .zero, median.seconds < last.seconds * Self.improvement { isRising = false }
-        // `baseline` must be measured while no requests are queueing. If the latency has changed noticeably since the
-        // last step of the probe, some may still be.
+        // `baseline` must be measured with an empty queue. A latency that is still changing from step to step suggests
+        // that the queue has not drained yet.
         let mayQueue = median.seconds < last.seconds * Self.improvement || exceeds(median, last)
         // If requests may still be queueing, halve the probe's limit again. Do not bother if the latency is already
         // well within `targetLatency`.

@@ -80,7 +80,7 @@ struct ClusterMembership: Hashable, Sendable {
     }
 }
 
-/// etcd's strict reconfiguration check: after a change, the voters that count as started must still form a quorum.
+/// etcd's strict reconfiguration check: a change must leave a quorum of voters for which `hasStarted` is true.
 extension ClusterMembership {
     func checkVoterMayJoin() throws(EtcdError) {
         let started = voters.count(where: \.hasStarted)

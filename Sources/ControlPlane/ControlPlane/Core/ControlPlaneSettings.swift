@@ -61,9 +61,9 @@ public struct ControlPlaneSettings: Sendable {
     public var corsOrigins: [String] = []
     /// The Host headers allowed in HTTP requests without TLS. A non-empty list rejects all others; "*" allows all.
     ///
-    /// An empty list allows any Host, except that it guards against DNS rebinding: a request to a loopback address gets
-    /// 403 if its Host is an internet domain. Names in `advertiseClientURLs` or in the environment variable
-    /// `APUS_ALLOWED_HOSTS` are exempt from that guard.
+    /// With an empty list, only a check against DNS rebinding applies: a request to a loopback address gets 403 if its
+    /// Host is an internet domain. Names in `advertiseClientURLs` or in the environment variable `APUS_ALLOWED_HOSTS`
+    /// are exempt from that check.
     public var allowedHosts: [String] = []
 
     /// The time between the Raft leader's heartbeats. It must be at least 1 ms, and the same on all members.

@@ -216,7 +216,7 @@ extension ControlPlaneError {
                     : "`apus server` does not start with an empty store instead.")
                 + " To migrate them"
                 + (stays ? " to \(new), the new --data-dir" : "")
-                // etcd's members can differ in their last writes, so all must be migrated from the same database.
+                // The databases of etcd's members can differ in their last writes, so one must be chosen for all.
                 + (settings.initialCluster.count > 1 ? ", using the same database for all members" : "")
                 + ", with etcd stopped: \(command)")
     }

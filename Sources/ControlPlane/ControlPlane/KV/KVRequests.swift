@@ -7,8 +7,8 @@ import SwiftProtobuf
 
 extension BinaryDecodingOptions {
     /// Decoding options that allow the deepest valid transaction. Each nested transaction counts as one operation, so
-    /// the operation limit also bounds the nesting. At two protobuf messages per level, that exceeds swift-protobuf's
-    /// default depth limit of 100.
+    /// the operation limit also bounds the nesting. Each level takes two protobuf messages, so swift-protobuf's default
+    /// depth limit of 100 is too low.
     static let transaction: BinaryDecodingOptions = {
         var options = BinaryDecodingOptions()
         options.messageDepthLimit = 2 * KVStore.maximumOperationsPerTransaction + 4

@@ -24,7 +24,7 @@ extension EtcdDeleteRangeRequest {
 
 extension EtcdTxnRequest {
     /// Validates a transaction. Its operation count is the length of the longest of `compare`, `success` and `failure`.
-    /// The limit for a nested transaction is `maxOperations` minus that count.
+    /// A nested transaction gets whatever its parent leaves of `maxOperations`.
     func check(maxOperations: Int) throws(EtcdError) {
         let operations = max(compare.count, success.count, failure.count)
         guard operations <= maxOperations else { throw .tooManyOperations }

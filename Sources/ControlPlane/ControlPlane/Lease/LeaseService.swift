@@ -63,7 +63,7 @@ struct LeaseService: Sendable {
         }
     }
 
-    /// Serves `LeaseTimeToLive`. The leader supplies the remaining time, and a linearizable read the other fields.
+    /// Serves `LeaseTimeToLive`. Only the leader knows the remaining time. The other fields are read linearizably.
     private func timeToLive(
         _ request: EtcdLeaseTimeToLiveRequest, _ head: GRPCRequestHead, _ answer: GRPCAnswer
     ) {

@@ -71,7 +71,8 @@ struct DatabaseDecoder {
             history: history.filter { !$0.isDeletion || $0.kv.modRevision.rawValue >= compacted }, leases: leases,
             compacted: Revision(finished), minimumLeaseTTLSeconds: Self.minimumLeaseTTLSeconds)
         // Complete a compaction that etcd had scheduled but not finished. That compaction may already have removed the
-        // newest record, which would make the store's revision too low. So raise it to at least `scheduled`.
+        // newest record, which would make the store's revision too low. So advance the store to at least the
+        // compaction's revision.
         if scheduled > finished { try machine.store.compact(advancingTo: Revision(scheduled)) }
         machine.auth = auth
         machine.alarms = alarms

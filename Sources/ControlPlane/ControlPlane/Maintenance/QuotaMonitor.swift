@@ -20,8 +20,8 @@ final class QuotaMonitor: Sendable {
         self.quotaBytes = quotaBytes
     }
 
-    /// Checks whether `command` has added data while the store is over its quota. If so, the NOSPACE alarm will be
-    /// raised. Deletions are ignored, so that freeing space never raises the alarm.
+    /// Checks whether `command` has added data while the store is over its quota. If so, the NOSPACE alarm is raised
+    /// after the batch. Deletions are ignored, so that freeing space never raises the alarm.
     func applied(_ command: Command, _ store: KVStore) {
         guard let quotaBytes, store.storedBytes > quotaBytes, Quota.cost(of: command) > 0 else { return }
         state.withLock { $0.isPassed = true }

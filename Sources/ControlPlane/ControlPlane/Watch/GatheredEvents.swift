@@ -11,7 +11,8 @@ struct GatheredEvents {
 
     var isEmpty: Bool { batch == nil }
 
-    /// The number of revisions that still fit. Callers may fetch this many events, as each adds at most one revision.
+    /// The number of revisions that still fit in the response. As many events will also fit, since an event adds at
+    /// most one revision.
     var room: Int { Self.maximumRevisions - revisions }
 
     func isFull(limitBytes: Int) -> Bool { room <= 0 || bytes >= limitBytes }

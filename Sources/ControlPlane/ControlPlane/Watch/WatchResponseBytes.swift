@@ -10,7 +10,7 @@ struct WatchResponseBytes {
 
     private(set) var held = 0
 
-    /// Whether a response counts against `maximumHeld`. It does if it exceeds the usual size or the stream's `share`.
+    /// Whether a response is large enough to count against `maximumHeld`. `share` is the buffer limit of one stream.
     static func isLarge(_ bytes: Int, share: Int) -> Bool { bytes > min(usual, share) }
 
     /// Returns the size limit for a stream's next response. `share` is the buffer limit of one stream.

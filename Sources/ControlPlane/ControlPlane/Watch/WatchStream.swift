@@ -25,7 +25,7 @@ final class WatchStream: @unchecked Sendable {
         }
     }
 
-    /// One watch of a stream. As in etcd, its ID stays in use until the client cancels it, even if compaction ended it.
+    /// One watch of a stream. As in etcd, a watch keeps its ID until the client cancels, even after a compaction error.
     final class Watch {
         let id: Int64
         let start: Revision
@@ -81,8 +81,8 @@ final class WatchStream: @unchecked Sendable {
         return nextID
     }
 
-    /// Returns whether the stream buffers less than `share` bytes. If not, the `WatchHub` is notified when there is
-    /// room.
+    /// Returns whether the stream's buffer is below its limit of `share` bytes. If the buffer is full, the `WatchHub`
+    /// is notified later, when there is room again.
     func hasRoom(_ share: Int) -> Bool {
         if knownRoom > 0 { return true }
         deliver()

@@ -120,7 +120,7 @@ extension Driver {
     }
 
     /// Handles a leader change. Unsent requests go to the new leader, and unanswered `.application` requests fail.
-    /// Membership changes and transfers keep waiting, because a former leader still reports their result.
+    /// Membership changes and leadership transfers keep waiting, because a former leader still reports their result.
     func redirectRequests() {
         endRequests("the leader changed before it responded") {
             $0.target != raft.standing.leader && $0.kind == .application
@@ -135,7 +135,8 @@ extension Driver {
 
     /// Ends the requests that were sent to `peer`, which has been removed from the cluster and will not respond.
     ///
-    /// A request that only asked for removals succeeds if those members are now gone. All other requests fail.
+    /// A leader may have removed itself, so a request to remove members succeeds if they are now gone. All other
+    /// requests fail.
     func targetWasRemoved(_ peer: NodeID) {
         for waiter in sentRequests.values.sorted(by: { $0.number < $1.number }) {
             guard waiter.target == peer, waiter.kind == .change, let changes = try? MemberChange.decode(waiter.request),

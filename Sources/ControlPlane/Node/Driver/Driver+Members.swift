@@ -42,7 +42,7 @@ extension Driver {
         }
     }
 
-    /// Completes any waiting membership change that has succeeded or failed through the newly applied `entry`.
+    /// Completes any waiting membership change whose outcome is decided by the newly applied `entry`.
     func settleChanges(_ entry: Entry) {
         changes.removeAll { change in
             // A different term at the change's index means that another leader has overwritten the change.

@@ -13,8 +13,8 @@ extension Driver {
         takeSnapshot { _ in }
     }
 
-    /// Large snapshots are expensive, so they are taken less often. But the log between two snapshots must be replayed
-    /// at a restart, so the snapshot's size can stretch that interval only up to this many bytes.
+    /// A cap on the bytes of log between two snapshots. That amount grows with the size of the snapshot, because large
+    /// snapshots are expensive. The cap keeps the replay at a restart short.
     private static let maximumBytesBetweenSnapshots = 256 << 20
     private static let ticksAfterFailedSnapshot: UInt64 = 100
 

@@ -111,7 +111,7 @@ final class DriverInbox: Sendable {
         add(Task(run: body, fail: { _ in }))
     }
 
-    /// Takes all queued input. If there is none, returns nil, and the next input calls `wake`.
+    /// Takes all queued input. If there is none, returns nil, and `wake` is called when input next arrives.
     ///
     /// `finished` and `finishedBytes` count the requests completed since the last call. They are subtracted from the
     /// totals that limit how many requests may wait.

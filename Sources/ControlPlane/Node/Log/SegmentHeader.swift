@@ -4,8 +4,8 @@ import ApusStorage
 
 /// The first sector of a segment file. It identifies the segment, and records the log's state at the segment's start.
 ///
-/// `salt` is chosen at random when a file becomes a segment. Each record's checksum covers it, so stale records in a
-/// recycled file are never accepted.
+/// `salt` is chosen at random when a file becomes a segment. Each record's checksum includes the salt, so stale records
+/// in a recycled file are never accepted.
 struct SegmentHeader: Equatable {
     static let bytes = DiskSectors.bytes
     /// The length of the header's prefix that holds the magic string, the segment's number and the salt.

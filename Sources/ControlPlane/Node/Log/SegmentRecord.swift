@@ -30,7 +30,7 @@ enum SegmentRecord {
         buffer.withUnsafeMutableBytes { bytes in
             let content = UnsafeRawBufferPointer(rebasing: bytes[headerBytes...])
             // After a torn write, the unwritten sectors read as zeros. To detect that, store how many all-zero sectors
-            // the record is supposed to have. Set a byte first, so that the still blank header is not counted as one.
+            // the record is supposed to have. The header is still blank, so set a byte to exclude its sector.
             bytes[0] = UInt8.max
             let zeroSectors = DiskSectors.zeros(in: UnsafeRawBufferPointer(bytes), at: offset)
             bytes.store(UInt32(recordBytes), at: 0)

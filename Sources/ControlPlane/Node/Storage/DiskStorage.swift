@@ -19,9 +19,9 @@ public final class DiskStorage: NodeStorage {
     init(log: DiskLog, recovered: PersistentState) {
         self.log = log
         var recovered = recovered
-        // A cluster created from existing data starts with a snapshot of term 1, while the node's own term is still 0.
-        // Peers ignore a vote request unless its term is higher than the sender's last log term. So raise the node's
-        // term to the snapshot's.
+        // A cluster that was created from existing data starts with a snapshot of term 1, but the node is in term 0.
+        // Its first election would be for term 1, which peers would reject as already used. So catch up with the
+        // snapshot.
         if let snapshot = recovered.snapshot, snapshot.term > recovered.hardState.term {
             recovered.hardState = HardState(term: snapshot.term, commitIndex: recovered.hardState.commitIndex)
         }

@@ -19,8 +19,8 @@ public struct PersistentState: Hashable, Sendable {
     }
 
     /// Returns the state from which the founding members of a new cluster start: an empty log, with `configuration` as
-    /// its membership. At a restart, its `snapshot` stands in for a missing stored snapshot. Nodes that join later use
-    /// `PersistentState()`.
+    /// its membership. If a founding member restarts before it has stored a snapshot, use the `snapshot` of this state.
+    /// Nodes that join later use `PersistentState()`.
     public static func bootstrap(_ configuration: Configuration) -> PersistentState {
         PersistentState(snapshot: SnapshotMetadata(index: .zero, term: .zero, configuration: configuration))
     }

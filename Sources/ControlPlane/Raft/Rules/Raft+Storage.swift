@@ -84,7 +84,7 @@ extension Raft {
         guard isVoteUnwritten || writtenCommit < durableCommit else { return nil }
         if isVoteUnwritten { voteSequence = sequence }
         isVoteUnwritten = false
-        // This flag allows a write just to store the commit index. Only a tick sets it, so such writes are rare.
+        // Writes that only store the commit index are limited to one per tick: the next tick sets this flag again.
         isCommitWriteDue = false
         writtenCommit = max(writtenCommit, durableCommit)
         return HardState(term: term, votedFor: votedFor, commitIndex: writtenCommit)

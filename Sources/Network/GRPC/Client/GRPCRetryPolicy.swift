@@ -34,7 +34,7 @@ public struct GRPCRetryPolicy: Hashable, Sendable {
 /// Decides whether and when to retry one call (gRPC proposal A6). It does no I/O.
 struct RetryState {
     enum Decision: Hashable {
-        /// `isTransparent` means that the server never processed the failed attempt, so the retry is free.
+        /// `isTransparent` means that the server never processed the failed attempt. It then does not use up a retry.
         case retry(after: Duration, isTransparent: Bool)
         case giveUp
     }

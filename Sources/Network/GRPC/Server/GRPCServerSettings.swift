@@ -10,8 +10,8 @@ public struct GRPCServerSettings: Sendable {
     public var port: Int
     /// The path of a Unix domain socket to listen on, instead of `host` and `port`.
     public var unixSocketPath: String?
-    /// The TLS configuration, used with ALPN `h2`; nil serves plaintext, with HTTP/2 prior knowledge. With a trust root
-    /// and `certificateVerification`, the server asks clients for certificates.
+    /// The TLS configuration, used with ALPN `h2`. If it has a trust root and `certificateVerification`, the server
+    /// asks clients for certificates. If it is nil, the server speaks plaintext HTTP/2.
     public var tls: TLSConfiguration?
     /// Decides, on the event loop, whether to accept a client certificate that `tls` trusts. A client with a rejected
     /// certificate, or none, is disconnected. Nil accepts every client.
@@ -33,7 +33,7 @@ public struct GRPCServerSettings: Sendable {
     /// The maximum size of a sent message.
     public var maxSendBytes = Int(Int32.max)
     /// The maximum bytes of incomplete unary requests that one connection may buffer. The same limit applies separately
-    /// to its unread responses. Beyond the limit, calls fail with RESOURCE_EXHAUSTED.
+    /// to responses that the client has not read. Beyond the limit, calls fail with RESOURCE_EXHAUSTED.
     public var maxHeldBytes = 128 * 1024 * 1024
     /// The memory budget for the buffered requests and responses of all connections. Once it is exhausted, calls that
     /// need buffering fail with RESOURCE_EXHAUSTED. A response below 1 MiB is still sent if its connection has no other

@@ -1,7 +1,7 @@
 import ApusPrimitives
 
-/// The keep-alive logic of either side, without I/O. It pings a peer that has been silent for an interval, and closes
-/// the connection if nothing at all is read within the timeout.
+/// The keep-alive logic of a client or server, without I/O. It pings a silent peer, and closes the connection if
+/// nothing at all arrives in time after the ping.
 struct Keepalive {
     enum Action: Equatable {
         case nothing

@@ -35,8 +35,8 @@ extension MessagePipe {
         }
     }
 
-    /// A message is a slice of a read buffer, so a small queued message can keep a large buffer alive. The message is
-    /// copied if the buffer is more than this many times as large as both the message and the latest chunk of input.
+    /// A message is a slice of a read buffer, so a small queued message can keep a large buffer alive. To prevent that,
+    /// the message is copied if the buffer is mostly unused, by more than this factor.
     static let storageRatio = 16
 
     /// Hands a message to the waiting reader and returns true, or queues the message and returns false. `count` is the

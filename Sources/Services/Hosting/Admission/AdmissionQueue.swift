@@ -50,7 +50,7 @@ struct AdmissionQueue<Request: AnyObject> {
 
     /// Adds a request, unless the queue is full or the request is expected to miss its deadline.
     ///
-    /// - Returns: the request's waiting deadline, and any request that was evicted for it; nil if it was not added.
+    /// - Returns: the time at which it must leave the queue, and any evicted request; nil if it was not added.
     mutating func enqueue(_ request: Request, of client: Int, until deadline: MonotonicTime, at now: MonotonicTime)
         -> (expiry: MonotonicTime, evicted: Request?)?
     {

@@ -32,8 +32,8 @@ final class ConnectionControl: Sendable {
     /// Whether the client has disconnected or half-closed the connection. A half-close usually means that it has left.
     var hasEnded: Bool { state.withLock { $0.isGone || $0.hasInputEnded } }
 
-    /// The last overload rejection on this connection: the client's hash, and the earliest time for its retry. The hash
-    /// tells apart clients that share the connection through a proxy.
+    /// The last client that was rejected for overload on this connection, and the earliest time for its retry. `client`
+    /// is a hash of its credentials or address, since clients can share a connection through a proxy.
     var retry: (client: Int, time: MonotonicTime)? {
         get { state.withLock { $0.retry } }
         set { state.withLock { $0.retry = newValue } }

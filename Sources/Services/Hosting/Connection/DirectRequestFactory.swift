@@ -32,7 +32,7 @@ struct DirectRequestFactory: Sendable {
         let body = Locked<RequestBody?>(nil)
         let loop = HTTP1Channel { request, _, _ in
             body.withLock { $0 = request.body }
-            // `init` runs Hummingbird's request loop only to capture one request body. Throw to end that loop.
+            // We only needed one request body, to use as a template. Throw to end Hummingbird's request loop.
             throw ClientDisconnected()
         }
         await loop.handle(value: parts, logger: logger)

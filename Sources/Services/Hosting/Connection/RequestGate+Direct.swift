@@ -31,8 +31,8 @@ extension RequestGate {
         }
     }
 
-    /// Starts the request's handler. With `startsOnEventLoop`, it starts on the event loop until a handler on this
-    /// connection has suspended (see `hasWaited`). In all other cases, it starts on the global thread pool.
+    /// Starts the request's handler, normally on the global thread pool. It starts on the event loop instead if
+    /// `startsOnEventLoop` is true and no earlier handler on this connection has suspended.
     func serve(_ head: HTTPRequest, body: ByteBuffer, _ context: ChannelHandlerContext) {
         let request = DirectRequest(head, body: body, arrival: service.responder.arrival(of: head, isDirect: true))
         guard service.startsOnEventLoop else { return startOnPool(request, context) }
@@ -85,8 +85,8 @@ extension RequestGate {
         direct = .waiting(service.responder.time.setAlarm(at: expires) { [control] in control.deadlinePassed(expires) })
     }
 
-    /// Starts a task that serves this connection's requests one after the other on the global pool. Reusing one task
-    /// costs a thread switch per request, which is several times cheaper than allocating a new task's stack.
+    /// Starts a task that serves this connection's requests one after the other on the global pool. That is several
+    /// times cheaper than starting a task for each request.
     private func startWorker(with first: DirectRequest, _ context: ChannelHandlerContext) {
         let loop = context.eventLoop
         let bound = NIOLoopBound((gate: self, context: context), eventLoop: loop)

@@ -270,8 +270,8 @@ final class RequestGate: ChannelDuplexHandler {
             // some clients do this and still read the response. So cancel the handler only after a grace period.
             let grace = exchange.isFromService ? limits.serviceCloseGrace : limits.halfCloseGrace
             context.eventLoop.scheduleTask(in: grace) { [control] in control.clientDisconnected() }
-            // A `direct` request bypasses Hummingbird's request loop. That loop then thinks the connection is idle, and
-            // would close it on `inputClosed`. So do not forward the event during such a request.
+            // A `direct` request bypasses Hummingbird's request loop, so the connection looks idle to that loop.
+            // Withhold `inputClosed` during such a request, or the loop would close the connection.
             if reader.bufferedBytes == 0, direct == nil {
                 context.fireUserInboundEventTriggered(ChannelEvent.inputClosed)
             }

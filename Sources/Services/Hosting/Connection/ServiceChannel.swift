@@ -52,7 +52,8 @@ final class ServiceChannel: ServerChildChannel {
     private let connections: OpenConnections
     private let logger: Logger
 
-    /// Whether direct requests may start on the event loop. `directRoutes` is set only if `requestsOnEventLoop` is off.
+    /// Whether handlers may start on the event loop. They may not if the host bypasses the loop only for
+    /// `directRoutes`.
     var startsOnEventLoop: Bool { directRoutes == nil }
 
     init(

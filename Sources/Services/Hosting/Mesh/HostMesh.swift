@@ -79,7 +79,7 @@ package struct HostMesh: Sendable {
     /// Authorizes a call synchronously, or returns nil if the asynchronous `decide` is needed.
     let check: @Sendable (Call) -> Verdict?
     let decide: @Sendable (Call) async -> Verdict
-    /// Checks every HTTP path of an RPC method, so that a rule for one path cannot be bypassed through another.
+    /// Authorizes a call under every HTTP path of its RPC method, so that no path can be used to bypass a rule.
     package var checkPaths: @Sendable (Call, [CallPath]) async throws -> Void = { _, _ in }
 
     package init(

@@ -92,8 +92,7 @@ public final class ReloadHandler: Service {
 }
 
 extension Logger {
-    /// A copy of the logger whose level always includes `.notice`. An operator who sends SIGHUP gets no response, and
-    /// looks for the reload's result in the log.
+    /// A copy of the logger that always logs notices, which is how an operator sees the result of a reload.
     var withNotices: Logger {
         var logger: Logger = self
         logger.logLevel = min(logLevel, .notice)

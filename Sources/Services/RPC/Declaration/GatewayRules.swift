@@ -4,10 +4,10 @@ import ApusPatterns
 /// The rules by which a gateway allows or denies paths for one request. The gateway sends them in a header.
 ///
 /// The rules refer to REST paths. But a client can call an RPC method without using its REST path, for example over
-/// gRPC. Only the service host knows the REST path of each method, so the host checks such calls.
+/// gRPC. Only the service knows the REST path of each method, so the service must apply the rules to such calls.
 ///
-/// A client could send this header too, but gains nothing. The gateway appends its own list of rules to the header, and
-/// a call must pass every list.
+/// A client could send this header too, but gains nothing. The gateway's rules are added to the client's, and a call
+/// must pass both.
 package struct GatewayRules: Sendable {
     private typealias Rule = GatewayRulesHeader.Rule
 

@@ -57,7 +57,7 @@ extension RPCService {
         }
     }
 
-    /// Returns a copy in which the unary method `name` runs inside the middleware `limit` and rejects inputs larger
+    /// Returns a copy of the service in which the unary method `name` is wrapped in `limit`, and rejects inputs larger
     /// than `maxBytes`. If `isStrict` is false, that method also ignores unknown members in JSON input.
     package func limiting(_ name: String, by limit: any MethodMiddleware, maxBytes: Int?, isStrict: Bool) -> Self {
         replacingBodies { signature, body in

@@ -55,8 +55,8 @@ public struct RPCService: Sendable {
             })
     }
 
-    /// Adds a handler for a streaming method, which receives the input stream and a sender for the output. If only one
-    /// direction streams, the other carries exactly one value.
+    /// Adds a handler for a streaming method. The handler receives the input stream and a sender for the output. If
+    /// only one direction streams, the other carries exactly one value.
     public mutating func on<Input, Output>(
         _ method: RPCStreamingMethod<Input, Output>,
         _ handler: @escaping @Sendable (RPCValues<Input>, RPCSender<Output>) async throws -> Void

@@ -58,8 +58,8 @@ final class FrameStream: RPCStreamPayload {
             let left = credit.withLock { credit -> Int? in
                 guard credit.ours > 0 else { return nil }
                 credit.ours -= Self.cost(of: bytes)
-                // Post under the lock, so that values are sent in the order in which their credit was taken. One value
-                // may overdraw the credit, but the peer rejects any value that arrives after it.
+                // Post under the lock, so that values are sent in the order in which their credit was taken. If they
+                // were reordered, the peer could count a valid value as sent without credit, and reject it.
                 post(Frame(.value, call, bytes))
                 return credit.ours
             }

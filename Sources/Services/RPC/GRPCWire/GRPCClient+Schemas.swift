@@ -35,8 +35,8 @@ extension GRPCClient {
 
     /// Encodes a stream message as protobuf, preceded by a JSON copy. A server with a different schema reads the JSON.
     ///
-    /// A unary call adds the copy only after a mismatch. That takes a retry, which is impossible for a stream. Large
-    /// messages and protoc-generated ones get no copy.
+    /// A unary call can be retried with the copy after a mismatch. A stream cannot, so it includes the copy from the
+    /// start, except in large or protoc-generated messages.
     static func streamMessage(_ value: some Encodable, _ coding: MessageCoding) throws -> ByteBuffer {
         let protobuf: ByteBuffer = try coding.encode(value)
         guard case .shaped = coding, protobuf.readableBytes <= maxNamedStreamBytes else { return protobuf }

@@ -1,14 +1,15 @@
 import Foundation
 import NIOCore
 
-/// An extra first field of a gRPC message that holds the whole value as JSON.
+/// An optional first field of a gRPC message, which holds the whole value as JSON.
 ///
 /// Protobuf identifies fields by number, so a peer with another version of the schema could misread the message. An
-/// Apus peer that detects this decodes the JSON instead, which identifies fields by name. The extra field's number is
-/// in protobuf's reserved range, so other gRPC programs and older Apus releases skip it.
+/// Apus peer whose schema hash differs decodes the JSON instead, which identifies fields by name. The extra field's
+/// number is in protobuf's reserved range, so other gRPC programs and older Apus releases skip it.
 enum NamedField: UInt32 {
-    /// The encoded protobuf tags of field 19,000 (requests) and field 19,001 (replies). The tags differ because a
-    /// server may echo a request's unknown fields, and the client must not mistake its own JSON for the reply.
+    /// The encoded protobuf tags of field 19,000 (requests) and field 19,001 (replies). Requests and replies use
+    /// different fields because a server may echo a request's unknown fields, and the client must not mistake its own
+    /// JSON for the reply.
     case request = 0xC2_A309
     case reply = 0xCA_A309
 

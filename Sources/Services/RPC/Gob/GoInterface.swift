@@ -21,7 +21,7 @@ public struct GoInterface: Codable, Sendable {
         registry.withLock { $0.add(type, name) }
     }
 
-    /// Sets `value` to nil. Only gob records the value's concrete type, and gob does not use this initializer.
+    /// Sets `value` to nil. Formats other than gob do not record the value's concrete type, so they cannot decode it.
     public init(from decoder: any Decoder) throws { value = nil }
 
     public func encode(to encoder: any Encoder) throws {

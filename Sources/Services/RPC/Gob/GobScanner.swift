@@ -12,7 +12,7 @@ struct GobScanner {
         case fields(GobStructure, last: Int)
         case elements(Int, left: UInt64)
         case pairs(key: Int, value: Int, left: UInt64)
-        /// Reads the ID of the concrete type inside an interface value. A definition of that type may come first.
+        /// Reads the ID of the concrete type inside an interface value. A definition of that type may precede the ID.
         case concrete
         /// Gob can insert a type definition in the middle of a value, and then writes a new byte count. This step skips
         /// that count, so that scanning of the value can go on.

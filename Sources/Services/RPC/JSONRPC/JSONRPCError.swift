@@ -8,8 +8,8 @@
 /// | -32603, -32099 to -32000 | 500 |
 /// | 400 to 599 | the same number |
 ///
-/// A handler's error uses its status as the code, except for 422 and 500. Its `data` holds the full problem, so that
-/// the client can restore it.
+/// For a handler's error, 422 and 500 become standard codes, and other statuses are used as they are. `data` holds the
+/// full problem, so that the client can restore it.
 struct JSONRPCError: Error {
     static let parseError = JSONRPCError(-32700, "Parse error")
     static let invalidRequest = JSONRPCError(-32600, "Invalid Request")

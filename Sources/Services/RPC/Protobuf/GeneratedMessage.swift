@@ -12,7 +12,7 @@ extension SchemaRecorder: SchemaCoder {}
 ///
 ///     extension Hello_Request: Codable {}
 ///
-/// gRPC sends them unchanged. Protocols based on JSON use protobuf's JSON mapping.
+/// gRPC uses their normal protobuf encoding. Protocols based on JSON use protobuf's JSON mapping.
 extension Message {
     /// - Throws: `DecodingError`, `SwiftProtobufError`.
     public init(from decoder: any Swift.Decoder) throws {

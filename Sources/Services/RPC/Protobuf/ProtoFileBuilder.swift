@@ -5,8 +5,7 @@ struct ProtoFileBuilder {
     typealias Field = Google_Protobuf_FieldDescriptorProto
 
     private var file = Google_Protobuf_FileDescriptorProto()
-    /// The name that each type has in the file. The key describes the type's structure, so equal types are defined
-    /// once.
+    /// The name of each type in the file, keyed by the type's structure, so that equal types are defined once.
     private var known: [String: String] = [:]
     private var taken: Set<String>
     private var imports: Set<String> = []

@@ -15,8 +15,8 @@ final class ProtobufKeys: Sendable {
 
     /// Returns a lookup table for finding a coding key in `fields`, or nil if there is no table for `Key`.
     ///
-    /// A `CodingKeys` enum occupies one byte, which serves as the index into the table. This object builds just one
-    /// table, for the first such enum that it is asked about.
+    /// The table is indexed by the single byte that represents a `CodingKeys` case in memory. Only one enum type can
+    /// have a table: the first one that is passed in.
     func fieldIndices<Key: CodingKey>(
         of type: Key.Type, _ fields: UnsafeBufferPointer<ProtobufField>
     ) -> UnsafeMutablePointer<Int16>? {

@@ -3,8 +3,7 @@ import Foundation
 /// A type that reads and writes its protobuf field directly, without going through a `Decoder` or an `Encoder`.
 protocol ProtobufScalar: Codable {
     func write(_ field: ProtobufField.Pointer, to writer: ProtobufWriter) throws
-    /// - Parameter slot: the value of a numeric field, or else the location of its bytes. Zeroed if the field is
-    ///   missing.
+    /// - Parameter slot: a numeric field's value, or another field's location. It is zeroed if the field is missing.
     static func read(_ slot: ProtobufSlot, _ field: ProtobufField.Pointer) throws -> Self
 }
 

@@ -20,8 +20,8 @@ package struct MultipartParser {
     private let maxParts: Int
     private var state: State = .preamble
     private var parts: Int = 0
-    /// Two bytes that are not content, followed by the unparsed input. Before any input, these bytes are a CRLF. That
-    /// lets `delimiter`, which begins with a CRLF, also match a boundary at the very start of the body.
+    /// The unparsed input. The buffer always keeps two extra bytes in front, which start out as a CRLF. That lets
+    /// `delimiter`, which begins with a CRLF, also match a boundary at the very start of the body.
     private var buffer: ByteBuffer = ByteBuffer(string: "\r\n")
     /// The number of leading bytes in `buffer` that have been searched without a match.
     private var searched: Int = 0

@@ -51,7 +51,7 @@ final class SchemaRecorder {
         } catch let error as TypeSchema.Unknown {
             throw TypeSchema.Unknown(place: "\(recorder.name).\(error.place)", reason: error.reason)
         } catch {
-            // A value that contains a class cannot safely be shared with a callee in the same process. Decoding stopped
+            // In-process calls share a value without copying it, but only if it contains no class. Decoding stopped
             // early, so an unexamined field might be a class. To be safe, assume that it is.
             Self.hasMetClass?.withLock { $0 = true }
             let example = (type as? any SchemaExample.Type)?.schemaExample

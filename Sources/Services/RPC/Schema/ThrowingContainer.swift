@@ -1,5 +1,5 @@
 /// An encoding container that throws on every write. The gob and protobuf encoders return it when `encode(to:)` asks
-/// for an unkeyed or nested container, because no schema can be inferred for such a type.
+/// for an unkeyed or nested container, because no schema can be inferred for those.
 struct ThrowingContainer: UnkeyedEncodingContainer {
     let encoder: any Encoder
     var codingPath: [any CodingKey] { [] }

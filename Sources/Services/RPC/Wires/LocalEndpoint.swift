@@ -82,7 +82,8 @@ package final class LocalEndpoint: Sendable {
 private final class LocalMethods: Sendable {
     /// A method whose input and output are pure value types, so that they can be passed in memory without encoding.
     ///
-    /// Its payload is a box that carries the input. `body` puts the output into that box, and returns an empty buffer.
+    /// `body` is called with a box that carries the input. It puts the output into that box, and returns an empty
+    /// buffer.
     private struct Direct {
         let input: ObjectIdentifier
         let output: ObjectIdentifier

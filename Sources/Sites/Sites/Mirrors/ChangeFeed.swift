@@ -29,8 +29,8 @@ struct ChangeFeed: Sendable {
         }
     }
 
-    /// The maximum number of tombstones (deleted keys). Beyond it, they are discarded, and every reader must start
-    /// over.
+    /// The maximum number of tombstones (deleted keys). Beyond it, they are dropped, and other sites refetch
+    /// everything.
     static let maxRemoved = 4096
 
     private var head = Cursor(feed: .random(in: 1 ... .max))

@@ -68,7 +68,7 @@ struct MirroredApplication: Sendable {
     ///
     /// - Parameters:
     ///   - others: the other sites' latest settings, by full key.
-    ///   - wasWatched: whether this process has followed the store without a gap, so that any change is recent.
+    ///   - wasWatched: false if changes may have happened unnoticed some time ago. It affects their timestamps.
     func next(
         site: String, others: [Bytes: SharedSetting], at now: SharedClock.Reading, wasWatched: Bool
     ) throws -> TxnRequest? {
@@ -92,7 +92,7 @@ struct MirroredApplication: Sendable {
     /// Normally the store records when a setting was written. Without that record, the time is guessed:
     /// - If the store was watched without interruption, the change has only just happened, and gets `now`.
     /// - If the watch was interrupted, the store may have been restored from a backup in the meantime. The change is
-    ///   then dated just after the setting's previous version, so that an old value cannot overwrite newer ones.
+    ///   then dated just after the setting's previous version, so that newer values at other sites still win.
     private func stamp(ofChangeTo entry: Bytes, at now: SharedClock.Reading, wasWatched: Bool) -> Int64 {
         let own = release(values.entries[entry]?.value, at: entry).map { $0.serial &* 1000 } ?? written[entry.text] ?? 0
         let time =
@@ -120,7 +120,7 @@ struct MirroredApplication: Sendable {
             if let incoming = step.incoming {
                 let value = try localized(incoming, at: step.entry, now)
                 // Services ignore a new value unless its write time is later than that of the value they have cached.
-                // So advance the write time. Config files are ordered by their own serial number instead.
+                // So advance the write time. This is not needed for config files, which have serial numbers.
                 if !step.entry.hasPrefix(Self.files) {
                     step.record.written = max(now.machine, written[step.entry.text, default: 0] &+ 1)
                     written[step.entry.text] = step.record.written
@@ -140,7 +140,7 @@ struct MirroredApplication: Sendable {
 
     /// Returns the value to store locally for a setting from another site. Only config files need adjusting.
     ///
-    /// This site's services cache each config file, and restore their copy if the stored file looks older. So the
+    /// This site's services cache each config file, and write their copy back if the store has a lower version. So the
     /// incoming file gets higher version numbers than the local file that it replaces.
     private func localized(_ setting: SharedSetting, at entry: Bytes, _ now: SharedClock.Reading) throws -> Bytes? {
         guard var incoming = release(setting.value, at: entry) else { return setting.value }

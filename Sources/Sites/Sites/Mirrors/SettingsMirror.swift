@@ -11,16 +11,16 @@ struct SettingsMirror: Sendable {
     private struct State {
         var fetched: [String: FeedExchange.Fetched] = [:]
         var uncopied: [String] = []
-        /// Whether the local store was unavailable at some point since the last merge. If it was restored from a backup
-        /// meanwhile, its old values look like changes. The next merge must not treat them as new edits.
+        /// Whether the local store was unavailable at some point since the last merge. It may have been restored from a
+        /// backup meanwhile, so the next merge must not take every changed value for a new edit.
         var hasGap: Bool = false
     }
 
     private struct Work {
         var applications: [MirroredApplication]
         var clock: SharedClock
-        /// How far each other site's change feed has been merged into the local store. It is nil after a failed merge,
-        /// which makes the next merge compare all settings again.
+        /// For every other site, how far its change feed has been merged into the local store. It is nil after a failed
+        /// merge, which makes the next merge compare all settings again.
         var settled: [String: ChangeFeed.Cursor]?
     }
 
@@ -103,7 +103,7 @@ struct SettingsMirror: Sendable {
         _ application: inout MirroredApplication, others: [Bytes: SharedSetting], lead: Int64, wasWatched: Bool
     ) async throws {
         for _ in 0..<Self.maxTransactions {
-            // Changes are dated no later than `now`, so read the clock again after each `refresh`.
+            // Read the clock in each iteration. `refresh` may find new changes, which an old reading would backdate.
             let now = SharedClock.Reading(lead: lead)
             guard let request = try application.next(site: site, others: others, at: now, wasWatched: wasWatched) else {
                 return

@@ -1,6 +1,6 @@
 import ApusConsistency
 
-/// The impact of a failover drill. The durations of its phases count from when the drill command was sent.
+/// The impact of a failover drill. Its times are measured from when the drill command was sent.
 public struct DrillReport: Sendable, Codable {
     /// The unreplicated keys of one store.
     public struct Keys: Sendable, Codable, Equatable {
@@ -17,11 +17,11 @@ public struct DrillReport: Sendable, Codable {
     public var previousDrillMilliseconds: Int64?
     /// The time until all other responding sites saw the site's new `SiteCondition`; nil on timeout.
     public var agreedMilliseconds: Int64?
-    /// The time from the drill command until the site had replicated all its changes. When a site returns to service,
+    /// The time from the drill command until the site had replicated all its changes. If the command ended a drill,
     /// this also includes receiving the other sites' changes. It is nil on timeout, and for a `.fail` drill.
     public var copiedMilliseconds: Int64?
-    /// The data keys that were not yet replicated when the operator issued the drill command. For a simulated failure
-    /// (`.fail`), these are the keys that were last seen as unreplicated.
+    /// The data keys that were not yet replicated when the operator issued the drill command. During a simulated
+    /// failure (`.fail`), the list is refreshed from the site's reports.
     public var delayed: [Keys] = []
     /// The data keys that were still not replicated at the end of the wait.
     public var uncopied: [Keys] = []

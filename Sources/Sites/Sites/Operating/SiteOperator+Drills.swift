@@ -46,8 +46,8 @@ extension DrillReport {
     /// Updates the report from `survey`. `sinceOrder` is the time from the drill command to the start of that survey.
     fileprivate mutating func take(_ survey: SiteSurvey, sinceOrder: Duration, elapsed: Duration) {
         guard let status = survey[site]?.status else {
-            // The site is unreachable, so its unreplicated keys count as lost. Another site may have a report of those
-            // keys. Use that report if it was made after the drill began, and otherwise keep the previous list.
+            // The site is unreachable, so its unreplicated keys count as lost. Another site may still hold its last
+            // report, which lists those keys. Use that report only if it was made after the drill began.
             let kept = survey[site]?.lastReport.flatMap { $0.ageMilliseconds < sinceOrder.milliseconds ? $0 : nil }
             lost = kept?.report.uncopied ?? uncopied
             return waitingFor = ["\(site) no longer responds"]

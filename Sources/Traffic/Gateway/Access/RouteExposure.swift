@@ -62,8 +62,8 @@ final class RouteExposure {
             let isRewritten = route.pathRewrite != nil
             let isSameService: Bool = route.clusters.contains(where: traffic.clusters.contains)
             let protectsSpecificPath: Bool = !isOpen && path.isSpecific
-            // A route to another service is irrelevant here if it rewrites its paths, so skip it. The exception is a
-            // route that restricts access to a specific path, because this service might have the same path.
+            // Skip a route that sends rewritten paths to a different service, because it says nothing about the paths
+            // of our route's service. To be safe, still include it if it restricts access to a specific path.
             if isRewritten, !isSameService, !protectsSpecificPath { continue }
             var conditions = RequestMatch(path: .any)
             conditions.conditions = other.match.conditions.filter { $0.subject != .method && $0.subject != .path }
@@ -92,8 +92,8 @@ final class RouteExposure {
 
     /// Returns the header that tells the service which paths this client may use.
     ///
-    /// The service needs the header to check RPC calls that do not use their REST path, such as gRPC or JSON-RPC calls.
-    /// Those are always POSTs. So the result is nil for any other request, unless it matched a catch-all route.
+    /// The service uses the header to check RPC calls, such as gRPC calls, whose method the gateway cannot identify.
+    /// Only a POST or a request on a catch-all route can be such a call. For any other request, the result is nil.
     func header(for request: Request) -> String? {
         guard isCatchAll || request.head.method == .post else { return nil }
         return fixed

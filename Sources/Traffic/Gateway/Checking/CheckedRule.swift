@@ -8,7 +8,7 @@ struct CheckedRule {
     private let start: [UInt8]
     /// The methods that match; nil for all.
     private(set) var methods: Set<String>?
-    /// The rule's conditions that depend on the individual request. The others are evaluated in `init`.
+    /// The rule's conditions, except those that `init` has already evaluated, such as the scheme and the method.
     private var conditions: [RequestCondition] = []
     /// The reason why no request can match the rule; nil if the rule can match.
     private(set) var obstacle: String?

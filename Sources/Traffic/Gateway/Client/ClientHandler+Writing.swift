@@ -14,7 +14,8 @@ extension ClientHandler: Downstream {
         guard isTunnel || !isBareTunnel else { return abort() }
         let framing = isTunnel ? .close : head.framing(forHTTP10: request.head.isHTTP10)
         // Reuse the connection only if no unread body bytes could be mistaken for the next request. Normally the whole
-        // request must have been read. If the gateway replies itself, it can also discard a short remainder.
+        // request must have been read. If the gateway replies itself, it may instead discard a small unread part of the
+        // body.
         let isInStep = isOwn ? !state.takesRequests && restIsShort : request.isComplete
         if !isInStep || framing == .close || request.endsConnection || request.head.method == .connect {
             state.closeAfterResponse()

@@ -57,7 +57,7 @@ struct ClientState: Hashable {
 
     var takesRequests: Bool { phase == .idle || phase == .head }
 
-    /// Whether the whole response is in the output buffers, so that the client only has to read it.
+    /// Whether the whole response has been buffered, and the gateway is only waiting for the client to read it.
     var waitsForOutput: Bool { phase == .idle || phase == .discarding || phase == .lingering }
 
     mutating func bytesArrived(at now: NIODeadline) {

@@ -10,7 +10,7 @@ final class HTTP2ClientStream: Downstream {
     private var unconsumed = 0
     /// The latest chunk of the response. It is held until the next flush, so that a final chunk can carry END_STREAM.
     private var pending: ByteBuffer?
-    /// Once the whole response is queued, this is when to start checking for a stalled client.
+    /// The time at which to check whether the client is still reading a fully queued response.
     private var restDue = NIODeadline.distantFuture
     /// How long the client may pause reading, once the whole response has been queued. It is copied from the request.
     private var restTimeout: TimeAmount?
@@ -75,8 +75,8 @@ final class HTTP2ClientStream: Downstream {
     private func outputMoves(at now: NIODeadline) -> Bool {
         guard request == nil || !isWritable else { return false }
         let limit = request?.stallTimeout ?? restTimeout ?? connection.worker.timeouts.stall
-        // Check whether any output was sent recently. If the stream's flow-control window is used up, only its own
-        // progress counts. If not, it is just queued behind other streams, so any progress on the connection counts.
+        // Check whether any output was sent recently. A stream with a used-up flow-control window must make progress
+        // itself. Any other stream is just queued behind others, so progress anywhere on the connection counts.
         let position = connection.http2.bytesAwaitingWindow(of: id) ?? connection.http2.dequeuedBytes
         return unsentWatch.hasMoved(to: position, at: now, within: limit)
     }

@@ -13,7 +13,7 @@ final class ConnectionRouter {
     private static let misdirected: LocalReply = LocalReply(
         Problem(status: 421, detail: "This connection was opened for another server name; open a new one."))
 
-    /// The listeners that have TCP routes, server name checks or no HTTP, keyed by listener name.
+    /// The listeners that use TCP routes or server name checks, or that do not serve HTTP, keyed by listener name.
     private var listeners: [String: Listener] = [:]
     /// The destinations of the TCP routes, by route index.
     private var targets: [Int: RouteTarget] = [:]

@@ -21,8 +21,8 @@ final class Request {
     var forwarded: ForwardedClient?
     /// The request ID. It is generated lazily, when a configured header first needs it.
     var id: String?
-    /// The filters to run before the route's next filter. Mostly these are the access checks of other routes. For
-    /// example, a service might treat `/ADMIN` as `/admin`, so the checks of `/admin` apply too.
+    /// Extra filters that the request must pass. Mostly these are the access checks of routes that it did not match.
+    /// For example, a service might treat `/ADMIN` as `/admin`, so the checks of `/admin` apply too.
     var otherGuards: [any RequestFilter] = []
     /// Builds the `apus-gateway-rules` header, which tells the service which paths are restricted; nil in a sidecar.
     var exposure: RouteExposure?
@@ -33,7 +33,7 @@ final class Request {
     /// Whether an external authorization service was asked about the request, whatever its response.
     var isAuthorizedExternally: Bool = false
     var routingKey: Bytes?
-    /// The longest time that filters may wait, as for external authorization. It extends the request's stall timeout.
+    /// Time that is added to the request's stall timeout because a filter may delay it, for example to authorize it.
     var injectedDelay = TimeAmount.zero
     private(set) var cors: CORSPolicy?
     private(set) var forwarding: Forwarding?
@@ -44,9 +44,8 @@ final class Request {
     var downstream: (any Downstream)?
     var exchange: Exchange?
     var observers: [any ExchangeObserver] = []
-    /// A response visits the `observers` from last to first. If one of them replaces the response, this counts the
-    /// observers that it has already visited. They get no further response events. In a tunnel, that applies to all
-    /// observers.
+    /// The number of `observers` that get no further response events, counted from the end, where events start. They
+    /// are the observers that saw a response which was then replaced. In a tunnel, all observers are counted.
     var passedObservers = 0
     var replacement: LocalReply?
     /// The status of the response; 0 until the response has begun.
@@ -138,8 +137,8 @@ final class Request {
         if let editFault { return reject(editFault) }
         switch verdict {
         case .reply(let response):
-            // If `nextFilter` is 0, the reply comes from `otherGuards`, the checks of other routes. Turn a 401 from
-            // them into a 403, so that the client is not asked to log in to an unrelated route.
+            // With `nextFilter` at 0, the reply comes from an access check of a similar route (see `otherGuards`). Turn
+            // a 401 into a 403, so that the client is not asked to log in to a route that it did not request.
             respond(response.status == 401 && nextFilter == 0 ? .forbiddenReading : response)
         case .later: downstream.dueChanged(due)
         case .pass:

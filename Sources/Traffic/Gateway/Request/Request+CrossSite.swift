@@ -3,7 +3,7 @@ import ApusJSON
 
 extension Request {
     /// Guards against requests from malicious web pages. Returns a 403 reply, or nil if the request may pass. The
-    /// gateway must do this check, because services skip their own for requests with its `Via` header.
+    /// gateway must do this check, because a service skips it for requests that have a `Via` header.
     func crossSiteRejection(_ decision: Router.Decision?) -> LocalReply? {
         // Check only requests that a web page could send. A page cannot use a mesh certificate, gRPC or CONNECT.
         guard peer.mutual?.identity == nil, !isGRPC, head.method != .connect else { return nil }
@@ -21,7 +21,7 @@ extension Request {
             checksHost = true
         case nil:
             // A malicious web page could use the browser to reach a gateway on localhost. So check the origin of
-            // requests that come straight from a local browser and can change data. Public gateways need no such check.
+            // requests that come straight from a local browser and can change data.
             let changes = head.wantsUpgrade || !isRead && head.method != .options
             guard changes, head.withValue(of: "origin", { $0 != nil }), isDirect else { return nil }
             checksHost = worker.router?.namesHost(of: self) != true
@@ -37,9 +37,9 @@ extension Request {
             authority: authority ?? "", isRead: isRead,
             checksHost: checksHost && !peer.isTLS && peer.loopbackPort != nil, header: header)
         guard let rejection else { return nil }
-        // A proxy that rewrites `Host` makes it differ from `Origin`, so a legitimate request looks cross-site. Allow
-        // such a request if a trusted proxy forwarded it. A malicious page cannot pose as that proxy: it would have to
-        // send `X-Forwarded-*` headers, and browsers allow those only after a successful CORS preflight.
+        // If a proxy rewrites `Host`, the header no longer matches `Origin`, so a legitimate request looks cross-site.
+        // Allow such a request if a trusted proxy forwarded it. A malicious page cannot pose as that proxy: it would
+        // have to send `X-Forwarded-*` headers, and browsers allow those only after a successful CORS preflight.
         if rejection == .crossSite, forwarding != nil, isFromTrustedProxy, forwarded != nil { return nil }
         if rejection == .crossSite, let cors = forwarding?.cors,
             head.withValue(of: "origin", { $0.map(cors.allows) }) == true

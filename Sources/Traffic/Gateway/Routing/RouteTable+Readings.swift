@@ -8,7 +8,7 @@ extension RouteTable {
     /// may treat `/a//b` as `/a/b`, or honor `X-HTTP-Method-Override`. Each such "reading" must have a route that
     /// allows it.
     ///
-    /// - Parameter further: less likely readings of the path, which are checked only if they match a route.
+    /// - Parameter further: less likely readings of the path. As an exception, these do not need a route.
     func checked(
         _ resolution: Resolution, _ head: RequestHead, _ view: RequestView, _ readings: PathReadings?,
         routed: RoutingPath? = nil, further: [[UInt8]] = []
@@ -31,8 +31,8 @@ extension RouteTable {
             if case .rule(let other) = rules.match(view) { addChecks(other) } else if needsRoute { isUnrouted = true }
         }
         // A service may treat `/ADMIN` as `/admin`. So find the route that matches when case is ignored, and add its
-        // access checks. Ignore a route with lower precedence than the request's own, such as a catch-all, whose checks
-        // would otherwise block the more specific public routes.
+        // access checks. But skip it if it ranks below the route that the request matched. This keeps the checks of a
+        // catch-all route from applying to every other route.
         func checkLeniently(_ view: RequestView) {
             if case .rule(let other)? = guardedRules?.match(view), other < index { addChecks(other) }
             guard guardedRules != nil, view.path.contains(where: { ASCII.lowercase($0) != $0 }) else { return }
@@ -64,8 +64,8 @@ extension RouteTable {
                 paths($0)
             }
         }
-        // Some services read `/a;v=1` as `/a`. If the gateway has no route for `/a`, such a request could reach a path
-        // that is not exposed, so it is normally rejected. But allow it if its own rule explicitly contains a `;`.
+        // Some services read `/a;v=1` as `/a`. If the gateway has no route for `/a`, the request is normally rejected,
+        // as it could reach a private path. But allow it if the matched rule explicitly contains a `;`.
         if isUnrouted, own.match.path.bytes.contains(UInt8(ascii: ";")), overrides.isEmpty { isUnrouted = false }
         guard !isUnrouted, !others.contains(where: { guards[$0].rejectsAll }) else {
             return .reply(.forbiddenReading, route: own.route)
@@ -91,12 +91,12 @@ extension RouteTable {
             guard case .rule(let index) = view.withPath(path, guardedRules.match) else { return nil }
             let (other, route) = (rules.rules[index].match.path, traffic[rules.rules[index].route])
             // Suppose that `/public/*` is rewritten to `/api/*`. The checks of a route for `/api/admin` must then apply
-            // to `/public/admin`. But ignore a route that covers all of `/api`, because its checks would apply to every
-            // request, and make the public route private.
+            // to `/public/admin`. But ignore a route that covers all of `/api`, because its checks would make all of
+            // `/public` private.
             let isGeneral =
                 rewriteTarget.withUnsafeBytes(other.matches) || Array("/".utf8).withUnsafeBytes(other.matches)
             let isSameService = route.clusters.contains(where: traffic[own.route].clusters.contains)
-            // The other route's checks matter only if it forwards this path, unchanged, to the same service.
+            // A protected route matters only if it forwards this path, unchanged, to the same service.
             return !isGeneral && route.pathRewrite == nil && isSameService ? index : nil
         }
     }

@@ -44,8 +44,8 @@ final class RouteTable: Sendable {
         defaultCORS = settings.cors
     }
 
-    /// For an untrusted peer, which could forge `header`, returns what a routing rule on that header tests instead. For
-    /// example, a rule on `X-Forwarded-Proto` tests the connection's real scheme.
+    /// Returns the trustworthy replacement for `header` in routing rules, for peers that could forge the header. For
+    /// example, `X-Forwarded-Proto` is replaced by the connection's real scheme.
     private static func asForwarded(_ header: String) -> RequestCondition.Subject {
         switch FieldKind(header) {
         case .forwardedProto: .scheme

@@ -41,8 +41,8 @@ package enum InboundVerdict: Sendable {
 
 final class InboundFilter: RequestFilter {
     private let admit: @Sendable (InboundCall) -> InboundVerdict
-    /// An empty box for the next call's verdict. Most checks are synchronous and leave the box empty. It is then
-    /// reused, which saves an allocation.
+    /// A box in which an asynchronous check can store its verdict. Most calls need no such check, so the box stays
+    /// empty and is reused, which saves an allocation.
     private var spare: Locked<MeshVerdict?> = Locked(nil)
 
     init(admit: @escaping @Sendable (InboundCall) -> InboundVerdict) { self.admit = admit }

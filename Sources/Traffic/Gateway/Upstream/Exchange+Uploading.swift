@@ -25,8 +25,9 @@ extension Exchange {
         restartInstanceTimeouts(at: now)
     }
 
-    /// Keeps a stalled upload from being blamed on the wrong party. If the service instance has stopped reading, the
-    /// client's timeout is restarted. If the client has stopped sending, the instance's timeouts are restarted.
+    /// During a stalled upload, restarts the timeout of the party that is merely waiting. If the service instance has
+    /// stopped reading, the client's timeout is restarted. If the client has stopped sending, the instance's timeouts
+    /// are restarted.
     ///
     /// - Returns: true if an upload is in progress and the stalling party has not timed out yet.
     func excusesWaitingSide(at now: NIODeadline) -> Bool {

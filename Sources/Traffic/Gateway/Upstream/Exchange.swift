@@ -108,7 +108,7 @@ final class Exchange {
             instanceAuthority: request.head.host == nil ? endpoint?.authority ?? "" : "",
             timeLeft: hasDeadline ? max(1, (min(deadline, attemptDue) - now).nanoseconds / 1_000_000) : nil,
             // Services follow the sampling decision in `traceparent`. With telemetry off, `newTrace` says "not
-            // sampled". Leave it out then, so that the services can still choose to sample the trace.
+            // sampled". Omit the header in that case, so that the services can still choose to sample the trace.
             traceparent: TelemetryRecorder.isOn ? newTrace : nil, isTLS: request.isSecure, isHTTP2: request.isHTTP2,
             certificate: request.peer.certificate,
             identity: request.peer.mutual == nil

@@ -24,7 +24,7 @@ struct ExchangeState: Hashable {
         case ignore
         /// Send the request again, to another instance if there is one.
         case retry
-        /// Resend to the same instance. It is not at fault: it only closed a reused connection or refused the stream.
+        /// Resend to the same instance, which is healthy. It only closed an idle connection or sent REFUSED_STREAM.
         case retryFresh
         case fail(Failure)
         /// Abort the partly sent response, so that the client does not mistake it for complete.
@@ -125,8 +125,8 @@ struct ExchangeState: Hashable {
             phase = .finished
             return .truncate
         case (.connecting, _):
-            // A failed reconnect does not count toward `maxAttempts`. `attempts` was incremented when the reconnect
-            // began (except with `resendsForFree`), so take that back.
+            // Reopening a connection that the instance had closed does not count toward `maxAttempts`, so take the
+            // attempt back. With `resendsForFree`, it was never counted.
             if isReconnecting, !resendsForFree, attempts > 1 { attempts -= 1 }
             isReconnecting = false
             guard attempts < maxAttempts, retriesConnects else { return noInstanceAvailable() }

@@ -23,7 +23,7 @@ final class DirectSocket: ChannelOutboundHandler, BatchWriter {
     typealias OutboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer
 
-    /// The most bytes that one connection may keep in the `WriteBatch`. NIO does not count them for back-pressure.
+    /// The most bytes that one connection may keep in the `WriteBatch`, which has no other back-pressure.
     static let maxBytes: Int = 16 << 10
     /// The minimum and maximum size of the buffer for `receive`, which grows when a read fills it.
     static let inputBytes: ClosedRange<Int> = (2 << 10)...(16 << 10)
@@ -42,7 +42,7 @@ final class DirectSocket: ChannelOutboundHandler, BatchWriter {
     /// Whether the channel may still have unwritten bytes, which a direct write to the socket must not overtake.
     private var mayBeQueued: Bool = true
 
-    /// Adds a `DirectSocket` at the socket's end of the pipeline. Never insert a handler that transforms outbound
+    /// Adds a `DirectSocket` as the first handler of the pipeline. Never insert a handler that transforms outbound
     /// bytes, such as TLS, between it and the socket, because direct writes would bypass that handler.
     ///
     /// - Parameter reader: the last handler of the pipeline; nil leaves all reads to the channel.

@@ -35,7 +35,7 @@ extension Field {
     /// The span of the whole line, including its CR LF.
     var line: Span { Span(Int(name.start), Int(end)) }
 
-    /// Returns whether this field is hop-by-hop although its name normally is not, as when `Connection` lists it.
+    /// Returns whether a field that is normally forwarded was marked as hop-by-hop, as by the `Connection` header.
     func isNominated(in bytes: UnsafeRawBufferPointer) -> Bool {
         kind == .hopByHop && FieldKind(bytes[name]) != .hopByHop
     }

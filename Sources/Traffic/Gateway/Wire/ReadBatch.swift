@@ -54,8 +54,8 @@
 
         /// Reads the sockets that have new input, without waiting, and passes that input to their pipelines.
         ///
-        /// - Returns: the number of sockets that had input, or 0 if the caller should return to NIO. It is 0 when there
-        ///   is no input. It is also 0 when a socket may have input left, which only NIO's selector will report.
+        /// - Returns: the number of sockets that had input. The caller repeats the call until the result is 0. The
+        ///   result is also 0 if a socket's buffer filled up, so that NIO gets to read the rest.
         func read() -> Int {
             for index in 0..<max(0, Int(epoll_wait(epoll, events, CInt(Self.maxSockets), 0))) {
                 let descriptor = Int(apus_epoll_socket(events + index))

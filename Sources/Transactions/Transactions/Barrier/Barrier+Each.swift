@@ -33,7 +33,7 @@ extension SQLConnection {
     }
 
     /// - Parameter prepare: runs once before `accept`, for example to load data in bulk. It gets the indices of the
-    ///   calls for which `accept` is expected to run. The list can be wrong if a step occurs twice in the batch.
+    ///   calls for which `accept` is expected to run. That is a guess if two calls are for the same step.
     package func barrier(
         each calls: [BranchCall], prepare: ([Int]) throws -> Void, accept: (Int) throws -> Bool
     ) throws -> [BarrierOutcome] {

@@ -19,11 +19,11 @@ public enum Barrier {
             ])
     ]
 
-    /// Deletes the records of calls that are at least `age` old. The first phase of a try-confirm-cancel is kept until
-    /// its confirm or cancel has arrived.
+    /// Deletes the records of calls that are at least `age` old. The record of a try-confirm-cancel's first phase is
+    /// kept until its confirm or cancel has arrived.
     ///
-    /// - Parameter age: must exceed the longest life of a saga, including stuck ones. An action without a record looks
-    ///   as if it had never run. So a duplicate would run again, and its compensation would be skipped.
+    /// - Parameter age: must exceed the longest life of a saga, including stuck ones. If a live saga lost its records,
+    ///   a duplicate action would run again, and a compensation would be skipped.
     /// - Returns: the number of deleted rows.
     /// - Throws: `SQLError`; `misuse` for a negative age.
     @discardableResult

@@ -42,7 +42,8 @@ package struct RunQuery: Sendable, Codable {
         }
         var listing = RunListing(names: names)
         if let text, before == nil {
-            // An app stores a saga under the ID `<saga name>/<ID>`, so also try `text` with each saga name in front.
+            // The `App` framework stores a saga under the ID `<saga name>/<ID>`, so also try `text` with each saga name
+            // in front.
             let ids: [String] = [text] + names.map { "\($0)/\(text)" }
             listing.exactMatches = try matching(
                 connection.query("SELECT \(columns) FROM \(table) WHERE id IN (\(list: ids)) ORDER BY id"))

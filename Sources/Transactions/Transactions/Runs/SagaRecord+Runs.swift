@@ -14,8 +14,8 @@ extension SagaRecord {
         case .retry where phase == .stuck:
             try requireResumption()
         case .retry where isSkipped:
-            // A process has marked this saga as skipped, because it could not run it. Just saving the record clears the
-            // mark. So ignore the error if there is no step to retry.
+            // A process could not run this saga, and marked it as skipped. The caller's save clears that mark, which is
+            // all that this retry needs. So ignore the error if there is no step to retry.
             try? retryWaitingSteps(.init(kind: .retried, by: request.by, reason: request.reason, at: request.at))
         case .retry:
             try retryWaitingSteps(.init(kind: .retried, by: request.by, reason: request.reason, at: request.at))
@@ -63,7 +63,7 @@ extension SagaRecord {
         let open: [Int] = openSteps
         for (index, step) in steps.enumerated() where step.phase == .succeeded || open.contains(index) {
             if plans[step.name] == nil, step.phase == .succeeded, step.role == nil {
-                // This program version does not define the step, so undoing the step is left to another version.
+                // Refuse to cancel: this program version does not define the step, so only another version can undo it.
                 throw needsOtherVersion("this one lacks the step \(step.name)")
             }
             guard step.role != .confirm, plans[step.name]?.isPointOfNoReturn != true else {
@@ -75,12 +75,12 @@ extension SagaRecord {
             }
         }
         for index in open where steps[index].phase == .running || steps[index].hasCompensation {
-            // A pending step may already have started without a save, so mark it for compensation too. The exception is
-            // a step that this program version does not define, and therefore cannot compensate.
+            // A pending step may have started without that being saved, so mark it for compensation too. The exception
+            // is a step that this program version does not define, and therefore cannot compensate.
             steps[index].isUncertain = steps[index].phase != .pending || plans[steps[index].name] != nil
             steps[index].end(.failed, at: now)
-            // Keep the step's error if the saga was stuck. The error may say that the saga kept crashing the process.
-            // When the coordinator sees that message, it resets the saga's crash count.
+            // Keep the step's error if the saga was stuck. An error about repeated crashes tells the coordinator to
+            // forget those crashes, so that they do not also stop the compensation.
             if !wasStuck || steps[index].error == nil { steps[index].error = Self.cancellation }
         }
         phase = .compensating

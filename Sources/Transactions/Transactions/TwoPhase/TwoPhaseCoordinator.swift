@@ -16,7 +16,7 @@ public import ServiceLifecycle
 ///
 /// Several coordinators can share a log. Each must be registered in the log to write decisions. Recovery may have to
 /// roll back the branch of another coordinator, which could be slow rather than dead. To stay atomic, recovery first
-/// revokes the registration, so that the slow coordinator can no longer decide to commit.
+/// revokes that coordinator's registration, so that it can no longer decide to commit.
 public final class TwoPhaseCoordinator: Service {
     public struct Settings: Sendable {
         /// The timeout for the body of one attempt, and separately for writing its decision.
@@ -116,8 +116,8 @@ public final class TwoPhaseCoordinator: Service {
         }
     }
 
-    /// Returns this coordinator's registration in the decision log, and registers it if needed. Registering revokes the
-    /// right of any earlier coordinator with the same `owner` to commit.
+    /// Returns this coordinator's registration in the decision log, creating one if needed. After that, an earlier
+    /// coordinator with the same `owner` can no longer commit.
     func currentRun() async throws -> TwoPhaseRun {
         if let run = state.withLock({ $0.run }) { return run }
         return try await within(settings.callTimeout, "the log") {

@@ -1,6 +1,6 @@
 import ApusPrimitives
 
-/// Tracks a database's branches that were left prepared, and decides what recovery does with each. It does no I/O.
+/// Tracks the prepared transactions that are left in one database, and decides what recovery does with each.
 struct TwoPhaseDoubts {
     enum Step: Equatable {
         /// The branch's coordinator may still be working on it.

@@ -13,7 +13,7 @@ struct WorkflowDefinition: Sendable {
         case yields
         case stuck(String)
         /// The body cannot be stopped. The worker stops a body by making its steps throw, but this body catches the
-        /// errors in an endless loop. Its task is therefore suspended forever, which leaks the task's memory.
+        /// errors in an endless loop. So the worker suspends its task forever, which leaks the task's memory.
         case runaway
         /// A save failed or the task was cancelled, so the run has to be replayed from what the database holds.
         case abandoned(any Error)

@@ -2,7 +2,7 @@ package import ApusSQL
 
 /// Decides which workflow runs a worker may execute, given that a resharding can move runs to another database.
 package protocol WorkflowGate: Sendable {
-    /// Returns a permit that prevents moving the run until the permit ends; nil if the run is elsewhere or moving.
+    /// Returns a permit that keeps the run in this database; nil if the run is being moved or is in another database.
     func enter(_ id: String) -> (any SagaPass)?
     /// Calls `body`, which executes the run `id`. The gate can wrap the call, for example to set task-local values.
     func execute(_ id: String, _ body: () async -> Void) async
@@ -18,7 +18,7 @@ struct WorkflowAdmission: Sendable {
         var passes: [String: any SagaPass] = [:]
         /// The names of the workflows that are still below their concurrency limits.
         var names: [String]
-        /// Whether this selection left out a due run, for example because a resharding is moving it.
+        /// Whether a due run had to be left out, for example because it is being moved to another database.
         var isHeldBack: Bool = false
     }
 

@@ -67,8 +67,7 @@ extension WorkflowSteps {
     /// Restarts the workflow with `input` and an empty history. Use it for loops that never end. The run keeps its ID
     /// and its unconsumed signals.
     ///
-    /// Another version of the program may have stored extra JSON fields in the old input. They are preserved in the new
-    /// input.
+    /// If the old input has JSON fields that only another program version knows, they are copied to the new input.
     ///
     /// - Parameter input: must have the workflow's input type, or the run becomes stuck.
     public func startOver<Input: Codable & Sendable>(with input: Input) async throws -> Never {

@@ -188,8 +188,8 @@ final class PeerLink {
     /// Handles a misconfiguration that an operator must fix: logs it once, and raises the backoff to its maximum.
     private func needsCorrection(_ what: Logger.Message, _ reason: String) {
         failures = 30
-        // A peer has three connections (lanes), which would all report the same error. So only one of them logs it.
-        // `reason` can vary between attempts even for the same fault, so only `what` is used to detect a repeat.
+        // A peer has three connections (lanes), which would all report the same error, so only one of them logs it.
+        // Repeats are detected by `what` alone, because the details in `reason` vary.
         if lastWarning != "\(what)", lane == .messages {
             lastWarning = "\(what)"
             hub.logger.error(what, metadata: ["node": "\(hub.id)", "peer": "\(peer)", "reason": "\(reason)"])

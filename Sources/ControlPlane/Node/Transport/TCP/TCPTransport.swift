@@ -23,7 +23,7 @@ public final class TCPTransport: NodeTransport {
     private let hub = Locked<NIOLoopBound<TCPHub>?>(nil)
 
     /// Describes this cluster to a node that calls `TCPTransport.inquire` in order to join it. The closure runs on the
-    /// event loop, and passes at most `maximumFrameBytes` bytes to `reply`.
+    /// event loop, and must pass at most `maximumFrameBytes` bytes to `reply`.
     public typealias Introduction = @Sendable (_ reply: @escaping @Sendable ([UInt8]) -> Void) -> Void
 
     /// - Parameters:

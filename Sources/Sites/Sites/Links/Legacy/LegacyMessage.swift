@@ -13,7 +13,7 @@ enum LegacyMessage {
         var speaksTLS: Bool?
     }
 
-    /// The handshake method. The two sides exchange their greetings. The endpoint also appends its `Identity`, as the
-    /// first encrypted message (nonce 0).
+    /// The handshake method. The client sends its greeting. The server replies with its own greeting, followed by its
+    /// encrypted `Identity` (with nonce 0).
     static let open = RPCMethod<[UInt8], [UInt8]>("apus.link.Open")
 }

@@ -6,7 +6,7 @@ import NIOCore
 /// The server side of one connection between sites that uses the legacy handshake instead of TLS.
 ///
 /// An attacker could record a valid handshake and send it again. So the caller counts as authenticated only once it has
-/// also made a correctly encrypted call.
+/// made an encrypted call, which proves that it has the key.
 struct LegacySession: Sendable {
     private struct State {
         var cipher: LinkCipher?

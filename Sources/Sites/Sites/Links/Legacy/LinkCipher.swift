@@ -53,7 +53,7 @@ struct LinkCipher: Sendable {
         return box.combined.withUnsafeBytes { Array($0.dropFirst(12)) }
     }
 
-    /// Decrypts a message, with the call `number` as the nonce. Returns nil if the message or the number is wrong.
+    /// Decrypts a message. `number` must be the nonce that it was encrypted with. Returns nil if decryption fails.
     func open(_ sealed: ArraySlice<UInt8>, number: UInt64) -> [UInt8]? {
         guard
             let box = try? ChaChaPoly.SealedBox(

@@ -42,8 +42,8 @@ final class EndpointLocator {
             target.isPending = true
             return identified(target).map { [$0] } ?? []
         }
-        // If the name has IPv4 addresses, make endpoints only for those, and use IPv6 just as their fallback. Many
-        // services listen on only one address family, so separate IPv6 endpoints would fail their requests.
+        // If the name has IPv4 addresses, make endpoints only for those, and use IPv6 only as a fallback. Many services
+        // listen on only one address family, so separate IPv6 endpoints would fail their requests.
         let ipv6: [IPAddress] = all.filter { !$0.isIPv4 }
         let addresses: [IPAddress] = ipv6.count == all.count ? all : all.filter(\.isIPv4)
         if !plan.zoneShares.isEmpty, !addresses.isEmpty {

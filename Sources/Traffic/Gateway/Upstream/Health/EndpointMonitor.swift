@@ -6,7 +6,7 @@ import NIOCore
 final class EndpointMonitor: AlarmTarget {
     /// The endpoint to probe. Its mesh identity may change, but its host, port and address do not.
     var target: UpstreamTarget
-    /// The pool that opens the probes' connections. A reload replaces it, so that they use the current certificates.
+    /// The pool that opens connections for probes. A configuration reload replaces it, to use the new certificates.
     var pool: UpstreamPool
     private(set) var state: HealthState
     private let scope: HealthTable.Scope
