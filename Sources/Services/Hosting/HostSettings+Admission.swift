@@ -4,9 +4,9 @@ public import ApusResilience
 extension HostSettings {
     /// The initial configuration of `ServiceHost.policy`, which decides whether a request is served or rejected.
     ///
-    /// By default, the policy lowers its concurrency limit once the latency is twice that of an idle host. A smaller
-    /// rise is ignored, because a mix of fast and slow requests can cause it without any overload. The limit never
-    /// falls below `minConcurrentRequests`.
+    /// If `maxWaitingRequests` is 0, the policy lowers its concurrency limit once the latency is twice that of an idle
+    /// host. A smaller rise is ignored, because a mix of fast and slow requests can cause it without any overload. The
+    /// limit never falls below `minConcurrentRequests`.
     ///
     /// With queueing (`maxWaitingRequests` above 0), the queues limit the concurrency, and the policy only limits the
     /// rate.

@@ -66,9 +66,9 @@ extension SagaStep {
     {
         waiting(name, as: .timer) { state, waiting in
             let end = end(state, waiting)
-            // Saga time is the system time plus `waiting.lead`, which is 0 unless the system clock was set back. When
-            // that clock is corrected, saga time can jump ahead by up to `lead`. So poll during that last part of the
-            // wait.
+            // If the system clock has been set back, the `end` of a timer for a date includes the size of that jump,
+            // `lead`. Should the clock be corrected, `end` moves earlier by that amount. So poll during the last part
+            // of the wait.
             let next = min(end, max(end - waiting.lead, waiting.now + recheckMilliseconds))
             if waiting.now < end { throw pause("waiting for the timer", until: next, waiting) }
         }

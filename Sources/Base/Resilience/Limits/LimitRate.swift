@@ -11,7 +11,7 @@ struct LimitRate: Sendable {
     let period: Int64
     let maxWait: Int64
     let capacity: Int128
-    /// The most permits that can be reserved in advance, multiplied by `period` like all amounts here.
+    /// The most permits that can be reserved in advance. Like `capacity`, it is stored multiplied by `period`.
     private let longestDebt: Int128
 
     init(_ configuration: RateLimiter.Configuration) {

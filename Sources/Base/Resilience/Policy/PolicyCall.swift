@@ -85,7 +85,7 @@ struct PolicyCall: Sendable {
         @usableFromInline let isHedged: Bool
     }
 
-    /// Returns the time limit for a hedged request that starts at `now`. The policy always sets its own timer for it.
+    /// Returns the time limit for a hedged request that starts at `now`. Its child task always gets its own timer.
     func hedgedCutOff(at now: MonotonicTime) -> CutOff {
         CutOff(after: attemptTimeout, within: expires, isEnforced: false, from: now)
     }

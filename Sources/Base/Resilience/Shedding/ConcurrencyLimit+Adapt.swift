@@ -85,8 +85,8 @@ extension ConcurrencyLimit {
             self.probe = nil
             return settle(baseline, at: now)
         }
-        // The probe has lowered the limit. If that reduced the latency, requests were queueing, so end the start-up
-        // phase in which the limit keeps doubling.
+        // The probe has lowered the limit. If that reduced the latency, requests were queueing. With a `targetLatency`,
+        // that ends the start-up phase, in which the limit keeps doubling.
         if targetLatency > .zero, median.seconds < last.seconds * Self.improvement { isRising = false }
         // `baseline` must be measured with an empty queue. A latency that is still changing from step to step suggests
         // that the queue has not drained yet.

@@ -80,8 +80,8 @@ extension Driver {
                 finish(waiter) { machine.apply(command, at: index, term: term, for: $0) }
             case .duplicate:
                 // The command was sent twice, and the first copy has already taken effect. Applying that copy normally
-                // answers the caller. But if a snapshot replaced that part of the log, the caller is still waiting, and
-                // the result is lost.
+                // answers the caller. But if this node caught up through the leader's snapshot, the caller is still
+                // waiting, and the result is lost.
                 if isOwn, let waiter = outstanding.remove(header.sequence) {
                     finish(waiter) { $0.fail(answerLost()) }
                 }

@@ -13,8 +13,8 @@ extension Driver {
         takeSnapshot { _ in }
     }
 
-    /// A cap on the bytes of log between two snapshots. That amount grows with the size of the snapshot, because large
-    /// snapshots are expensive. The cap keeps the replay at a restart short.
+    /// A large snapshot raises the amount of log that triggers the next one, but not above this many bytes. That keeps
+    /// the replay at a restart short.
     private static let maximumBytesBetweenSnapshots = 256 << 20
     private static let ticksAfterFailedSnapshot: UInt64 = 100
 

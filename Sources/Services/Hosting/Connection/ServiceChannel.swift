@@ -52,8 +52,8 @@ final class ServiceChannel: ServerChildChannel {
     private let connections: OpenConnections
     private let logger: Logger
 
-    /// Whether handlers may start on the event loop. They may not if the host bypasses the loop only for
-    /// `directRoutes`.
+    /// Whether handlers may start on the event loop. A non-nil `directRoutes` implies that `requestsOnEventLoop` is
+    /// off.
     var startsOnEventLoop: Bool { directRoutes == nil }
 
     init(

@@ -54,9 +54,9 @@ extension RPCSignature {
 extension RPCService {
     /// A copy of this service that is hidden from gateways which block `/internal`.
     ///
-    /// Each call is checked against the gateway's rules as if its path were "/internal/Service/Method". A gateway that
-    /// is built in code blocks `/internal` by default, while `apus gateway` needs the `hide` option. An explicit
-    /// gateway route to a method's REST path still exposes the method.
+    /// Each call is checked against the gateway's rules as if its path were "/internal/Service/Method". To block it,
+    /// use `GatewaySettings.hiddenPrefixes` (where it is the default), or the `hide` option of `apus gateway`. An
+    /// explicit gateway route to a method's REST path still exposes the method.
     package var internalOnly: RPCService {
         replacingBodies { method, body in
             let paths = [CallPath(method: "POST", path: "/internal/\(method.service)/\(method.method)", isREST: false)]

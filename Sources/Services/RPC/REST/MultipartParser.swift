@@ -20,8 +20,8 @@ package struct MultipartParser {
     private let maxParts: Int
     private var state: State = .preamble
     private var parts: Int = 0
-    /// The unparsed input. The buffer always keeps two extra bytes in front, which start out as a CRLF. That lets
-    /// `delimiter`, which begins with a CRLF, also match a boundary at the very start of the body.
+    /// The unparsed input. While a boundary is being searched for, it has two extra bytes in front, initially a CRLF.
+    /// That lets `delimiter`, which begins with a CRLF, also match a boundary at the very start of the body.
     private var buffer: ByteBuffer = ByteBuffer(string: "\r\n")
     /// The number of leading bytes in `buffer` that have been searched without a match.
     private var searched: Int = 0

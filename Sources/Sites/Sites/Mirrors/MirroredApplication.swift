@@ -140,8 +140,8 @@ struct MirroredApplication: Sendable {
 
     /// Returns the value to store locally for a setting from another site. Only config files need adjusting.
     ///
-    /// This site's services cache each config file, and write their copy back if the store has a lower version. So the
-    /// incoming file gets higher version numbers than the local file that it replaces.
+    /// This site's services cache each config file, and write their copy back if the store has a lower serial number.
+    /// So the incoming file gets a higher serial number and version than the local file that it replaces.
     private func localized(_ setting: SharedSetting, at entry: Bytes, _ now: SharedClock.Reading) throws -> Bytes? {
         guard var incoming = release(setting.value, at: entry) else { return setting.value }
         let old = release(values.entries[entry]?.value, at: entry)

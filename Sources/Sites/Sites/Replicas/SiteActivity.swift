@@ -16,7 +16,7 @@ public final class SiteActivity: Sendable {
         fileprivate let lastStart: Locked<MonotonicTime> = Locked(MonotonicTime(nanoseconds: .min))
 
         /// Waits until data has changed at some site, as `SiteActivity.wait` does, and then runs `work`. If `work`
-        /// throws, a retry within the `linger` period does not wait.
+        /// throws, the next call does not wait.
         ///
         /// - Throws: the error of `work`, or `CancellationError`.
         public func run(_ work: () async throws -> Void) async throws {

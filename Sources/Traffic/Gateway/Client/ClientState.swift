@@ -57,7 +57,7 @@ struct ClientState: Hashable {
 
     var takesRequests: Bool { phase == .idle || phase == .head }
 
-    /// Whether the whole response has been buffered, and the gateway is only waiting for the client to read it.
+    /// Whether the gateway has finished producing the response. Any remaining output is waiting for the client.
     var waitsForOutput: Bool { phase == .idle || phase == .discarding || phase == .lingering }
 
     mutating func bytesArrived(at now: NIODeadline) {

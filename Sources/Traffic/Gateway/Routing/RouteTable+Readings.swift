@@ -5,10 +5,9 @@ import NIOCore
 
 extension RouteTable {
     /// Applies access rules to the other ways in which a service might interpret the request. For example, a service
-    /// may treat `/a//b` as `/a/b`, or honor `X-HTTP-Method-Override`. Each such "reading" must have a route that
-    /// allows it.
+    /// may treat `/a//b` as `/a/b`, or honor `X-HTTP-Method-Override`. Each such "reading" must be allowed too.
     ///
-    /// - Parameter further: less likely readings of the path. As an exception, these do not need a route.
+    /// - Parameter further: less likely readings of the path. Each is ignored if no route matches it.
     func checked(
         _ resolution: Resolution, _ head: RequestHead, _ view: RequestView, _ readings: PathReadings?,
         routed: RoutingPath? = nil, further: [[UInt8]] = []

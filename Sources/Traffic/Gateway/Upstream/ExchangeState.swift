@@ -125,8 +125,8 @@ struct ExchangeState: Hashable {
             phase = .finished
             return .truncate
         case (.connecting, _):
-            // Reopening a connection that the instance had closed does not count toward `maxAttempts`, so take the
-            // attempt back. With `resendsForFree`, it was never counted.
+            // A failed attempt to reopen a connection does not count toward `maxAttempts`, so take it back. With
+            // `resendsForFree`, it was never counted.
             if isReconnecting, !resendsForFree, attempts > 1 { attempts -= 1 }
             isReconnecting = false
             guard attempts < maxAttempts, retriesConnects else { return noInstanceAvailable() }

@@ -23,7 +23,7 @@ final class DirectSocket: ChannelOutboundHandler, BatchWriter {
     typealias OutboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer
 
-    /// The most bytes that one connection may keep in the `WriteBatch`, which has no other back-pressure.
+    /// The most bytes that one connection may keep in the `WriteBatch`, since NIO's back-pressure cannot see them.
     static let maxBytes: Int = 16 << 10
     /// The minimum and maximum size of the buffer for `receive`, which grows when a read fills it.
     static let inputBytes: ClosedRange<Int> = (2 << 10)...(16 << 10)

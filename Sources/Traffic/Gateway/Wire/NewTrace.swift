@@ -3,7 +3,7 @@ import ApusPrimitives
 
 /// The IDs of the span that the gateway creates for a request. With telemetry on, they are sent to the service.
 ///
-/// With telemetry off, they are needed only to label the logs of requests that have no `traceparent` header.
+/// With telemetry off, only requests without a `traceparent` header get them, for use in logs and error responses.
 struct NewTrace {
     private let high, low, span: UInt64
     /// The parent span's ID; 0 for none.

@@ -18,7 +18,7 @@ struct WorkflowAdmission: Sendable {
         var passes: [String: any SagaPass] = [:]
         /// The names of the workflows that are still below their concurrency limits.
         var names: [String]
-        /// Whether a due run had to be left out, for example because it is being moved to another database.
+        /// Whether the gate has rejected a due run, for example because the run is being moved to another database.
         var isHeldBack: Bool = false
     }
 
