@@ -14,8 +14,8 @@ struct DueWindow: Sendable {
     private var completeAt: Int64?
     private var oldestDue: Int64 = 0
 
-    /// Returns the range of due times to search, in milliseconds since 1970. Usually the range begins shortly before
-    /// the oldest due time that the last search found. Every second, one search gets the full range instead.
+    /// Returns the due times for which to search sagas, in milliseconds since 1970. For speed, the range usually
+    /// reaches only from the oldest recently found saga to now. Every second, one search gets the full range instead.
     func times(at now: Int64) -> ClosedRange<Int64> {
         guard let completeAt, (0..<Self.spanMilliseconds).contains(now - completeAt) else { return Self.all }
         return (min(oldestDue, now) - Self.spanMilliseconds)...(now + Self.spanMilliseconds)

@@ -1,8 +1,8 @@
 import ApusPrimitives
 import ApusSQL
 
-/// Waits for work in a table of sagas or workflows. To check whether a row exists, the queries select a column's
-/// minimum, which PostgreSQL reliably finds through an index.
+/// Waits for work in a table of sagas or workflows. To check whether a row exists, the queries ask for the `MIN` of an
+/// indexed column. With `EXISTS`, PostgreSQL might scan the table.
 extension SharedPolling {
     /// Calls `wake` after each poll that finds a due saga or workflow run in `table`, until the task is cancelled.
     ///

@@ -63,7 +63,7 @@ public struct QuotaShares: Sendable {
     private let lifetime: Duration
     /// The share that this instance may use until `expires`. It never exceeds the share recorded in the store.
     private var granted = 0
-    /// If a compare-and-swap write got no response, the revision that it expected; nil once it cannot take effect.
+    /// The revision that an unanswered compare-and-swap write expected; nil if no such write can still take effect.
     private var revisionInDoubt: Int64?
     /// The store revision of this instance's share, as seen in the latest read.
     private var revision: Int64 = 0

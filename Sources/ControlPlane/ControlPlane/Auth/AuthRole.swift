@@ -55,8 +55,8 @@ struct AuthPermission: Hashable, Sendable {
     }
 
     var kind: Kind
-    /// The first key of the range; an empty key grants nothing. It is not normalized, because clients list and revoke
-    /// the permission by the exact bytes that they granted.
+    /// The first key of the range; an empty key grants nothing. The key and `rangeEnd` are kept exactly as they were
+    /// granted, because clients list and revoke the permission by those bytes.
     var key: Bytes
     var rangeEnd: Bytes
 

@@ -67,8 +67,8 @@ final class Admission: Sendable {
     ///
     /// - Parameters:
     ///   - client: returns a key that identifies the request's client.
-    ///   - connection: the HTTP connection; nil for an RPC call. Under overload, the 503 for an HTTP request may be
-    ///     delayed. The 503 for an RPC call never is, so that the caller can try another instance.
+    ///   - connection: the HTTP connection; nil for an RPC call. Under heavy overload, HTTP clients are slowed down by
+    ///     delaying their 503. An RPC call gets its 503 at once, so that it can try another instance.
     ///   - hasFailed: returns whether a result represents an error.
     /// - Throws: `Problem` 503 without running `body`; `CancellationError`; the error of `body`.
     @inline(__always)

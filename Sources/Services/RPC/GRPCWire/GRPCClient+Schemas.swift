@@ -33,10 +33,10 @@ extension GRPCClient {
         return try await unary(raw: method.signature.path, named, options: options)
     }
 
-    /// Encodes a stream message as protobuf, preceded by a JSON copy. A server with a different schema reads the JSON.
+    /// Encodes a stream message as protobuf. Unless it is large or protoc-generated, it also gets a JSON copy, which a
+    /// server with a different schema can read.
     ///
-    /// A unary call can be retried with the copy after a mismatch. A stream cannot, so it includes the copy from the
-    /// start, except in large or protoc-generated messages.
+    /// A unary call adds that copy only if the server asks for it. That takes a retry, which a stream cannot do.
     static func streamMessage(_ value: some Encodable, _ coding: MessageCoding) throws -> ByteBuffer {
         let protobuf: ByteBuffer = try coding.encode(value)
         guard case .shaped = coding, protobuf.readableBytes <= maxNamedStreamBytes else { return protobuf }

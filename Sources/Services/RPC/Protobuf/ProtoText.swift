@@ -45,7 +45,7 @@ enum ProtoText {
                 text += type(of: field)
             }
             text += " \(field.name) = \(field.number)"
-            // Add `json_name` if protoc's default JSON name for this field would differ from the Swift name.
+            // `jsonName` is the Swift property's name. Declare it if protoc would derive a different JSON name.
             if field.jsonName != camel(field.name) { text += " [json_name = \(quoted(field.jsonName))]" }
             text += ";\n"
         }

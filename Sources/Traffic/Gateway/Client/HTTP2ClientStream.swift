@@ -14,7 +14,7 @@ final class HTTP2ClientStream: Downstream {
     private var restDue = NIODeadline.distantFuture
     /// How long the client may pause reading, once the whole response has been queued. It is copied from the request.
     private var restTimeout: TimeAmount?
-    /// The time at which to check again whether a slow client is still reading the response.
+    /// The time of the next periodic check for a stalled client. It postpones `restDue` while the client keeps reading.
     private var nextCheck: NIODeadline = .distantPast
     private var unsentWatch: UnsentWatch = UnsentWatch()
     private(set) var isWritable = true

@@ -16,8 +16,8 @@ final class Forwarding {
     var timeout: TimeAmount?
     var limits: RouteLimits.Resolved
     var retries = RetryPlan()
-    /// True if the configuration suggests that the route's service does not exist. A request that finds no endpoint
-    /// then gets 500 (a configuration error) instead of 503.
+    /// True if the configuration defines services in this namespace, but not the route's service. A request that finds
+    /// no endpoint then gets 500 (a configuration error) instead of 503.
     var isUndefined: Bool = false
     var cors: CORSPolicy?
     var partitionKey: PartitionKeySource?

@@ -16,7 +16,7 @@ final class Router {
         /// The variant of `table` for requests from trusted proxies. Its rules may match on `X-Forwarded-*` headers.
         let proxied: RouteTable
         let targets: [RouteTarget]
-        /// The lazily built `RouteExposure` of each rule: first those of `table`, then those of `proxied`.
+        /// A cache of each rule's `apus-gateway-rules` header builder: first for `table`, then for `proxied`.
         private var exposures: [RouteExposure?]
 
         init(name: String, table: RouteTable, proxied: RouteTable, targets: [RouteTarget]) {

@@ -11,8 +11,8 @@ extension WorkflowSteps {
     /// - Parameters:
     ///   - name: stored in the history; several steps may share a name.
     ///   - retry: the maximum number of attempts, and the backoff between them. No worker is occupied during a backoff.
-    ///     An interrupted attempt does not count toward the maximum. Attempts that cannot reach their service count
-    ///     only once the outage has lasted 60 s.
+    ///     An interrupted attempt does not count toward the maximum. Attempts that cannot reach their service are not
+    ///     counted in the first 60 s of the outage.
     ///   - timeout: the time limit of each attempt, which `body` sees as `Deadline.current`.
     /// - Returns: the result of `body`, encoded as JSON and decoded again, so that it is the same as in a replay.
     /// - Throws: `WorkflowError`: `stepAborted`, `stepFailed`.
