@@ -7,7 +7,9 @@ extension RouteTable {
     /// Applies access rules to the other ways in which a service might interpret the request. For example, a service
     /// may treat `/a//b` as `/a/b`, or honor `X-HTTP-Method-Override`. Each such "reading" must be allowed too.
     ///
-    /// - Parameter further: less likely readings of the path. Each is ignored if no route matches it.
+    /// - Parameters:
+    ///   - readings: the common readings of the path. The request is rejected if one of them has no route.
+    ///   - further: rare readings, from normalizing the path in an unusual order. They need no route.
     func checked(
         _ resolution: Resolution, _ head: RequestHead, _ view: RequestView, _ readings: PathReadings?,
         routed: RoutingPath? = nil, further: [[UInt8]] = []
@@ -29,9 +31,8 @@ extension RouteTable {
         func checkStrictly(_ view: RequestView, needsRoute: Bool = true) {
             if case .rule(let other) = rules.match(view) { addChecks(other) } else if needsRoute { isUnrouted = true }
         }
-        // A service may treat `/ADMIN` as `/admin`. So find the route that matches when case is ignored, and add its
-        // access checks. But skip it if it ranks below the route that the request matched. This keeps the checks of a
-        // catch-all route from applying to every other route.
+        // Adds the checks of `/admin` to a request for `/ADMIN`. Only rules before the matched one count, because later
+        // ones are fallbacks, such as a catch-all.
         func checkLeniently(_ view: RequestView) {
             if case .rule(let other)? = guardedRules?.match(view), other < index { addChecks(other) }
             guard guardedRules != nil, view.path.contains(where: { ASCII.lowercase($0) != $0 }) else { return }
@@ -47,57 +48,36 @@ extension RouteTable {
             for path in further { view.withPath(path) { checkStrictly($0, needsRoute: false) } }
             for path in readings.strict + readings.lenient + further { view.withPath(path, checkLeniently) }
         }
+        let rewritten: [[UInt8]] = rewrittenPaths(of: head, by: own)
+        func checkRewrites(_ view: RequestView) {
+            for path in rewritten {
+                if let other = view.withPath(path, { rule(protecting: $0, rewrittenBy: own) }) { addChecks(other) }
+            }
+        }
         paths(view)
-        for other in rulesReached(byRewriting: head, view, of: own) { addChecks(other) }
+        checkRewrites(view)
         if head.method == .head || head.method == .other {
             let method = head.method == .head ? "GET" : head.text(head.methodSpan).uppercased()
             view.withMethod(method) { other in
                 checkLeniently(other)
                 for path in readings.map({ $0.strict + $0.lenient }) ?? [] { other.withPath(path, checkLeniently) }
                 for path in further { other.withPath(path, checkLeniently) }
+                checkRewrites(other)
             }
         }
         for method in overrides {
             view.withMethod(method) {
                 checkStrictly($0)
                 paths($0)
+                checkRewrites($0)
             }
         }
-        // Some services read `/a;v=1` as `/a`. If the gateway has no route for `/a`, the request is normally rejected,
-        // as it could reach a private path. But allow it if the matched rule explicitly contains a `;`.
+        // A rule that is written for `/a;v=1` should work even though the reading `/a` has no route.
         if isUnrouted, own.match.path.bytes.contains(UInt8(ascii: ";")), overrides.isEmpty { isUnrouted = false }
         guard !isUnrouted, !others.contains(where: { guards[$0].rejectsAll }) else {
             return .reply(.forbiddenReading, route: own.route)
         }
         return others.isEmpty ? resolution : .ambiguous(rule: index, routes: others)
-    }
-
-    /// Returns the protected rules that the request would reach after its own rule, `own`, has rewritten the path. For
-    /// example, `own` may rewrite `/public/admin` to `/admin`, which another rule protects.
-    private func rulesReached(byRewriting head: RequestHead, _ view: RequestView, of own: RuleTable.Rule) -> [Int] {
-        guard let guardedRules, case let rewrites = traffic[own.route].pathRewrites, !rewrites.isEmpty else {
-            return []
-        }
-        let paths = rewrites.flatMap { rewrite -> [[UInt8]] in
-            guard let new = rewrite.apply(toSent: head.text(head.path), matchedBy: own.match.path) else { return [] }
-            let raw = Array(new.utf8.prefix { $0 != UInt8(ascii: "?") })
-            guard let readings = raw.withUnsafeBytes(PathReadings.init) else { return [raw] }
-            let further: [[UInt8]]? = raw.withUnsafeBytes { try? RoutingPath.allReadings(of: $0) }
-            return readings.strict + readings.lenient + (further ?? [])
-        }
-        let rewriteTarget = traffic[own.route].pathAtService(own.match.path)?.bytes ?? []
-        return paths.compactMap { path in
-            guard case .rule(let index) = view.withPath(path, guardedRules.match) else { return nil }
-            let (other, route) = (rules.rules[index].match.path, traffic[rules.rules[index].route])
-            // Suppose that `/public/*` is rewritten to `/api/*`. The checks of a route for `/api/admin` must then apply
-            // to `/public/admin`. But ignore a route that covers all of `/api`, because its checks would make all of
-            // `/public` private.
-            let isGeneral =
-                rewriteTarget.withUnsafeBytes(other.matches) || Array("/".utf8).withUnsafeBytes(other.matches)
-            let isSameService = route.clusters.contains(where: traffic[own.route].clusters.contains)
-            // A protected route matters only if it forwards this path, unchanged, to the same service.
-            return !isGeneral && route.pathRewrite == nil && isSameService ? index : nil
-        }
     }
 }
 

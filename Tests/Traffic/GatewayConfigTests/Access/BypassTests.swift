@@ -83,6 +83,27 @@ struct BypassTests {
         }
     }
 
+    @Test func `a rewrite bypasses no guard of a path below its target`() async throws {
+        let closed = "to: api, access: {allow: []}"
+        let policy = """
+            routes:
+              - {exact: /api/reports, methods: [GET, DELETE], \(closed)}
+              - {regex: '/api/secret/.*', \(closed)}
+              - {path: /api, to: api, access: {apiKeys: \(GuardedGateway.key)}}
+              - {path: /public, rewrite: /api, to: api}
+            """
+        try await GuardedGateway.run(policy, time: ManualTime()) { front throws in
+            #expect(try await front.status("/public/SECRET/x") == 403)
+            #expect(try await front.gateway.ask("/public/reports", method: "HEAD").status == 403)
+            let override = "x-http-method-override: DELETE"
+            #expect(try await front.gateway.ask("/public/reports", override, method: "POST").status == 403)
+            #expect(front.backend.requests.isEmpty)
+
+            #expect(try await front.status("/public/cars") == 200)
+            #expect(try await front.gateway.ask("/public/reports", method: "POST").status == 200)
+        }
+    }
+
     @Test func `an irregular path is forwarded unchanged, but bypasses no guard`() async throws {
         let closed = "to: api, access: {allow: []}"
         let policy = """
