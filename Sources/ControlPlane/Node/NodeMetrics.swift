@@ -57,7 +57,7 @@ final class NodeMetrics {
         }
     }
 
-    func ticked(_ driver: Driver) { logBytes.record(driver.raft.status.logBytes) }
+    func ticked(_ driver: Driver) { logBytes.record(driver.raft.logBytes) }
 
     /// Records the latency from a proposal's arrival on the event loop until it is applied.
     func applied(_ waiter: ProposalWaiter, at time: NIODeadline) {

@@ -121,6 +121,7 @@ extension Raft {
     /// The configuration in effect: the last in the log, committed or not (dissertation, section 4.1).
     public var configuration: Configuration { log.configuration }
     public var hardState: HardState { HardState(term: term, votedFor: votedFor, commitIndex: commitIndex) }
+    package var logBytes: Int { log.bytes }
 
     /// Returns the term of the entry at `index`, or nil if it is compacted or not yet appended.
     public func term(at index: LogIndex) -> Term? { log.term(at: index) }

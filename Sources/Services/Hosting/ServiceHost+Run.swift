@@ -137,11 +137,11 @@ extension ServiceHost {
             settings.requestsOnEventLoop || directRoutes != nil ? await DirectRequestFactory(logger: logger) : nil
         let channel = ServiceChannel(
             responder: responder, tls: tls, requestFactory: requestFactory, directRoutes: directRoutes,
-            connections: connections, logger: logger)
+            startsOnEventLoop: settings.requestsOnEventLoop, connections: connections, logger: logger)
         // A gateway in this process can connect in memory instead of through a socket. Offer that only if TLS and the
         // mesh are off, and if handlers may start on the event loop.
         let inProcess =
-            requestFactory != nil && directRoutes == nil && tls == nil && settings.mesh == nil
+            requestFactory != nil && channel.startsOnEventLoop && tls == nil && settings.mesh == nil
             ? InProcessListener(channel, all: connections, logger: logger) : nil
         // NIO accepts connections in batches. Use small batches, because a batch can overshoot `maxConnections`.
         let accepts: Int = min(max(settings.maxConnections / 64, 4), Self.maxAcceptsPerTick)

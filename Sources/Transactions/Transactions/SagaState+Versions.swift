@@ -16,11 +16,11 @@ extension SagaState {
     {
         if stored == before { return after }
         let merged: [UInt8] = applying(after, from: before, to: stored)
-        // `merged` keeps unknown stored fields. Such a field could override a new value, for example as the old key of
-        // a renamed property. So use `merged` only if it decodes to the same value as `after`.
-        func value(of json: [UInt8]) -> [UInt8]? { try? encode(decode(json) as State).sorted() }
-        // This is a rough comparison of the sorted JSON bytes, because a `Set` encodes its elements in random order.
-        return merged == after || value(of: merged) == value(of: after) ? merged : after
+        // The bytes are sorted so that their order does not matter, because a `Set` is encoded in random order.
+        func fingerprint(of json: [UInt8]) -> [UInt8]? { try? encode(decode(json) as State).sorted() }
+        // A preserved field can change how `merged` decodes: a custom decoder may prefer the old key of a renamed
+        // property to the new one. In that case, drop the preserved fields.
+        return merged == after || fingerprint(of: merged) == fingerprint(of: after) ? merged : after
     }
 
     /// Applies the differences between `before` and `after` to `stored`, at every depth. All three are valid JSON.
@@ -31,14 +31,14 @@ extension SagaState {
 }
 
 extension SagaCoordinator {
-    /// Returns whether another program version has already started the saga `id` for the same request.
+    /// Returns whether a start of the existing saga `id` is a repetition, although its JSON differs from the first one.
     ///
-    /// Call it when the saga exists, but its initial state differs from `json`. Two program versions with different
-    /// fields in `State` can produce different JSON for the same request.
+    /// That can happen during an upgrade, because two program versions may have different fields in `State`.
     ///
     /// - Parameters:
-    ///   - json: `state`, encoded with sorted members and without escaped slashes.
-    ///   - isOriginal: returns whether a JSON text, formatted like `json`, equals the JSON that started the saga.
+    ///   - state: the initial state in the repeated start.
+    ///   - json: the encoding of `state`, with sorted members and without escaped slashes.
+    ///   - isOriginal: returns whether the first start had the given JSON.
     package func wasStartedByOtherVersion<State>(
         _ saga: Saga<State>, id: String, state: State, json: [UInt8], isOriginal: (String) -> Bool
     ) async throws -> Bool {
@@ -51,8 +51,8 @@ extension SagaCoordinator {
             let completed: String = SagaStore.text(SagaState.applying(json, from: known, to: record.state))
             if isOriginal(completed.replacing("\\/", with: "/")) { return true }
         }
-        // The stored saga may come from an older version with fewer fields. So compare the states again, ignoring the
-        // new fields. That could make different states look equal, so do it only if the list of steps has changed too.
+        // An older version may have started the saga without some of today's fields, so compare only the old fields.
+        // This is lax, so require evidence that it was another version: a different list of steps.
         guard record.steps.map(\.name) != saga.records.map(\.name) else { return false }
         let stored = JSONFragment(accepted: record.state[...])
         return isOriginal(JSONFragment(accepted: json[...]).restricted(toMembersOf: stored).source)
@@ -80,13 +80,13 @@ extension JSONFragment {
         return .object(sorted.map { (name: $0.key, value: $0.value) })
     }
 
-    /// Updates the stored array `self` with the change from `before` to `after`.
+    /// Returns the array `after`, but with each unchanged element as it is stored in `self`. This preserves the fields
+    /// that only another program version knows.
     ///
-    /// Unchanged elements are copied from `self`, and so keep any fields that only another program version knows.
+    /// - Parameter before: the stored array without those fields, as this version decoded it.
     private func changedArray(from before: JSONFragment, to after: JSONFragment) -> JSONFragment {
         var originals: [ArraySlice<UInt8>: ArraySlice<JSONFragment>] = [:]
-        // Pair the elements by position. Skip a pair whose elements differ, as happens if decoding has reordered a
-        // `Set`.
+        // Find the stored form of each element of `before`. It is at the same position, unless the array is a `Set`.
         for (stored, known) in zip(elements, before.elements) where stored.includes(known) {
             originals[known.bytes, default: []].append(stored)
         }

@@ -50,8 +50,8 @@ extension SagaStep {
                 return try receive(&state, payload)
             }
             let end = timeout.map { waiting.since + $0.milliseconds } ?? .max
-            // An empty signal is a stored marker for "timed out". If an earlier attempt has left one, do not wait
-            // again.
+            // Keep waiting only if the store has no entry for the signal. An entry with an empty payload means that an
+            // earlier attempt has already timed out.
             if waiting.signal == nil, waiting.now < end { throw pause("waiting for the signal", until: end, waiting) }
             guard let onTimeout else { throw SagaAbort("the signal did not come in time") }
             try onTimeout(&state)
@@ -66,10 +66,10 @@ extension SagaStep {
     {
         waiting(name, as: .timer) { state, waiting in
             let end = end(state, waiting)
-            // If the system clock has been set back, the `end` of a timer for a date includes the size of that jump,
-            // `lead`. Should the clock be corrected, `end` moves earlier by that amount. So poll during the last part
-            // of the wait.
-            let next = min(end, max(end - waiting.lead, waiting.now + recheckMilliseconds))
+            // Sagas use a clock that runs `lead` ms ahead of the system clock after that was set back. If someone then
+            // corrects the system clock, a date can arrive up to `lead` ms sooner. So poll from that time on.
+            let earliestEnd: Int64 = end - waiting.lead
+            let next = min(end, max(earliestEnd, waiting.now + recheckMilliseconds))
             if waiting.now < end { throw pause("waiting for the timer", until: next, waiting) }
         }
     }
@@ -83,9 +83,10 @@ extension SagaStep {
         SagaWait(reason, pause: .milliseconds(min(end - max(waiting.now, 0), maxWaitMilliseconds)))
     }
 
-    /// Returns a step that waits for a timer or a signal by running `body`.
+    /// Returns a step that waits for a timer or a signal. `body` runs each time that the step checks whether it can
+    /// end.
     ///
-    /// The step is retried if one of its checks times out with a `ResilienceError`.
+    /// If such a check exceeds the step's attempt timeout (a `ResilienceError`), it is retried.
     private static func waiting(
         _ name: String, as role: SagaStepRole,
         _ body: @escaping @Sendable (inout State, SagaContext.Waiting) throws -> Void

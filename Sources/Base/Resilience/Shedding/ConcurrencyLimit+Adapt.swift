@@ -66,8 +66,8 @@ extension ConcurrencyLimit {
         // If the limit has fallen to half of its peak, measure `baseline` again. The callee may simply have become
         // slower, and an outdated `baseline` would keep pushing the limit down.
         if estimate * 2 <= highest { return true }
-        // With the limit near its minimum, few requests can queue, so `latency` should be close to `baseline`. If it is
-        // much higher, `baseline` may be too low. Measure it again, which costs little at such a low limit.
+        // The limit is near its minimum, but the latency is still far above `baseline`, the latency without queueing.
+        // So few requests can hardly form a queue, which suggests that `baseline` is outdated.
         if limit < configuration.minimumLimit * 2, let latency, let baseline, exceeds(latency, baseline) { return true }
         let rest = (baseline ?? .zero) * Self.latenciesBetweenProbes
         return now - measured >= max(configuration.probeInterval, rest)
@@ -79,21 +79,20 @@ extension ConcurrencyLimit {
             number: probes, limit: max(Int(estimate / 2), configuration.minimumLimit), loaded: latency, last: latency)
     }
 
+    /// Evaluates a probe, which has halved the limit to drain the queue. `median` is the latency that it measured.
     private mutating func endProbe(_ probe: Probe, _ median: Duration?, at now: MonotonicTime) {
         guard window.dropShare < 0.5, let median, let loaded = probe.loaded, let last = probe.last else {
             // Keep the old `baseline` if at least half of the requests were dropped, or a latency was not measured.
             self.probe = nil
             return settle(baseline, at: now)
         }
-        // The probe has lowered the limit. If that reduced the latency, requests were queueing. With a `targetLatency`,
-        // that ends the start-up phase, in which the limit keeps doubling.
-        if targetLatency > .zero, median.seconds < last.seconds * Self.improvement { isRising = false }
-        // `baseline` must be measured with an empty queue. A latency that is still changing from step to step suggests
-        // that the queue has not drained yet.
-        let mayQueue = median.seconds < last.seconds * Self.improvement || exceeds(median, last)
-        // If requests may still be queueing, halve the probe's limit again. Do not bother if the latency is already
-        // well within `targetLatency`.
-        if mayQueue, probe.limit > configuration.minimumLimit, median * configuration.tolerance >= targetLatency {
+        let foundQueue: Bool = median.seconds < last.seconds * Self.improvement
+        // Requests were queueing at the full limit, so stop doubling that limit.
+        if targetLatency > .zero, foundQueue { isRising = false }
+        let isUnsettled: Bool = foundQueue || exceeds(median, last)
+        let isWellWithinTarget: Bool = median * configuration.tolerance < targetLatency
+        // A latency that is still changing means that the queue may not be empty yet, so halve the limit again.
+        if isUnsettled, !isWellWithinTarget, probe.limit > configuration.minimumLimit {
             probes += 1
             let next = max(probe.limit / 2, configuration.minimumLimit)
             self.probe = Probe(number: probes, limit: next, loaded: loaded, last: median)

@@ -49,21 +49,20 @@ final class ServiceChannel: ServerChildChannel {
     let requestFactory: DirectRequestFactory?
     /// The routes whose requests may bypass Hummingbird's request loop; nil means all routes.
     let directRoutes: DirectRoutes?
+    /// Whether a request that bypasses that loop may start its handler on the event loop, instead of the thread pool.
+    let startsOnEventLoop: Bool
     private let connections: OpenConnections
     private let logger: Logger
 
-    /// Whether handlers may start on the event loop. A non-nil `directRoutes` implies that `requestsOnEventLoop` is
-    /// off.
-    var startsOnEventLoop: Bool { directRoutes == nil }
-
     init(
         responder: ServiceResponder, tls: TLSFront?, requestFactory: DirectRequestFactory?, directRoutes: DirectRoutes?,
-        connections: OpenConnections, logger: Logger
+        startsOnEventLoop: Bool, connections: OpenConnections, logger: Logger
     ) {
         self.responder = responder
         self.tls = tls
         self.requestFactory = requestFactory
         self.directRoutes = directRoutes
+        self.startsOnEventLoop = startsOnEventLoop
         self.connections = connections
         self.logger = logger
     }

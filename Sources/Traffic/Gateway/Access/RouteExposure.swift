@@ -13,9 +13,9 @@ final class RouteExposure {
     private struct Entry {
         let rule: GatewayRulesHeader.Rule
         let (allowed, denied): (String, String)
-        /// The access checks that a request must pass to reach the path; nil if `rule.isAllowed` alone decides.
+        /// If set, the path is allowed only for requests that pass these access checks, whatever `rule.isAllowed` says.
         let check: RouteGuard?
-        /// The conditions on headers, the query and the like, under which the entry applies.
+        /// If set, the entry is sent only for requests that meet these conditions, for example on a header.
         let conditions: RequestMatch?
 
         init(_ rule: GatewayRulesHeader.Rule, check: RouteGuard? = nil, conditions: RequestMatch? = nil) {
@@ -61,10 +61,10 @@ final class RouteExposure {
             let path = route.pathAtService(other.match.path) ?? other.match.path
             let isRewritten = route.pathRewrite != nil
             let isSameService: Bool = route.clusters.contains(where: traffic.clusters.contains)
+            let isAboutOtherService: Bool = isRewritten && !isSameService
             let protectsSpecificPath: Bool = !isOpen && path.isSpecific
-            // Skip a route that sends rewritten paths to a different service, because it says nothing about the paths
-            // of our route's service. To be safe, still include it if it restricts access to a specific path.
-            if isRewritten, !isSameService, !protectsSpecificPath { continue }
+            // Two service names may lead to the same server, so keep a specific restriction even for another service.
+            if isAboutOtherService, !protectsSpecificPath { continue }
             var conditions = RequestMatch(path: .any)
             conditions.conditions = other.match.conditions.filter { $0.subject != .method && $0.subject != .path }
             let methods = other.match.possibleMethods
@@ -90,10 +90,10 @@ final class RouteExposure {
         }
     }
 
-    /// Returns the header that tells the service which paths this client may use.
+    /// Returns the header that tells the service which REST paths this client may use.
     ///
-    /// The service uses the header to check RPC calls, such as gRPC calls, whose method the gateway cannot identify.
-    /// Only a POST or a request on a catch-all route can be such a call. For any other request, the result is nil.
+    /// The header is needed only for a request that could be an RPC call: a POST, or any request on a catch-all route.
+    /// For other requests, the result is nil.
     func header(for request: Request) -> String? {
         guard isCatchAll || request.head.method == .post else { return nil }
         return fixed

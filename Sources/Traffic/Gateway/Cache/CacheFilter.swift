@@ -79,7 +79,7 @@ struct CacheFilter: RequestFilter {
                 return .reply(again.reply(stored, note: "hit"))
             }
         case .wait(let fill) where fill.admitWaiter():
-            request.injectedDelay += left
+            request.filterDelay += left
             return request.decide {
                 await fill.wait(timeout: .nanoseconds(left.nanoseconds))
             } then: { outcome in

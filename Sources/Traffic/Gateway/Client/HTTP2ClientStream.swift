@@ -10,11 +10,11 @@ final class HTTP2ClientStream: Downstream {
     private var unconsumed = 0
     /// The latest chunk of the response. It is held until the next flush, so that a final chunk can carry END_STREAM.
     private var pending: ByteBuffer?
-    /// The time at which to check whether the client is still reading a fully queued response.
-    private var restDue = NIODeadline.distantFuture
+    /// Once the whole response is queued, the stream is reset at this time unless the client is still reading.
+    private var drainDeadline = NIODeadline.distantFuture
     /// How long the client may pause reading, once the whole response has been queued. It is copied from the request.
-    private var restTimeout: TimeAmount?
-    /// The time of the next periodic check for a stalled client. It postpones `restDue` while the client keeps reading.
+    private var drainTimeout: TimeAmount?
+    /// A timeout is put off until this time, because the client was still reading when the timer last fired.
     private var nextCheck: NIODeadline = .distantPast
     private var unsentWatch: UnsentWatch = UnsentWatch()
     private(set) var isWritable = true
@@ -24,7 +24,7 @@ final class HTTP2ClientStream: Downstream {
         self.connection = connection
     }
 
-    var due: NIODeadline { max(request?.due ?? restDue, nextCheck) }
+    var due: NIODeadline { max(request?.due ?? drainDeadline, nextCheck) }
 
     // MARK: From the connection
 
@@ -74,7 +74,7 @@ final class HTTP2ClientStream: Downstream {
     /// Returns whether the client is still reading the queued response, however slowly.
     private func outputMoves(at now: NIODeadline) -> Bool {
         guard request == nil || !isWritable else { return false }
-        let limit = request?.stallTimeout ?? restTimeout ?? connection.worker.timeouts.stall
+        let limit = request?.stallTimeout ?? drainTimeout ?? connection.worker.timeouts.stall
         // Check whether any output was sent recently. A stream with a used-up flow-control window must make progress
         // itself. Any other stream is just queued behind others, so progress anywhere on the connection counts.
         let position = connection.http2.bytesAwaitingWindow(of: id) ?? connection.http2.dequeuedBytes
@@ -125,14 +125,14 @@ final class HTTP2ClientStream: Downstream {
         connection.end(id, last: pending.take(), trailers: trailers)
         guard connection.http2.queuedBytes > 0 else { return }
         let now: NIODeadline = .now()
-        restTimeout = ended?.stallTimeout
-        restDue = now + (restTimeout ?? connection.worker.timeouts.stall)
+        drainTimeout = ended?.stallTimeout
+        drainDeadline = now + (drainTimeout ?? connection.worker.timeouts.stall)
         _ = outputMoves(at: now)
-        connection.wake(at: restDue)
+        connection.wake(at: drainDeadline)
     }
 
     func truncate(_ code: HTTP2ErrorCode) {
-        (request, restDue) = (nil, .distantFuture)
+        (request, drainDeadline) = (nil, .distantFuture)
         flush()
         connection.willSend()
         connection.http2.reset(id, code)

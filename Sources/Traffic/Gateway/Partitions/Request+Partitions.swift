@@ -35,7 +35,7 @@ extension Request {
         if let timeout = forwarding?.timeout { limit = min(limit, timeout) }
         if let asked = head.timeoutMilliseconds { limit = min(limit, .milliseconds(Int64(asked))) }
         let next: NIODeadline = now + TimeAmount(ServicePartitions.pollInterval)
-        return next < started + injectedDelay + limit ? next : nil
+        return next < started + filterDelay + limit ? next : nil
     }
 }
 

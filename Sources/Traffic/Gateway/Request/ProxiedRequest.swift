@@ -21,9 +21,8 @@ final class Request {
     var forwarded: ForwardedClient?
     /// The request ID. It is generated lazily, when a configured header first needs it.
     var id: String?
-    /// Extra filters that the request must pass. Mostly these are the access checks of routes that it did not match.
-    /// For example, a service might treat `/ADMIN` as `/admin`, so the checks of `/admin` apply too.
-    var otherGuards: [any RequestFilter] = []
+    /// Filters to run before the route's own filters, such as the access checks from `RouteTable.Resolution.ambiguous`.
+    var extraFilters: [any RequestFilter] = []
     /// Builds the `apus-gateway-rules` header, which tells the service which paths are restricted; nil in a sidecar.
     var exposure: RouteExposure?
     /// The OAuth scopes of the token or API key with which the request was authenticated.
@@ -33,8 +32,8 @@ final class Request {
     /// Whether an external authorization service was asked about the request, whatever its response.
     var isAuthorizedExternally: Bool = false
     var routingKey: Bytes?
-    /// Time that is added to the request's stall timeout because a filter may delay it, for example to authorize it.
-    var injectedDelay = TimeAmount.zero
+    /// How long filters may hold the request, for example to authorize it. This extends the request's stall timeout.
+    var filterDelay = TimeAmount.zero
     private(set) var cors: CORSPolicy?
     private(set) var forwarding: Forwarding?
     private(set) var isGRPC = false
@@ -44,9 +43,8 @@ final class Request {
     var downstream: (any Downstream)?
     var exchange: Exchange?
     var observers: [any ExchangeObserver] = []
-    /// The number of `observers` that get no further response events, counted from the end, where events start. They
-    /// are the observers that saw a response which was then replaced. In a tunnel, all observers are counted.
-    var passedObservers = 0
+    /// How many `observers` at the end of the array no longer receive the response. See `responseBegan`.
+    var mutedObservers = 0
     var replacement: LocalReply?
     /// The status of the response; 0 until the response has begun.
     var status = 0
@@ -84,7 +82,7 @@ final class Request {
     var stallTimeout: TimeAmount { forwarding?.limits.stall ?? worker.timeouts.stall }
 
     /// The request's next deadline, at which `timerFired` must be called.
-    var due: NIODeadline { exchange?.due ?? started + injectedDelay + worker.timeouts.stall }
+    var due: NIODeadline { exchange?.due ?? started + filterDelay + worker.timeouts.stall }
 
     /// Whether the request has become a tunnel of raw bytes, through a protocol upgrade or a successful CONNECT.
     var isTunnel: Bool { status == 101 || head.method == .connect && status == 200 && exchange != nil }
@@ -137,13 +135,14 @@ final class Request {
         if let editFault { return reject(editFault) }
         switch verdict {
         case .reply(let response):
-            // With `nextFilter` at 0, the reply comes from an access check of a similar route (see `otherGuards`). Turn
-            // a 401 into a 403, so that the client is not asked to log in to a route that it did not request.
-            respond(response.status == 401 && nextFilter == 0 ? .forbiddenReading : response)
+            // The access checks of another route can apply too, as those of `/admin` do to `/ADMIN`. If one asks for
+            // credentials (401), send 403 instead, because the client did not request that route.
+            let isFromOtherRoute: Bool = nextFilter == 0
+            respond(response.status == 401 && isFromOtherRoute ? .forbiddenReading : response)
         case .later: downstream.dueChanged(due)
         case .pass:
             guard let forwarding else { return }
-            if !otherGuards.isEmpty { return follow(otherGuards.removeFirst().inspect(self)) }
+            if !extraFilters.isEmpty { return follow(extraFilters.removeFirst().inspect(self)) }
             guard nextFilter < forwarding.filters.count else { return forward(by: forwarding) }
             nextFilter += 1
             follow(forwarding.filters[nextFilter - 1].inspect(self))

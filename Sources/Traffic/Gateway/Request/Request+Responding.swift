@@ -17,13 +17,15 @@ extension Request {
             observers[index].responseBegan(&response)
             guard response.replacement == nil else {
                 replacement = response.replacement
-                passedObservers = observers.count - index
+                // The replacement is sent only to the observers that have not seen the original response.
+                mutedObservers = observers.count - index
                 return false
             }
         }
         status = head.status
         if isGRPC, peer.role != nil { grpcStatus = head.values(of: "grpc-status").first.flatMap { Int($0) } }
-        if isTunnel { passedObservers = observers.count }
+        // A tunnel carries raw bytes instead of an HTTP body, so observers do not get them.
+        if isTunnel { mutedObservers = observers.count }
         hasResponseBody = head.body != .none
         downstream?.sendHead(response.head, of: self, isOwn: isOwn)
         return true
@@ -58,11 +60,11 @@ extension Request {
         exchange = nil
         guard !observers.isEmpty else { return }
         let all = observers
-        (observers, passedObservers) = ([], 0)
+        (observers, mutedObservers) = ([], 0)
         for observer in all.reversed() { observer.finished(status: status, isComplete: isComplete) }
     }
 
-    private var listeningObservers: Int { observers.count - passedObservers }
+    private var listeningObservers: Int { observers.count - mutedObservers }
 
     private func send(_ chunk: ByteBuffer, through count: Int) {
         var chunk = chunk

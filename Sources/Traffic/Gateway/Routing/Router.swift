@@ -16,21 +16,25 @@ final class Router {
         /// The variant of `table` for requests from trusted proxies. Its rules may match on `X-Forwarded-*` headers.
         let proxied: RouteTable
         let targets: [RouteTarget]
-        /// A cache of each rule's `apus-gateway-rules` header builder: first for `table`, then for `proxied`.
+        /// The `RouteExposure` of each rule of `table`, created on first use.
         private var exposures: [RouteExposure?]
+        private var proxiedExposures: [RouteExposure?]
 
         init(name: String, table: RouteTable, proxied: RouteTable, targets: [RouteTarget]) {
             self.name = name
             self.table = table
             self.proxied = proxied
             self.targets = targets
-            exposures = Array(repeating: nil, count: 2 * targets.count)
+            exposures = Array(repeating: nil, count: targets.count)
+            proxiedExposures = exposures
         }
 
         func exposure(of rule: Int, in table: RouteTable, _ routing: Routing) -> RouteExposure? {
-            let index = table === proxied ? targets.count + rule : rule
-            if exposures[index] == nil { exposures[index] = RouteExposure(rule: rule, of: table, routing.policy) }
-            return exposures[index]
+            func cached(in slot: inout RouteExposure?) -> RouteExposure? {
+                if slot == nil { slot = RouteExposure(rule: rule, of: table, routing.policy) }
+                return slot
+            }
+            return table === proxied ? cached(in: &proxiedExposures[rule]) : cached(in: &exposures[rule])
         }
     }
 
@@ -85,7 +89,7 @@ final class Router {
         switch table.resolve(request.head, isTLS: request.isSecure, from: peer.address, to: peer.destination) {
         case .rule(let rule): return forward(request, by: rule, of: table, on: listener)
         case .ambiguous(let rule, let routes):
-            request.otherGuards = routes.flatMap {
+            request.extraFilters = routes.flatMap {
                 routing.access.filters(
                     for: routing.policy.routes[$0].options.access ?? request.worker.settings.access, on: request.worker)
             }

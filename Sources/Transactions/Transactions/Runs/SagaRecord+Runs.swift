@@ -14,8 +14,8 @@ extension SagaRecord {
         case .retry where phase == .stuck:
             try requireResumption()
         case .retry where isSkipped:
-            // A process could not run this saga, and marked it as skipped. The caller's save clears that mark, which is
-            // all that this retry needs. So ignore the error if there is no step to retry.
+            // The saga was set aside because a process could not run it. Saving the record makes it eligible again, so
+            // this retry succeeds even if no step is waiting to be retried.
             try? retryWaitingSteps(.init(kind: .retried, by: request.by, reason: request.reason, at: request.at))
         case .retry:
             try retryWaitingSteps(.init(kind: .retried, by: request.by, reason: request.reason, at: request.at))
@@ -53,7 +53,7 @@ extension SagaRecord {
         guard phase != .stuck else { throw SagaError(.wrongPhase, "the row of the saga \(id) is damaged") }
     }
 
-    /// Starts the compensation. The current steps fail with an unknown outcome, as if their attempts had timed out.
+    /// Cancels the saga, and starts to undo it. The current steps may already have taken effect, so they are undone too.
     private mutating func cancel(plans: [String: SagaMachine.Plan], at now: Int64) throws(SagaError) {
         let wasStuck: Bool = phase == .stuck || isSkipped
         try requireResumption()
@@ -75,12 +75,11 @@ extension SagaRecord {
             }
         }
         for index in open where steps[index].phase == .running || steps[index].hasCompensation {
-            // A pending step may have started without that being saved, so mark it for compensation too. The exception
-            // is a step that this program version does not define, and therefore cannot compensate.
-            steps[index].isUncertain = steps[index].phase != .pending || plans[steps[index].name] != nil
+            // A step that is stored as pending may in fact be running, because not every start is saved.
+            let mayHaveRun: Bool = steps[index].phase != .pending || plans[steps[index].name] != nil
+            steps[index].isUncertain = mayHaveRun
             steps[index].end(.failed, at: now)
-            // Keep the step's error if the saga was stuck. An error about repeated crashes tells the coordinator to
-            // forget those crashes, so that they do not also stop the compensation.
+            // Keep the error that explains why the saga was stuck. `SagaExecution.readCrashes` needs it.
             if !wasStuck || steps[index].error == nil { steps[index].error = Self.cancellation }
         }
         phase = .compensating

@@ -45,7 +45,7 @@ struct ExternalAuthorizationFilter: RequestFilter {
         sent.head = head
         sent.forwarded = request.forwarded
         request.isAuthorizedExternally = true
-        request.injectedDelay += TimeAmount(check.timeout)
+        request.filterDelay += TimeAmount(check.timeout)
         sent.send(body, by: forwarding, observer: PendingCheck(check, about: subject, of: request, sentAs: sent))
         return .later
     }

@@ -130,7 +130,7 @@ extension Request {
     /// Buffers the body until it ends or exceeds `limit`, and then runs `filter` on the request again.
     func awaitBody(upTo limit: Int, then filter: any RequestFilter) -> Verdict {
         awaitedBodyBytes = limit
-        otherGuards.insert(filter, at: 0)
+        extraFilters.insert(filter, at: 0)
         if head.expectsContinue, bodyBytes == 0 { downstream?.sendContinue() }
         return .later
     }
