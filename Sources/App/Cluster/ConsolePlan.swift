@@ -11,7 +11,6 @@ import ServiceLifecycle
 /// A console with the services that must run for it, which do not include its healer.
 typealias OpenConsole = (console: LocalConsole, services: [any Service])
 
-/// The console that the variables ask for.
 struct ConsolePlan: Sendable {
     static let variable: String = "APUS_CONSOLE_PORT"
     static let directory: String = "console"
@@ -43,7 +42,6 @@ struct ConsolePlan: Sendable {
         throw AppError.invalid("\(Self.variable): with APUS_STATELESS, no directory keeps its data; use `apus console`")
     }
 
-    /// Whether the process starts even if its console cannot.
     var isOptional: Bool { port == .auto && healing == nil }
 
     func choosePort(besides taken: [Int]) throws -> Int { try port.choose(besides: taken, flag: Self.variable) }

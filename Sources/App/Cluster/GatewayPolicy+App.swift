@@ -15,7 +15,6 @@ extension GatewaySettings {
 }
 
 extension GatewayPolicy {
-    /// The name of the one listener.
     package static let listener: String = "default"
 
     package init(_ rules: [(match: RequestMatch, route: TrafficRoute)]) {

@@ -15,7 +15,6 @@ struct LocalCluster: Sendable {
     /// Without these, the nodes would start an empty control plane. The first is written before they start.
     static let nodeFiles: [String] =
         ["\(nodeDirectory)/ports.json"] + (1...nodeCount).map { "\(nodeDirectory)/node-\($0)/identity" }
-    /// The variable that passes the port of the cluster's console to the processes.
     static let consoleVariable: String = "APUS_CLUSTER_CONSOLE_PORT"
     private static let nodeCount: Int = 3
     private static let replicas: Int = 2

@@ -38,7 +38,6 @@ final class ExecutorWorker: @unchecked Sendable {
         }
     }
 
-    /// Runs jobs until the executor is shut down.
     func run() {
         let unowned = executor.asUnownedTaskExecutor()
         while true {

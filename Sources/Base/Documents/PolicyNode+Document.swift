@@ -1,5 +1,4 @@
 extension PolicyNode {
-    /// Reads a file that must have exactly one document.
     package static func document(at path: String) throws -> PolicyNode {
         let documents = try documents(in: PolicyText(file: path).text, file: path)
         guard let first = documents.first else { throw PolicyError("the file is empty", file: path) }

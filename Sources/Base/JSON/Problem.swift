@@ -78,7 +78,6 @@ public struct Problem: Error, Hashable, Sendable {
         return min(wait, .seconds(86_400))
     }
 
-    /// The header that carries `isBeforeWork`.
     package static let unprocessedHeader: String = "apus-unprocessed"
 
     /// The problem as a client throws it: without the header, or a handler that rethrows it would seem not to have run.

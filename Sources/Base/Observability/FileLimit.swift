@@ -8,7 +8,6 @@ package enum FileLimit {
         private static let resource: Int32 = RLIMIT_NOFILE
     #endif
 
-    /// The number of files that this process may have open.
     package static var current: Int {
         var limit = rlimit()
         return getrlimit(resource, &limit) == 0 ? Int(clamping: limit.rlim_cur) : 1024

@@ -13,7 +13,6 @@ public struct PowerOfTwoChoices<ID: Hashable & Sendable>: LoadBalancer {
         Self.pick(from: candidates, using: &random, by: Self.load)
     }
 
-    /// The one of two random candidates that costs less.
     @inlinable
     static func pick(
         from candidates: [Candidate<ID>], using random: inout some RandomNumberGenerator,

@@ -15,7 +15,6 @@ package final class ConsumerFailures: Sendable {
 
     package init() {}
 
-    /// The sorted reasons, one for each consumer that has failed.
     package var reasons: [String] { state.withLock { $0.reasons.values.sorted() } }
 
     /// Records a failure. A transient one is ignored once the consumer has started, because an outage of the broker would
@@ -34,7 +33,6 @@ package final class ConsumerFailures: Sendable {
         }
     }
 
-    /// Forgets the failure of a consumer that was stopped on purpose.
     package func markStopped(_ consumer: String) {
         state.withLock { $0.reasons[consumer] = nil }
     }

@@ -53,7 +53,6 @@ package final class PartMonitor: Sendable {
         state.withLock { $0.mustRun = true }
     }
 
-    /// Records that the part's `run` was called.
     package func markStarted() {
         state.withLock { $0.hasStarted = true }
     }

@@ -12,7 +12,6 @@ package struct DiskError: Error, CustomStringConvertible {
 
     package let operation: String
     package let path: String
-    /// The system's error number.
     package let number: Int32
 
     package init(operation: String, path: String, number: Int32) {

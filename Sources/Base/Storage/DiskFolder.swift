@@ -18,7 +18,6 @@ package struct DiskFolder: Sendable {
         self.disk = disk
     }
 
-    /// The reason why a directory cannot be opened.
     package enum Failure: Error {
         case cannotBeMade(any Error)
         /// Another store has it open; `owner` is the ID of its process.

@@ -1,6 +1,5 @@
 import ApusPrimitives
 
-/// Reads the frames of a file one after the other.
 package struct FrameReader {
     package struct Frame {
         package let payload: [UInt8]

@@ -18,7 +18,6 @@ enum BoltFormat {
         static let freelist: UInt16 = 0x10
     }
 
-    /// The flag of a leaf element that is a bucket.
     static let bucketFlag: UInt32 = 0x01
 
     /// The content of each of the first two pages. The one with the higher transaction ID is current.

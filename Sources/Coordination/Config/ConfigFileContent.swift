@@ -1,6 +1,5 @@
 import Foundation
 
-/// The content of a settings file that is about to be published.
 package struct ConfigFileContent: Sendable {
     package var text: String
     /// See `ConfigDocument.Body.original`.

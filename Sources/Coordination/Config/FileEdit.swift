@@ -4,7 +4,6 @@ import ApusPrimitives
 import Crypto
 import Foundation
 
-/// A change to one file, within a transaction.
 struct FileEdit {
     /// Three documents must fit in one request to the store: the file, its canary release and the copy for the history.
     private static let maximumStoredBytes = 480 * 1024

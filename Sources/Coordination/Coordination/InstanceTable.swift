@@ -11,7 +11,6 @@ struct InstanceTable: Sendable {
     }
 
     struct Outcome: Sendable {
-        /// The services whose instances changed.
         var changed: Set<String> = []
         var problems: [Problem] = []
     }

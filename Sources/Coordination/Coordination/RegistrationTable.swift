@@ -107,7 +107,6 @@ struct RegistrationTable: Sendable {
         entries.keys.filter(isConfirmed).sorted()
     }
 
-    /// The pending steps, sorted by key.
     var tasks: [Step] {
         entries.sorted { $0.key < $1.key }.compactMap { key, entry in
             switch entry {

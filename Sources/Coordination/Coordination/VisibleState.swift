@@ -6,7 +6,6 @@ package final class VisibleState: Sendable {
     private struct State {
         var store: KVStore
         var watchers: WatcherSet
-        /// Consumers that wait for their watcher.
         var waiting: [WatcherID: CheckedContinuation<WatchOutput, any Error>] = [:]
         var isClosed = false
     }

@@ -1,5 +1,4 @@
 extension PersistentMap {
-    /// The value that an insertion stored, and the one that it replaced.
     struct Change {
         var value: Value?
         var replaced: Value?

@@ -20,7 +20,6 @@ struct PersistentMap<Key: Comparable & Sendable, Value: Sendable>: Sendable {
         return index < node.keys.count && node.keys[index] == key ? node.values[index] : nil
     }
 
-    /// Stores a value, and returns the previous one.
     @discardableResult
     mutating func insert(_ value: Value, for key: Key) -> Value? {
         update(key) { _ in value }.replaced

@@ -1,5 +1,4 @@
 extension WatcherSet {
-    /// The progress of one watcher.
     struct Watcher: Sendable {
         let request: WatchRequest
         /// The first revision still to deliver after the backlog. Relevant only while lagging, or for a future start.
@@ -9,7 +8,6 @@ extension WatcherSet {
         private var backlogBytes = 0
         /// Whether the watcher must read the store's history from `next` on.
         private(set) var isLagging: Bool
-        /// Whether the watcher is in `readyQueue`.
         var isQueued = false
 
         init(request: WatchRequest, next: Revision, isLagging: Bool) {

@@ -44,7 +44,6 @@ public struct WatcherSet: Sendable {
     private var index = IntervalIndex()
     /// The round-robin queue. It has each watcher with pending events once, and some that are idle or removed.
     private var readyQueue: Deque<WatcherID> = []
-    /// The number of removed watchers in `readyQueue`.
     private var removedInQueue = 0
     private var wantingPrevious = 0
     /// Every watcher that is not lagging has taken or buffered all events up to this revision.

@@ -71,7 +71,6 @@ public struct PostgresAddress: Sendable, Hashable, CustomStringConvertible {
         return "postgres://?" + (pairs + mode).sorted().joined(separator: "&")
     }
 
-    /// The first host or socket directory, if the address names one.
     package var firstHost: String? {
         (options["hostaddr"] ?? options["host"])?.split(separator: ",").first.map(String.init)
     }

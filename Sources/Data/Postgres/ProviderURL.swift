@@ -17,7 +17,6 @@ struct ProviderURL {
     /// The remaining URL, for libpq. A text that is not a URL is unchanged.
     private(set) var text: String
     private(set) var poolMode: PostgresAddress.PoolMode?
-    /// The name of the environment variable that has the password.
     private(set) var passwordVariable: String?
 
     /// - Parameter libraryVersion: that of libpq, such as 150004.

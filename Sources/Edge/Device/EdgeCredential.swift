@@ -174,7 +174,6 @@ public struct EdgeCredential: Sendable, Codable, CustomStringConvertible {
     /// Distinguishes this credential from all others without revealing its secret.
     var fingerprint: [UInt8] { Array(Self.derive("fingerprint", from: secret)) }
 
-    /// The pre-shared key for TLS connections.
     var sharedKey: [UInt8] { Array(Self.derive("tls", from: secret)) }
 
     /// The proof of identity that is sent inside TLS, because the server does not learn which key opened a connection.
@@ -190,7 +189,6 @@ public struct EdgeCredential: Sendable, Codable, CustomStringConvertible {
         return peer
     }
 
-    /// Derives the credential of a peer from its `identity`.
     func peer(_ identity: String) throws(EdgeError) -> EdgeCredential {
         let parts = identity.split(separator: "/", omittingEmptySubsequences: false).map(String.init)
         guard (2...3).contains(parts.count), let role = Role(rawValue: parts[0]) else {

@@ -2,7 +2,6 @@ package enum EdgeName {
     package static let maxNameBytes = 63
     package static let maxKeyBytes = 256
 
-    /// Validates the name of a device, a node or an operator.
     package static func check(_ name: String) throws(EdgeError) {
         guard (1...maxNameBytes).contains(name.utf8.count), name.utf8.allSatisfy(isAllowed) else {
             throw EdgeError(
@@ -16,7 +15,6 @@ package enum EdgeName {
         return letter < 26 || digit < 10 || "-._".utf8.contains(byte)
     }
 
-    /// Validates the key of a setting or a value.
     package static func check(key: String) throws(EdgeError) {
         guard (1...maxKeyBytes).contains(key.utf8.count) else {
             throw EdgeError(.invalid, "a key has 1 to \(maxKeyBytes) bytes, not \(key.utf8.count)")

@@ -37,7 +37,6 @@ package struct ClientTLS: Sendable {
         return tls
     }
 
-    /// Reads the files.
     package func load(verifies: Bool = true) throws(LoadError) -> TLSConfiguration {
         var tls = Self.standard(verifies: verifies)
         if let path = authorityFile {

@@ -7,7 +7,6 @@ import ServiceLifecycle
 
 /// The sections for a console's sources, with their access checks.
 struct ConsolePages {
-    /// The services that must run while the pages are served.
     private(set) var services: [any Service] = []
     let gate: Gate
     private let sections: [any ConsoleSection]

@@ -5,7 +5,6 @@ import ApusJSON
 
 /// Turns the revisions of a deployment's services into changes that can be rolled back.
 struct DeployTracker {
-    /// The `Change.handle` of a deploy.
     struct Handle: Codable {
         let service: String
         let revision: String

@@ -22,7 +22,6 @@ public final class Healer: Sendable {
         var finished: [Incident] = []
     }
 
-    /// The healer's name in the change timeline.
     static let author = "healer"
 
     let level: HealingLevel

@@ -87,7 +87,6 @@ extension Playbook.Action {
         }
     }
 
-    /// The kinds of cause for which the action has a target.
     fileprivate var applicableCauses: [Cause.Kind] {
         switch self {
         case .restart, .drain, .eject: [.instance]

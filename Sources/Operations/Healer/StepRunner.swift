@@ -6,7 +6,6 @@ import ApusKV
 import ApusPrimitives
 import Foundation
 
-/// Executes healing steps on the deployment, the registry and the config center.
 struct StepRunner: Sendable {
     let deployment: (any Deployment)?
     let registry: any CoordinationStore

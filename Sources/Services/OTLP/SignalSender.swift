@@ -16,7 +16,6 @@ struct SignalSender: Sendable {
     let logger: Logger
     let time: TimeSource
     let source: SignalSource
-    /// Makes one attempt to send a batch.
     let send: @Sendable (TelemetryBatch) async -> OTLPClient.Outcome
 
     /// The batches that were taken from the source, and are neither sent nor dropped yet.

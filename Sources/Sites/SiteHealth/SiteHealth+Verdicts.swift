@@ -1,7 +1,6 @@
 public import ApusPrimitives
 
 extension SiteHealth {
-    /// The limits on the age of a heartbeat.
     private struct Limits {
         let now: MonotonicTime
         let slack: Duration

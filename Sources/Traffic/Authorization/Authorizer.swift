@@ -2,9 +2,7 @@
 /// request passes if an ALLOW matches or none exists. The caller asks the providers of `customMatches` first.
 package struct Authorizer: Sendable {
     package struct Rule: Sendable {
-        /// The title of the policy that contains the rule.
         package let policy: String
-        /// The index of the rule in its policy.
         package let index: Int
         fileprivate let rule: AuthorizationRule
 
@@ -77,7 +75,6 @@ package struct Authorizer: Sendable {
         }
     }
 
-    /// The titles of the enforced ALLOW policies.
     package var allowPolicies: [String] { enforced.allowPolicies }
     package var dryRunAllowPolicies: [String] { dryRun.allowPolicies }
 

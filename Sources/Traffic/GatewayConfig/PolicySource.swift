@@ -3,7 +3,6 @@ package import ApusDocuments
 import NIOPosix
 
 package struct PolicySource: Sendable {
-    /// The store for the policy's shared rate limits.
     let store: (any CoordinationStore)?
     /// The state directory of a gateway whose files name none.
     package var stateDirectory: String?

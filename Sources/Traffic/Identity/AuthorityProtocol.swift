@@ -8,7 +8,6 @@ enum AuthorityProtocol {
     static let serverName = "authority.mesh.apus"
     static let maxMessageBytes = 64 * 1024
 
-    /// The request of the `Issue` method.
     struct Request: Codable, Sendable {
         /// A PKCS #10 request. Only its key is used; the proof determines the identity.
         var signingRequest: Data

@@ -1,6 +1,5 @@
 import Foundation
 
-/// Prepares the file of a listening Unix socket.
 enum UnixSocketFile {
     /// The size of `sockaddr_un.sun_path`, without the terminating NUL.
     private static let maxPathBytes = 107

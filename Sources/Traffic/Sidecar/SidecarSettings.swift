@@ -44,7 +44,6 @@ package struct SidecarSettings: Sendable {
     package var readinessPath: String?
 
     package var inbound = Address()
-    /// The host that is published in the registry.
     package var advertisedHost = "127.0.0.1"
     package var proxy = Address()
     package var admin = Address()
@@ -56,7 +55,6 @@ package struct SidecarSettings: Sendable {
     package var httpPorts: Set<Int> = [80]
     /// Files and directories with `VirtualService`s and other routing resources.
     package var routeFiles: [String] = []
-    /// The path of the Workload API socket.
     package var socket: String
 
     /// The command line of the service, if the sidecar starts it.

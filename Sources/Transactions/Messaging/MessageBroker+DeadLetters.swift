@@ -2,7 +2,6 @@ extension MessageBroker {
     /// The maximum number of a group's oldest dead letters that can be listed and selected. It is RabbitMQ's prefetch.
     package static var maxListedDeadLetters: Int { 256 }
 
-    /// Returns the oldest dead letters of a group.
     package func deadLetters(of group: ConsumerGroup) async throws -> [Delivery] {
         guard let source = group.deadLetters else { return [] }
         return try await peek(source, limit: Self.maxListedDeadLetters)

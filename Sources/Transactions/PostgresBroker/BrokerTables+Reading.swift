@@ -30,7 +30,6 @@ struct LogChunk {
     }
 }
 
-/// The state of one partition for one group, or for a topic without groups.
 struct PartitionStatus: Sendable {
     let topic: Topic
     let group: ConsumerGroup?

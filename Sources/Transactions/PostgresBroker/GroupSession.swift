@@ -20,7 +20,6 @@ final class GroupSession {
     let dispatcher: Dispatcher
     let metrics: BrokerMetrics.Group
     var topic: Topic
-    /// The credit of each member.
     var members: [Int: Int] = [:]
     /// The members that were interrupted by a failure of the database.
     var interrupted: Set<Int> = []

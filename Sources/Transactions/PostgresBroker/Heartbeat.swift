@@ -14,7 +14,6 @@ final class Heartbeat {
     private(set) var processes: [String: [String]] = [:]
     private(set) var delayedDue: UnixTime?
     private var count: Int = 0
-    /// The server's time at the last heartbeat.
     private var last: UnixTime = 0
     private var graceEnd: UnixTime = 0
     private var skew: Int = 0

@@ -14,7 +14,6 @@ public import ServiceLifecycle
 public final class PostgresBroker: MessageBroker, Service {
     let tables: BrokerTables
     let logger: Logger
-    /// The partition statuses last read for each topic.
     let known: Locked<[String: [PartitionStatus]]> = Locked([:])
     private let loop: ConsumerLoop
     private let window = PublishWindow(maxPendingBytes: 8 << 20)

@@ -14,7 +14,6 @@ package struct SkipMark: Sendable {
     private static let prefix: String = "skipped "
 
     let processes: [String]
-    /// The reason for the most recent skip.
     package let reason: String
 
     package init?(_ text: String?) {

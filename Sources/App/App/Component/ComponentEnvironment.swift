@@ -4,7 +4,6 @@ package import ApusRuntime
 /// The resources that a process, or a test, gives to a component.
 package struct ComponentEnvironment: Sendable {
     package let instance: ComponentInstance
-    /// The names of all components of the application.
     package let components: [String]
     package let database: (any SQLDatabase)?
     package let store: any CoordinationStore

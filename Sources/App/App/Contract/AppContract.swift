@@ -9,7 +9,6 @@ package struct AppContract: Codable, Equatable, Sendable {
         /// The public routes that are not methods, such as `GET /files/**`.
         var routes: [String]
         var routeAudiences: [String: String]?
-        /// The events to which it subscribes.
         var events: [Subscription]
         var sagas: [SagaEntry]
         var workflows: [WorkflowEntry]
@@ -147,6 +146,5 @@ protocol ContractEntry: Codable, Equatable, Sendable {
 extension Array where Element: ContractEntry {
     subscript(named name: String) -> Element? { first { $0.name == name } }
 
-    /// Returns the entries whose names are not among `others`.
     func missing(from others: [Element]) -> [Element] { filter { others[named: $0.name] == nil } }
 }

@@ -22,7 +22,6 @@ final class DecodingProbe {
     private let samples: SampleValues
     private let caseName: String?
     private let omitted: String?
-    /// The paths whose presence was tested.
     private var tested: Set<String> = []
 
     /// - Parameters:

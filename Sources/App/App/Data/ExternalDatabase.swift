@@ -3,7 +3,6 @@ import ApusPostgres
 import ApusPrimitives
 import ServiceLifecycle
 
-/// The PostgreSQL servers of a simulation.
 package protocol SimulatedServers: AnyObject, Sendable {
     /// Connects the current process to a database, which all processes share.
     func connectDatabase(named name: String) throws -> any PreparingDatabase

@@ -55,7 +55,6 @@ struct SchemaRecord {
                 + "\(Self.setting)=\((used + problems.map(\.token)).joined(separator: ",")) for one start")
     }
 
-    /// Records the schemas that the application has now.
     func update() async throws {
         let new: [Found] = try await find().filter { $0.prefix == layout.identifier("") && recorded[$0.name] != $0.id }
         guard !new.isEmpty else { return }

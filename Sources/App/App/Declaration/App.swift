@@ -81,7 +81,6 @@ extension App {
         try DeclaredName.checkDistinct(commandNames) { "two commands are named '\($0)'; rename yours" }
     }
 
-    /// Returns the components with their public routes and secrets.
     package static func describe() async throws -> AppDescription {
         try await withBuiltComponents { built in
             AppDescription(

@@ -16,7 +16,6 @@ package struct AppDescription: Codable, Equatable, Sendable {
         /// A Hummingbird pattern, such as `/bookings/{id}` or `/files/**`.
         package var path: String
         package var needsToken: Bool
-        /// The scope that the token must have.
         package var scope: String?
         /// The percent-encoded path and query of a valid request, if the component declares an example.
         package var exampleTarget: String?

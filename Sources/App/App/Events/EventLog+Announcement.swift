@@ -5,7 +5,6 @@ extension EventLog {
     struct Announcement: Sendable, Equatable {
         let application: String
         let component: String
-        /// The topics that its instance reads.
         let topics: [String]
         /// The topics with events that its instance cannot decode.
         var unreadable: Set<String> = []

@@ -55,7 +55,6 @@ public struct EventLog: Service {
         return names.filter { $0.wholeMatch(of: /[a-z][a-z0-9]*-.+/) != nil }.sorted()
     }
 
-    /// Returns the address at which the log in a directory was last served.
     static func address(in directory: URL) -> HostPort? {
         (try? String(contentsOf: directory.appending(path: addressFile), encoding: .utf8)).flatMap { HostPort($0) }
     }

@@ -19,7 +19,6 @@ struct ManifestPlan {
         }
     }
 
-    /// The public HTTP port inside every container.
     static let containerPort: Int = 8080
     /// The time between SIGTERM and SIGKILL. A process needs up to 30 seconds to stop.
     static let stopSeconds: Int = 35

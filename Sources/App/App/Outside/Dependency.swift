@@ -16,7 +16,6 @@ public struct Dependency<Value: Sendable>: Sendable {
     }
 }
 
-/// The values of the dependencies of one process, by their keys.
 package struct DependencyValues: Sendable {
     /// The values with which a simulated process begins.
     @TaskLocal package static var fakes: [String: any Sendable] = [:]

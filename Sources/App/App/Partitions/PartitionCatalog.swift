@@ -7,7 +7,6 @@ struct PartitionCatalog: Codable, Sendable, Equatable {
 
     /// Distinguishes this installation's partitions from those of any other.
     var identity: String = UUID().uuidString
-    /// The names of the partitioned components.
     var components: [String]
     /// Increases with every change.
     var version: Int = 1

@@ -6,7 +6,6 @@ package import ServiceLifecycle
 
 /// The servers that all processes of a simulation share, in place of a control plane and RabbitMQ.
 package protocol SimulatedEngines: AnyObject, Sendable {
-    /// Connects the current process to the control plane.
     func connectStore() -> any CoordinationStore & Service
     func connectBroker() -> any MessageBroker & Service
     /// Makes a call to a peer or an outside system, and notes where it comes from.

@@ -46,7 +46,6 @@ public struct RuntimeSettings: Sendable {
     /// The variables of an `App`'s process.
     public internal(set) var variables: AppVariables = AppVariables()
     var allowsFaults: Bool = false
-    /// The wall clock of an `App`'s components.
     var clock: WallClock = .system
     /// Whether `controlPlane` is that of `apus dev`, which must not replace the store on PostgreSQL for later starts.
     var hasTemporaryControlPlane: Bool = false

@@ -1,4 +1,3 @@
-/// The value of a `FaultInjector`'s setting.
 struct FaultSetting: Sendable {
     /// The delay of each request, up to a minute.
     var delayMilliseconds: Int64 = 0

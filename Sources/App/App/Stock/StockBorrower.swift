@@ -24,7 +24,6 @@ public final class StockBorrower<Product: StockProduct>: Sendable {
         let messages: [String: StockPool.Report]
         let revision: Int64
         let lostChanges: StockExchange.LostChanges?
-        /// The verification round of this partition.
         let round: Int64
     }
 

@@ -49,7 +49,6 @@ public enum StockExchange {
 
     /// The home's loans and decisions.
     public struct Response<Product: StockProduct>: Codable, Sendable {
-        /// The grants by product ID.
         let grants: [String: StockPool.Grant]
         /// One for each demand.
         var verdicts: [Verdict]

@@ -12,7 +12,6 @@ final class StockGate: Sendable {
         /// `StockPool.progress(of:)` after the change.
         let progress: Int64
 
-        /// Selects the stored progress.
         var query: SQLQuery {
             """
             SELECT COALESCE(MAX(version + lent + returned), 0) FROM stock_loans
@@ -72,7 +71,6 @@ final class StockGate: Sendable {
         }
     }
 
-    /// See `StockVerification.record`.
     func record(_ products: some Sequence<String>, from peer: Int, round: Int64, isLast: Bool) {
         let now: MonotonicTime = TimeSource.continuous.now()
         state.withLock { $0.verification.record(products, from: peer, round: round, isLast: isLast, now: now) }

@@ -17,7 +17,6 @@ public final class StockRecall: Sendable {
     let gate: StockGate
     let database: any SQLDatabase
     private let sync: @Sendable (Int) async throws -> Void
-    /// The number of running recalls of each product.
     private let running: Locked<[String: Int]> = Locked([:])
     private let awaited: Locked<Set<String>> = Locked([])
     /// The products that may have a deficit.

@@ -5,7 +5,6 @@ import ApusPrimitives
 /// A borrower has shares only of the products that it has asked for last. It reports the others until it has no units of them.
 final class StockWorkingSet: Sendable {
     struct Selection: Sendable {
-        /// The products of which the borrower wants a share.
         let shared: Set<String>
         /// The other products of the exchange.
         let unshared: Set<String>

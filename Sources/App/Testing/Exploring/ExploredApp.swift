@@ -143,7 +143,6 @@ public struct ExploredApp: Sendable {
         try world.published[event.topic, default: []].map(event.payload)
     }
 
-    /// Returns the database of each partition of a component.
     package func databases(of name: String) throws -> [any SQLDatabase] {
         let found: [any SQLDatabase] = world.databases.filter { $0.component == name }.map(\.database)
         guard !found.isEmpty else { throw AppError("\(name) is stateless, or missing from the `components`") }

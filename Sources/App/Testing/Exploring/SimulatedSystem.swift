@@ -3,7 +3,6 @@ package import Foundation
 
 /// The programs that an exploration runs, on one data directory.
 package struct SimulatedSystem: Sendable {
-    /// The parameters with which a simulated process is started.
     package struct Launch: Sendable {
         /// The number of the instance, from 1. It stays the same after a crash.
         package let instance: Int
@@ -47,7 +46,6 @@ package struct SimulatedSystem: Sendable {
         components = layout.schemas.map(\.name)
     }
 
-    /// Explores the system as `App.explore` describes.
     package func explore(
         _ options: ExplorationOptions, fileID: String = #fileID, line: Int = #line, _ scenario: @escaping Step,
         check: @escaping Step

@@ -103,7 +103,6 @@ struct BroadcastState<Element, Publisher, Receiver> {
     @inlinable
     var subscriberCount: Int { subscribers.count }
 
-    /// The number of elements that are waiting to be published.
     @inlinable
     var waiting: Int { waiters.count }
 

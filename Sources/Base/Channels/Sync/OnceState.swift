@@ -1,4 +1,3 @@
-/// The next step for a task that reads a `Once`.
 enum OnceStep<Value: Sendable>: Sendable {
     /// Compute the value, and then `settle` or `abandon`.
     case compute

@@ -47,7 +47,6 @@ package final class ManualTime: Sendable {
             now: { self.now }, sleepUntil: { try await self.sleep(until: $0, owner: owner()) }, alarms: .custom(alarms))
     }
 
-    /// Advances the clock, and wakes the sleepers that are due.
     package func advance(by duration: Duration) {
         advance { now, _ in now + duration }
     }

@@ -1,7 +1,6 @@
 public import ApusPrimitives
 public import Synchronization
 
-/// The continuation of a waiting task.
 @usableFromInline
 typealias Parked<Value> = UnsafeContinuation<Value, any Error>
 

@@ -74,7 +74,6 @@ package struct CallConvention: Sendable {
     /// 1 for a histogram of seconds, 1000 for one of milliseconds.
     package var unitsPerSecond: Int { metric.hasSuffix("_milliseconds") ? 1000 : 1 }
 
-    /// The labels that `route` reads.
     package var routeLabels: [String] { (prefix.map { [$0.label] } ?? []) + nameLabels }
 
     /// Returns the name of a route, as its spans are named: `GET /orders/<id>`, `shop.Payments/Charge`.

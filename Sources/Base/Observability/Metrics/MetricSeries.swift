@@ -12,7 +12,6 @@ final class MetricSeries: Sendable {
     private struct Histogram {
         var buckets: [UInt64]
         var sum = 0.0
-        /// The latest exemplar of each bucket.
         var exemplars: [Int: MetricRecord.Exemplar] = [:]
     }
 

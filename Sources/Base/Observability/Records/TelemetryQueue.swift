@@ -1,7 +1,6 @@
 import ApusPrimitives
 import DequeModule
 
-/// The records that are queued for one collector.
 package final class TelemetryQueue: Sendable {
     let sampling: TraceSampling
     /// Nil for a signal that is not wanted.

@@ -27,7 +27,6 @@ struct HostHealth: Sendable {
     private(set) var consecutiveFailures = 0
     /// The time at which the host's traffic began to ramp up after an ejection; nil once it gets its full share.
     private(set) var backSince: MonotonicTime?
-    /// The number of calls in the current interval.
     private(set) var calls = 0
     private(set) var successes = 0
     private var nextProbe: UInt64 = 0

@@ -10,7 +10,6 @@ public struct ThreePhaseNode: AgreementNode {
     /// A participant's time slot, in ticks: two polls and one timeout of skew between votes, so that none overlap.
     public static let turn = 3 * Timing.timeout
 
-    /// The request that the node has outstanding.
     private enum Request: Sendable {
         /// Leads to `precommit` if all vote yes, and to abort on a no or a timeout.
         case votes

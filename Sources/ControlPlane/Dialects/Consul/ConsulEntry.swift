@@ -2,7 +2,6 @@ import ApusKV
 import ApusPrimitives
 import Foundation
 
-/// A key of Consul's key-value store.
 struct ConsulEntry: Equatable, Sendable {
     static let maximumValueBytes = 512 * 1024
     private static let format: UInt8 = 1

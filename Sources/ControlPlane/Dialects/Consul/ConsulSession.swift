@@ -26,7 +26,6 @@ struct ConsulSession: Codable, Sendable {
     let serviceChecks: [String]
     private var index: Int64?
 
-    /// Reads the body of `/v1/session/create`.
     init(_ fields: LooseFields) throws {
         id = UUID().uuidString.lowercased()
         name = try fields.string("Name") ?? ""

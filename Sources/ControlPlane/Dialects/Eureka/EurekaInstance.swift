@@ -62,7 +62,6 @@ struct EurekaInstance: Sendable {
         ])
     }
 
-    /// Returns the lease information, with Eureka's default times.
     static func leaseInfo(since time: Int64) -> JSONValue {
         [
             "renewalIntervalInSecs": 30, "durationInSecs": 90, "registrationTimestamp": .int(time),

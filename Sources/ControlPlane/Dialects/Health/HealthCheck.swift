@@ -1,6 +1,5 @@
 import ApusCoordination
 
-/// A health check of an instance, with its last result.
 struct HealthCheck: Hashable, Codable, Sendable {
     enum Kind: Hashable, Codable, Sendable {
         /// The instance sends heartbeats, and is critical after this time without one.

@@ -2,7 +2,6 @@ import ApusConfig
 import ApusCoordination
 import ApusJSON
 
-/// The key of a config center file, in Nacos's terms.
 struct NacosConfigKey: Hashable, Sendable {
     let tenant: String
     /// `application`, or `application:environment`.

@@ -48,7 +48,6 @@ final class NacosConnection: Sendable {
         }
     }
 
-    /// Handles a request, and returns the fields of the response.
     func respond(_ kind: NacosRequestKind, _ request: NacosPayload) async throws -> [String: JSONValue] {
         if kind.isNaming { try naming.tokens?.require(request.metadata?.headers["accessToken"]) }
         let fields = try request.fields()

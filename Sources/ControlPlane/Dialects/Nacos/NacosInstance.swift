@@ -1,7 +1,6 @@
 import ApusCoordination
 import ApusJSON
 
-/// An instance as Nacos describes it, and its translation to and from the registry.
 struct NacosInstance: Hashable, Sendable {
     static let dialect = "nacos"
     static let defaultCluster = "DEFAULT"

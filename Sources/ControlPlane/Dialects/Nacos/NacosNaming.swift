@@ -4,7 +4,6 @@ import ApusRuntime
 
 /// The registry in Nacos's terms, for both of its transports.
 final class NacosNaming: Sendable {
-    /// The instances of a service that a client asks for.
     struct Selection: Hashable, Sendable {
         let service: NacosServiceName
         /// Comma-separated, or empty for all. Clients expect it to be echoed unchanged.

@@ -14,7 +14,6 @@ public import ServiceLifecycle
 ///
 /// All state is in the store, so any number of servers can serve one cluster.
 public struct DialectServer: Service {
-    /// The name under which the servers register themselves.
     static let serviceName = "apus-dialects"
 
     let context: DialectContext

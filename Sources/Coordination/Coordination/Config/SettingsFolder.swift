@@ -9,7 +9,6 @@ package struct SettingsFolder: Hashable, Codable, Sendable {
         var text: String?
         /// When a center last set it, in microseconds since 1970; 0 if it was only ever written directly to the store.
         var stamp: Int64 = 0
-        /// The revision of the key's last change in the store.
         var revision = Revision.zero
     }
 

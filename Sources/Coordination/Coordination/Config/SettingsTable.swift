@@ -7,7 +7,6 @@ struct SettingsTable: Sendable {
         let reason: String
     }
 
-    /// The values of the declared settings.
     private(set) var values: [String: SettingValue]
     private(set) var revisions: [String: Revision] = [:]
     /// The texts of all stored keys, declared or not.

@@ -4,7 +4,6 @@ import ApusStorage
 import Foundation
 import Logging
 
-/// Commits commands through the log thread.
 final class DurableCommitter: Committer {
     let visible: VisibleState
     private let queue: LogQueue

@@ -3,7 +3,6 @@ import ApusPrimitives
 import ApusResilience
 import ApusStorage
 
-/// The bounded job queue of the log thread.
 final class LogQueue: Sendable {
     enum Job: Sendable {
         case commit(Command, Waiter<CommandResponse>)

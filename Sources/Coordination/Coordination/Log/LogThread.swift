@@ -42,7 +42,6 @@ final class LogThread {
         folder = log.folder
     }
 
-    /// Processes jobs until the queue is closed.
     func run() {
         var isClosed = false
         var taken: [LogQueue.Job] = []

@@ -47,7 +47,6 @@ struct LogWriter {
         case fatal(DiskError)
     }
 
-    /// Writes and syncs a batch.
     mutating func append(_ batch: LogBatch) throws(Failure) {
         let frame = batch.frame
         do throws(DiskError) {
@@ -94,7 +93,6 @@ struct LogWriter {
         return Rotation(lastIndex: nextIndex - 1, segments: olderSegments)
     }
 
-    /// Removes the segments that a snapshot has made obsolete.
     mutating func drop(_ rotation: Rotation) throws {
         try folder.installation.remove(rotation.segments.map(LogDirectory.segment))
         olderSegments.removeAll(where: rotation.segments.contains)

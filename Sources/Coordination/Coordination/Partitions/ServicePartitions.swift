@@ -1,6 +1,5 @@
 import ApusPlacement
 
-/// The registered owners of the partitions and slots of one service.
 package struct ServicePartitions: Sendable {
     package struct Owner: Sendable {
         package let epoch: Int64
@@ -11,7 +10,6 @@ package struct ServicePartitions: Sendable {
     package static let maxWait: Duration = .seconds(2)
     /// The interval at which a waiting call checks for the owner again.
     package static let pollInterval: Duration = .milliseconds(20)
-    /// The header of a request that one partition has forwarded to another.
     package static let forwardedHeader: String = "apus-partition-forwarded"
 
     /// By the number of the partition.

@@ -1,7 +1,6 @@
 import ApusEtcdAPI
 import ApusGRPC
 
-/// Whether and how to retry a failed attempt of a call.
 enum NextAttempt: Hashable {
     /// Report the error to the caller.
     case none
@@ -42,7 +41,6 @@ enum NextAttempt: Hashable {
 }
 
 extension GRPCError {
-    /// Whether a write may have taken effect despite this error.
     var mayHaveRun: Bool {
         switch reach {
         case .notSent, .refused: return false

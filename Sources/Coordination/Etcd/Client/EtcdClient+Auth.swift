@@ -1,6 +1,5 @@
 public import ApusEtcdAPI
 
-/// The auth service: users, roles and permissions.
 extension EtcdClient {
     public func authEnable() async throws -> EtcdAuthEnableResponse {
         try await unary(.auth("AuthEnable"), EtcdAuthEnableRequest())

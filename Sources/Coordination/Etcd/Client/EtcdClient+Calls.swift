@@ -43,7 +43,6 @@ extension EtcdClient {
         }
     }
 
-    /// Makes one attempt of a server-streaming call.
     func serverStream<Request: Message, Reply: Message, Value: Sendable>(
         _ method: EtcdMethod, _ request: Request, reply: Reply.Type = Reply.self,
         _ body: (GRPCMessages<Reply>) async throws -> Value

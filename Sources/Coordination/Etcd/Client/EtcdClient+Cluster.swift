@@ -1,7 +1,6 @@
 public import ApusEtcdAPI
 import SwiftProtobuf
 
-/// The cluster service.
 extension EtcdClient {
     public func memberAdd(_ request: EtcdMemberAddRequest) async throws -> EtcdMemberAddResponse {
         try await unary(.memberAdd, request)

@@ -1,6 +1,5 @@
 import ApusEtcdAPI
 
-/// A method of etcd's API, with its retry properties.
 struct EtcdMethod: Sendable {
     enum Effect: Sendable {
         /// Read-only or idempotent: it may always be retried.

@@ -14,7 +14,6 @@ struct CacheWriter: @unchecked Sendable {
     private var policy: EvictionPolicy
     private(set) var count = 0
     private(set) var evictions = 0
-    /// The slots of the table that are not empty.
     private var usedSlots = 0
     private var cursor = 0
     private var hasExpiring = false

@@ -30,7 +30,6 @@ extension Cache {
         try await send(nil, number: begin(invalidating: nil))
     }
 
-    /// Resends the invalidations that the store has not confirmed.
     func sendPending() async throws {
         while let (keys, number) = state.withLock({ $0.pending.next(limit: Self.batch) }) {
             try await send(keys, number: number)

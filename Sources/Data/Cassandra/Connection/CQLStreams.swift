@@ -23,7 +23,6 @@ struct CQLStreams {
         case clogged
     }
 
-    /// The stream ID that is reserved for heartbeats.
     private static let heartbeat: Int16 = 0
     /// The heartbeat interval of an idle connection, which keeps firewalls from dropping it.
     private static let maxIdle = Duration.seconds(30)
@@ -78,7 +77,6 @@ struct CQLStreams {
         if asked != nil { asked = now }
     }
 
-    /// Records that the node has responded to a probe.
     mutating func confirm(at now: MonotonicTime) {
         probed = nil
         confirmed = now

@@ -15,7 +15,6 @@ struct BoundStatement: Sendable {
     let prepared: PreparedStatement?
     /// The count of the values, followed by each with its length.
     private(set) var values = ByteBuffer()
-    /// The token of the partition, if it is known.
     private(set) var token: Int64?
 
     /// - Throws: `.invalid`, which names the marker.

@@ -27,7 +27,6 @@ enum StatementKind: Hashable, Sendable {
         (opening: Array($0.utf8), end: Array($1.utf8))
     }
 
-    /// Returns the next word in lowercase.
     private static func nextWord(in rest: inout ArraySlice<UInt8>) -> String? {
         while let first = rest.first {
             let word = rest.prefix(while: isOfWord)

@@ -3,7 +3,6 @@ import ApusResilience
 import Foundation
 import Logging
 
-/// Clock synchronization and schema agreement with the nodes.
 extension CassandraTopology {
     /// The maximum number of nodes that are asked for the time if the first disagrees with the local clock.
     private static let maxWitnesses = 3

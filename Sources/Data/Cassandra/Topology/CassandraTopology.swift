@@ -6,7 +6,6 @@ import Logging
 final class CassandraTopology: Sendable {
     private struct State {
         var ring: TokenRing?
-        /// The nodes that statements are sent to.
         var nodes: [CassandraNode] = []
         var control: CassandraConnection?
         /// The queued refresh. A caller that knows of a change needs one that has not started yet.

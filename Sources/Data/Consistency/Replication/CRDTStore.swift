@@ -31,7 +31,6 @@ public final class CRDTStore<Value: CRDT>: Sendable {
 
     /// The last time that this process reached the end of a peer's changes.
     struct Contact {
-        /// The time of the request.
         let time: MonotonicTime
         let seen: [Int64: Int64]
     }

@@ -96,7 +96,6 @@ struct CRDTTables<Value: CRDT> {
         return (try row?.decode(at: 0) ?? 0, try row?.decode(at: 1) ?? 0)
     }
 
-    /// The number of the last change that the writer made in this database.
     func lastChange(of writer: Int64) throws -> Int64 {
         try connection.queryValue("SELECT wrote FROM apus_crdt_writers WHERE store = \(store) AND writer = \(writer)")
             ?? 0

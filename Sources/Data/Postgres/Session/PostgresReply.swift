@@ -43,7 +43,6 @@ final class PostgresReply {
         return (0..<pq.ntuples(result)).map { row in SQLRow(columns: columns, values: indices.map { value(row, $0) }) }
     }
 
-    /// The OIDs of the parameters' types, in the description of a statement.
     var parameterTypes: [UInt32] { (0..<pq.nparams(result)).map { pq.paramtype(result, $0) } }
 
     /// Returns the rows of each item of an `ArrayStatement`, whose last column is the item's index from 1.

@@ -63,7 +63,6 @@ extension PostgresSession {
         return prepared
     }
 
-    /// Returns the names of the types that the server has given the parameters.
     private func parameterTypes(of statement: PreparedStatements.Statement) throws -> [String] {
         let oids: String
         switch statement {

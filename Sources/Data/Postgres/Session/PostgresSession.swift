@@ -17,7 +17,6 @@ final class PostgresSession {
     var isPooled: Bool = false
     var statements = PreparedStatements()
     var lastStatementNumber: Int = 0
-    /// The stateful functions of the database that the session currently serves.
     var functions: StatefulFunctions
     var parked: [Parked] = []
     /// Called before a statement is sent that may change the state of the transaction or the session.
@@ -73,7 +72,6 @@ final class PostgresSession {
     }
 
     var hasQueued: Bool { !pending.isEmpty }
-    /// Whether anything is queued besides the commands of `inSavepoint`.
     var hasQueuedStatements: Bool { pending.contains { !$0.isSavepointCommand } }
 
     /// Queues a command without parameters, which is not worth preparing.

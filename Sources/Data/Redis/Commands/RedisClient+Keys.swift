@@ -1,6 +1,5 @@
 public import ApusPrimitives
 
-/// Keys and strings.
 extension RedisClient {
     /// The condition under which `set` stores its value.
     public enum Condition: String, Sendable {

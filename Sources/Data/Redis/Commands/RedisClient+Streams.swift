@@ -14,7 +14,6 @@ public struct RedisStreamEntry: Hashable, Sendable {
     }
 }
 
-/// Streams and their consumer groups.
 extension RedisClient {
     /// - Parameter maxLength: about how many entries the stream keeps; nil for all.
     /// - Returns: the ID of the entry.

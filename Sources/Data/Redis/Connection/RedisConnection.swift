@@ -11,7 +11,6 @@ final class RedisConnection: Sendable {
     let endpoint: RedisEndpoint
     let listener: Listener?
     let queue: Locked<CallQueue>
-    /// Delivers the error that ended the connection.
     let ended = Signal<RedisError>()
     private let socket: any Channel
     private let loop: any EventLoop

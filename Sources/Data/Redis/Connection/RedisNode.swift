@@ -2,7 +2,6 @@ import ApusChannels
 import ApusPrimitives
 import ApusResilience
 
-/// The shared and the exclusive connections to one server.
 final class RedisNode: Sendable {
     private struct State {
         var shared: [RedisConnection?]

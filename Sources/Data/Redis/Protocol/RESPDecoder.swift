@@ -14,7 +14,6 @@ struct RESPDecoder {
 
     private let maxBytes: Int
     private var open: [Open] = []
-    /// The size so far of the reply that is being read.
     private var bytesSoFar = 0
     /// The part of an incomplete line that has been searched for its end, so that no byte is searched twice.
     private var scannedLineBytes = 0

@@ -7,7 +7,6 @@ public import ApusResilience
 /// Redis replies before a write reaches its replicas, and by default its disk, so a failover or a restart can lose
 /// locks, sessions, revocations and counts. Cache entries from before either event are ignored.
 public struct RedisStore: CacheStore {
-    /// How long a write waits for its replicas.
     static let replicaTimeout = Duration.seconds(1)
 
     let client: RedisClient

@@ -27,7 +27,6 @@ final class RedisTopology: Sendable {
 
     var isCluster: Bool { state.withLock { $0.map?.isCluster ?? false } }
 
-    /// Whether the primaries can change.
     var mayChange: Bool { isCluster || dialer.address.service != nil }
 
     /// Nil until the first search has ended.

@@ -10,7 +10,6 @@ struct SQLBatchPart: Sendable {
 
     func run(on connection: any SQLConnection) throws { try queue.run(calls, on: connection) }
 
-    /// Resumes the callers with the error, or with their outputs if there is none.
     func resumeCallers(_ error: (any Error)?) {
         for call in calls { call.waiter?.answer(error.map(Result.failure) ?? .success(())) }
     }

@@ -18,7 +18,6 @@ import Synchronization
     var isCancelled: Bool { cancellation.load(ordering: .sequentiallyConsistent) }
 }
 
-/// The waiting calls of one batch.
 @usableFromInline
 final class SQLBatchQueue: Sendable {
     static let maxInputs = 256

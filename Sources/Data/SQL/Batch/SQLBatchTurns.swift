@@ -75,7 +75,6 @@ struct SQLBatchTurns<Lane: Identifiable, Source> {
         expect(expected / 2 + count, at: now)
     }
 
-    /// Returns the lanes that are to start now.
     mutating func takeStarts(at now: MonotonicTime) -> [Start] {
         for index in entries.indices where entries[index].hasTurn && entries[index].since + maxTurn <= now {
             entries[index].hasTurn = false

@@ -6,7 +6,6 @@ import Dispatch
 /// The dying process records which work has trapped. Other deaths, such as `kill -9`, are not counted, and nothing is written
 /// until there is a trap. Coordinators, workers and the event handlers of an `App` have a log already.
 public struct CrashLog: Sendable {
-    /// The crashes of one unit of work.
     package struct History: Sendable {
         /// Whether the work has been involved in a crash.
         package var isSuspect: Bool = false

@@ -119,7 +119,6 @@ package struct MigrationHistory: Sendable {
 }
 
 extension SQLError {
-    /// Creates the error for a breaking migration that the program does not have.
     package init(unknown migration: AppliedMigration) {
         self.init(
             .unknownMigration,

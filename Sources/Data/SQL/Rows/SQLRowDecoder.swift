@@ -1,4 +1,3 @@
-/// Decodes the properties of a type from the columns of a row.
 struct SQLRowDecoder: Decoder {
     struct NoKeys: Error {}
 

@@ -1,7 +1,6 @@
 import ApusResilience
 import ApusSQL
 
-/// Carries out the steps of a `SlotMove`.
 struct SlotMover: Sendable {
     private struct RecordMismatchError: Error {
         let shard: String

@@ -9,7 +9,6 @@ struct SlotRows: Sendable {
         case list([ShardKey])
     }
 
-    /// The rows of each table.
     typealias Page = [[SQLRow]]
 
     /// The maximum rows of a table in a page, apart from the remaining rows of the last key.

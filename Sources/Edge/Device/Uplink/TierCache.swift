@@ -5,7 +5,6 @@ package import ApusResilience
 
 /// The read-through cache of every tier. Concurrent misses share one fetch, and a failed fetch returns a stale copy.
 package struct TierCache: Sendable {
-    /// The maximum number of keys that are fetched concurrently.
     static let maxFetches = 1_024
 
     private let copies: Locked<ReadingCache>

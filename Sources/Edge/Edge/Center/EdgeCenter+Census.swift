@@ -44,7 +44,6 @@ extension EdgeCenter {
         throw CancellationError()
     }
 
-    /// Returns the combined statistics of all centers, and the number of centers.
     func census(running: Int) async throws -> (census: FleetCensus, centers: Int) {
         let entries = try await store.list(prefix: Bytes(censusPrefix)).kvs
         var sum = FleetCensus(running: running)

@@ -6,7 +6,6 @@ package struct TrialGroup: Equatable, Sendable, Codable {
     package var heard = 0
     /// The number of nodes that have rejected the model.
     package var refusing = 0
-    /// The number of nodes that have outcomes.
     package private(set) var nodes = 0
     package private(set) var outcomes = 0.0
     private var rates = 0.0

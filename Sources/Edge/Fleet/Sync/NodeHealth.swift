@@ -21,7 +21,6 @@ package struct NodeHealth: Equatable, Sendable {
         set { values[field.rawValue] = newValue }
     }
 
-    /// The `RevocationList.version` that a node enforces.
     package var revocationVersion: Int {
         get { values[Self.fieldCount - 2] }
         set { values[Self.fieldCount - 2] = newValue }

@@ -58,7 +58,6 @@ package struct RevocationList: Equatable, Sendable {
         encode()
     }
 
-    /// Returns whether a node has reported that it enforces exactly this list.
     package func isEnforced(by node: NodeHealth) -> Bool {
         node.revocationDigest == digest || (node.revocationDigest == 0 && bySubject.isEmpty)
     }

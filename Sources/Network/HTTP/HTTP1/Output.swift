@@ -30,12 +30,10 @@ package final class Output {
         pending = allocator.buffer(capacity: 2048)
     }
 
-    /// Frees the buffer of an idle connection.
     package func releaseMemory() {
         if pending.readableBytes == 0 { pending = ByteBuffer() }
     }
 
-    /// Appends part of a body, with chunked framing if `chunked` is set.
     package func append(_ chunk: ByteBuffer, chunked: Bool, to context: ChannelHandlerContext) {
         if chunked { pending.writeString(String(chunk.readableBytes, radix: 16) + "\r\n") }
         if chunk.readableBytes <= Self.maxCopy {

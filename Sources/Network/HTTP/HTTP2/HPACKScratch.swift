@@ -1,6 +1,5 @@
 /// A reusable buffer for the string that a decoder is decoding.
 struct HPACKScratch: ~Copyable {
-    /// The largest buffer that is kept between strings.
     static let keptBytes = 4_096
 
     private var base: UnsafeMutableRawPointer?

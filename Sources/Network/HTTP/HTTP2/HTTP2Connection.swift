@@ -47,7 +47,6 @@ public struct HTTP2Connection: ~Copyable, Sendable {
     var guards: HTTP2FloodGuards
     var events = HTTP2EventQueue()
 
-    // Streams.
     var streams = HTTP2StreamTable()
     var closedStreams = HTTP2ClosedStreams()
     /// The highest number of a stream that the peer (at a server) or we (at a client) opened.
@@ -77,7 +76,6 @@ public struct HTTP2Connection: ~Copyable, Sendable {
     /// When our SETTINGS were sent; nil once they are acknowledged.
     var settingsSent: Int64?
     var shutdown = HTTP2Shutdown.none
-    /// The last stream ID in the peer's GOAWAY.
     var peerLastStreamID: UInt32?
     var drainedReported = false
 

@@ -17,7 +17,6 @@ struct HTTP2DataProgress: Sendable {
     var endStream: Bool
 }
 
-/// The progress of this side's graceful shutdown.
 enum HTTP2Shutdown: Hashable, Sendable {
     case none
     /// GOAWAY with the maximum stream ID and a ping were sent at `since` (in nanoseconds). → `announced` when the ping

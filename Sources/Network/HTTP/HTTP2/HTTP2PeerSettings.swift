@@ -15,7 +15,6 @@ public struct HTTP2PeerSettings: Hashable, Sendable {
     public static let initialStreams = 100
 }
 
-/// The numbers of the settings on the wire.
 enum HTTP2Setting {
     static let headerTableSize: UInt16 = 0x1
     static let enablePush: UInt16 = 0x2

@@ -30,7 +30,6 @@ open class HTTP2Driver: ChannelDuplexHandler {
 
     /// The time of the burst that is being handled.
     package final private(set) var now: MonotonicTime
-    /// When the peer last sent something.
     package final private(set) var lastRead: MonotonicTime
 
     public init(role: HTTP2Role, configuration: HTTP2Configuration, channel: any Channel) {
@@ -62,7 +61,6 @@ open class HTTP2Driver: ChannelDuplexHandler {
         finishBurst()
     }
 
-    /// Closes the connection once the pending output is written.
     package final func closeWhenWritten() {
         guard !isClosing else { return }
         isClosing = true

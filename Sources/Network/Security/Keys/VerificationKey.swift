@@ -2,7 +2,6 @@ import Crypto
 import CryptoExtras
 import Foundation
 
-/// A published key, ready to verify signatures.
 struct VerificationKey: Sendable {
     private enum Material {
         case rsa(_RSA.Signing.PublicKey)

@@ -30,7 +30,6 @@ struct Integration: Sendable {
     static let unsupportedKinds: [String] = [
         "incidentio", "jira", "mattermost", "pushover", "rocketchat", "sns", "victorops", "webex", "wechat",
     ]
-    /// The fields that every kind has.
     static let commonFields = ["send_resolved", "timeout"]
 
     /// Such as `team/webhook[0]`.

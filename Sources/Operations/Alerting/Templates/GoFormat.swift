@@ -58,7 +58,6 @@ enum GoFormat {
         return result + "%!(EXTRA \(arguments.map { "\(type(of: $0))=\($0.text)" }.joined(separator: ", ")))"
     }
 
-    /// Formats a number with four significant digits.
     static func short(_ value: Double) -> String { value.isFinite ? String(format: "%.4g", value) : value.goText() }
 
     static func humanize(_ value: Double) -> String {

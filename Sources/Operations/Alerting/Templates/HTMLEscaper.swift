@@ -28,7 +28,6 @@ struct HTMLEscaper {
     private var attribute: String = ""
     private var urlPart: URLPart = .start
 
-    /// Replaces the given characters with character references.
     static func entities(in text: String, for characters: String = special) -> String {
         var result: String = ""
         for scalar in text.unicodeScalars {

@@ -8,7 +8,6 @@ import Logging
 import NIOCore
 import ServiceLifecycle
 
-/// Prometheus' `/-/reload`, and the gauge of the last results.
 struct ReloadAPI: Service {
     private static let sampleInterval: Duration = .seconds(1)
 

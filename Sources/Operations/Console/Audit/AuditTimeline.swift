@@ -2,7 +2,6 @@ import ApusConfig
 import ApusResilience
 import Foundation
 
-/// Merges the entries of all sources by time.
 struct AuditTimeline: Sendable {
     /// The window of `Reading.just(before:)`.
     static let shortlyBefore: TimeInterval = 30 * 60

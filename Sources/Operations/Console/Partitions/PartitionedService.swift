@@ -1,7 +1,6 @@
 import ApusCoordination
 import ApusPlacement
 
-/// The registered instances of a service that has partitions.
 struct PartitionedService {
     struct Member {
         let instance: ServiceInstance
@@ -15,7 +14,6 @@ struct PartitionedService {
     let name: String
     let members: [Member]
 
-    /// Returns nil if no instance of the service has a partition.
     init?(_ name: String, in directory: ServiceDirectory) {
         let instances: [ServiceInstance] = directory.allInstances(of: name)
         guard let partitions = ServicePartitions(instances, after: nil) else { return nil }

@@ -86,7 +86,6 @@ struct RunClient: Sendable {
         return result
     }
 
-    /// Returns nil if the source does not have the run.
     func detail(at location: RunLocation) async throws -> RunDetail? {
         let token: String = try await token(of: location.source)
         do {

@@ -2,7 +2,6 @@ import ApusObservability
 import ApusTelemetryStore
 import ApusTransactions
 
-/// One saga or workflow run, with its steps, its history and its traces.
 struct RunPage: Sendable {
     static let path: String = SagasSection.path + "/run"
     private static let tracesPath: String = path + "/traces"

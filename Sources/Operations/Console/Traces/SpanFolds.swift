@@ -3,7 +3,6 @@
 /// It goes level by level, so that a huge trace shows its outline and not only its first branch.
 struct SpanFolds {
     static let maxRows: Int = 1_000
-    /// The number of children of one span on a page.
     static let maxChildren: Int = 100
     /// Browsers limit the nesting of elements.
     private static let maxDepth: Int = 64
@@ -12,7 +11,6 @@ struct SpanFolds {
     /// Subtrees of this size are expanded with their parent, and a page shows at least this many rows.
     private static let fewRows: Int = 10
 
-    /// The children on the page, by parent.
     private(set) var children: [Int: ArraySlice<Int>] = [:]
     private(set) var expanded: Set<Int> = []
 

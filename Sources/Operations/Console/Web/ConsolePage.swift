@@ -39,7 +39,6 @@ public struct ConsolePage: Sendable {
     }
 }
 
-/// An error that a page can explain.
 struct PageFailure {
     private static let statuses: [ConfigError.Code: Int] = [
         .invalid: 422, .unauthenticated: 403, .denied: 403, .notFound: 404, .conflict: 409,

@@ -1,7 +1,6 @@
 import ApusPrimitives
 import Foundation
 
-/// Injects and removes the faults of a supervisor's instances.
 final class FaultController: Sendable {
     private struct Lease {
         let number: Int

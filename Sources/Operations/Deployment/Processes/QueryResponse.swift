@@ -1,6 +1,5 @@
 import Foundation
 
-/// Parses a response of Prometheus's `/api/v1/query`.
 enum QueryResponse {
     static func values(in body: Data, status: Int) throws(DeploymentError) -> [Double] {
         let response = (try? JSONSerialization.jsonObject(with: body)) as? [String: Any]

@@ -94,7 +94,6 @@ final class QueryEvaluator {
         }
     }
 
-    /// Converts rows to series, sorted by labels.
     func series(_ rows: [Row], _ steps: Steps) -> [Series] {
         rows.sorted { $0.labels < $1.labels }.map { row in
             Series(

@@ -1,4 +1,3 @@
-/// The statistics that aggregations and range functions share.
 enum Statistics {
     /// A compensated sum (Kahan 1965, with Neumaier's improvement of 1974).
     struct Sum {

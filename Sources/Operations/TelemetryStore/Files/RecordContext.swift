@@ -1,7 +1,6 @@
 import ApusObservability
 import ApusPrimitives
 
-/// The resource and the scope of a span or a log record.
 struct RecordContext: Equatable {
     var resource: [TelemetryAttribute] = []
     var scope: TelemetryScope?

@@ -37,7 +37,6 @@ package struct SeriesExemplar: Sendable {
     }
 }
 
-/// The `TYPE`, `HELP` and `UNIT` of a metric family.
 package struct MetricMetadata: Equatable, Sendable {
     package var name: String
     package var type: String = "unknown"

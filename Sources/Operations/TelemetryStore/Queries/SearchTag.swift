@@ -1,6 +1,5 @@
 import ApusObservability
 
-/// A `key=value`, `key="a value"` or `key=` of a search.
 struct SearchTag: Sendable {
     /// A longer tag matches only attributes, which bounds the work for each byte of a text.
     private static let maxWrittenBytes: Int = 256

@@ -42,7 +42,6 @@ struct MetricRecorder: Sendable {
         }
     }
 
-    /// The status of each process, sorted by job and instance.
     var statuses: [ProcessStatus] {
         processes.map {
             ProcessStatus(

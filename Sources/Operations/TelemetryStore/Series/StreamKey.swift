@@ -16,7 +16,6 @@ struct StreamKey: Hashable, Sendable {
     var isOfProcess = false
     /// The name and the `job` that earlier releases gave it, where they differ. Queries may use either.
     var former: Labels = Labels()
-    /// Whether the bounds are those of `ExponentialGrid`.
     var isExponential: Bool = false
 
     func hash(into hasher: inout Hasher) { hasher.combine(labels) }

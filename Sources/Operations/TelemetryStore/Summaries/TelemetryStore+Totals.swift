@@ -9,7 +9,6 @@ extension TelemetryStore {
         package let time: Int64
         /// The count of a histogram, or the value of a counter or a gauge.
         package var count: Double
-        /// The sum of a histogram.
         package let sum: Double
         /// The observations of a histogram in the buckets above `slowCallSeconds`.
         package var slowCount: Double = 0

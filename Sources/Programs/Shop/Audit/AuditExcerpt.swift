@@ -84,7 +84,6 @@ struct AuditExcerpt: Sendable {
     var watermarks: [ShopPart: String] = [:]
     /// The sold units minus `committedUnits` in each partition. Their sum over all excerpts must be zero.
     var soldBalances: [Int: Quantities] = [:]
-    /// The buyers who have a cart.
     var carts: [String] = []
     /// The stock of one partition, by product.
     var pools: [String: StockPool] = [:]

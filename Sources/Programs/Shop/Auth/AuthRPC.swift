@@ -2,7 +2,6 @@ import ApusApp
 import ApusSecurity
 
 enum AuthRPC {
-    /// Returns the keys that verify access tokens.
     static let keys: RPCMethod<NoContent, JSONWebKeySet> = RPCMethod("shop.Auth.Keys", .safe)
     /// Takes a refresh token, and returns it with a new access token. It fails with 401 `invalid-refresh-token`.
     static let resume: RPCMethod<String, SessionTokens> = RPCMethod("shop.Auth.Resume", .idempotent)

@@ -3,7 +3,6 @@ import ApusCache
 import ApusCoordination
 import ApusSecurity
 
-/// Verifies passwords with the user service, and starts sessions.
 struct AuthService: Sendable {
     let sessions: SessionIssuer
     private let tunables: SettingValues

@@ -1,6 +1,5 @@
 import ApusApp
 
-/// The RPC methods of the cart service, which the order service calls.
 enum CartRPC {
     struct OfUser<Request: Codable & Sendable>: Codable, Sendable {
         let userID: String

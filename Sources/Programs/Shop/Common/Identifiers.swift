@@ -2,7 +2,6 @@ import ApusPrimitives
 import ApusSecurity
 import ApusText
 
-/// Generates, normalizes and validates the shop's identifiers.
 enum Identifiers {
     /// The maximum length of a record ID that a client supplies.
     static let maxLength = 64

@@ -2,7 +2,6 @@ import ApusPrimitives
 
 enum ShopTokens {
     static let audience = "shop"
-    /// The issuer of the tokens from `/auth/login`.
     static let issuer = "apus-shop"
     /// The OAuth client ID in the tokens from `/auth/login`: the shop itself.
     static let clientID = "shop-app"

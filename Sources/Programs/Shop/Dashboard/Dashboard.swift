@@ -13,7 +13,6 @@ struct Dashboard: Component {
     static let path: String = "/internal/dashboard"
     /// The settings that the operator can change, to which the components of this process add theirs.
     static let operatorSettings: Dependency<OperatorSettings> = Dependency("operator") { _ in OperatorSettings() }
-    /// The settings of each component that has some.
     static let settings: [(component: String, all: [any AnySetting])] = [
         (Users.name, UserTunable.all), (Auth.name, AuthTunable.all), (Inventory.name, InventoryTunable.all),
         (Payments.name, PaymentTunable.all), (Orders.name, OrderSettings.all),

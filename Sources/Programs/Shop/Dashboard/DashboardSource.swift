@@ -11,7 +11,6 @@ import NIOHTTP1
 struct DashboardSource: Sendable {
     static let healthTimeout = Duration.milliseconds(500)
     static let maxConcurrent = 16
-    /// The maximum number of instances that are shown for one service.
     static let maxInstances = 64
     static let orderCount = 20
 

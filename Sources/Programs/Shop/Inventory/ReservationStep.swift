@@ -13,7 +13,6 @@ struct ReservationStep: Sendable {
 
     let action: Action
     let orderID: String
-    /// The fencing token of the caller.
     let token: Int64
     /// Milliseconds since 1970.
     let now: Int64

@@ -8,7 +8,6 @@ enum RetiredStock {
         "retired stock", group: "inventory-retention",
         statements: ["CREATE TABLE retired_stock (product_id TEXT PRIMARY KEY, sold BIGINT NOT NULL)"])
 
-    /// Returns the units by product.
     static func read(_ connection: any SQLConnection) throws -> [String: Int64] {
         try AuditExcerpt.Quantities(rows: connection.query("SELECT product_id, sold FROM retired_stock"))
     }

@@ -4,7 +4,6 @@ import ApusHTTP
 import ApusPrimitives
 import Foundation
 
-/// The settings of carts that are CRDTs.
 struct CartReplication: Sendable, Equatable {
     struct Peer: Sendable, Equatable, CustomStringConvertible {
         let addresses: [HostPort]
@@ -49,7 +48,6 @@ struct CartReplication: Sendable, Equatable {
         }
     }
 
-    /// Returns the address on which an instance listens for other replicas.
     func address(of instance: ComponentInstance) -> HostPort? {
         listen.map { HostPort(host: $0.host, port: $0.port + instance.number - 1) }
     }

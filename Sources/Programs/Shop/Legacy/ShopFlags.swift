@@ -1,7 +1,6 @@
 import ApusApp
 import ArgumentParser
 
-/// The flags of every command that uses the data.
 struct DataOptions: ShopFlags {
     @Option(
         help: .shop(
@@ -119,7 +118,6 @@ struct ProcessFlags: ShopFlags {
     var key: String?
 }
 
-/// The flags by which `shop run` chooses its instances.
 struct InstanceFlags: ShopFlags {
     @Option(help: .shop("part,…", "Run only these components; name the gateway too.", "SHOP_ONLY", default: "all"))
     var only: String?

@@ -5,7 +5,6 @@ import Foundation
 
 /// Maps the flags and `SHOP_` variables of the shop's earlier releases to the standard variables of an `App`.
 struct ShopVariables: AppExtension {
-    /// The standard variable for each `SHOP_` variable.
     static let standardNames: [String: String] = [
         "SHOP_HOST", "SHOP_PORT", "SHOP_DATA", "SHOP_PUBLIC_URL", "SHOP_CORS_ORIGINS", "SHOP_LOG_LEVEL", "SHOP_ZONE",
         "SHOP_ZONES", "SHOP_INTERNAL_HOST", "SHOP_FAULTS", "SHOP_MESH", "SHOP_HEAL", "SHOP_PLAYBOOKS", "SHOP_RULES",

@@ -1,6 +1,5 @@
 import ApusApp
 
-/// The methods that the user service calls on the mail service.
 enum MailRPC {
     /// Returns when the mail is durable, as a file, in the SMTP queue or at the mail server.
     static let send: RPCMethod<Request, NoContent> = RPCMethod("shop.Mail.Send", .idempotent)

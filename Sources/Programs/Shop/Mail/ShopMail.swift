@@ -3,7 +3,6 @@ import ApusMail
 import Crypto
 import Foundation
 
-/// The wording of a mail to a buyer, and the format of its file.
 struct ShopMail {
     static let defaultShopName: String = "Apus Shop"
     private static let userHeader: String = "X-Shop-User"

@@ -56,7 +56,6 @@ enum OrderAPI {
     }
 }
 
-/// The body of `POST /orders`.
 struct OrderRequest: Codable, Sendable {
     /// Optional if the total is 0.
     let cardNumber: String?

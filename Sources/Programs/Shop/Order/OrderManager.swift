@@ -44,7 +44,6 @@ struct OrderManager: Sendable {
         return isNew
     }
 
-    /// Returns the overdue orders of all shards, longest overdue first.
     func overdue(limit: Int) async throws -> RecentOrders {
         var orders: [RecentOrder] = []
         for service in services {

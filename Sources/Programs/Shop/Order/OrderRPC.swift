@@ -18,14 +18,12 @@ enum OrderRPC {
     static let status: RPCMethod<String, Order.Status> = RPCMethod("shop.Orders.Status", .safe)
     /// Returns the steps of an order's saga, at the buyer's partition.
     static let steps: RPCMethod<OrderKey, [OrderStep]> = RPCMethod("shop.Orders.Steps", .safe)
-    /// Searches one partition.
     static let search: RPCMethod<OrderFilter, OrderBatch> = RPCMethod("shop.Orders.Search", .safe)
     /// Returns false if the order already has a refund.
     static let refund: RPCMethod<Refund.Request, Bool> = RPCMethod("shop.Orders.Refund", .idempotent)
     /// A method of its own, because 0.2.0 would ignore the request's `restock`, and must reject the call instead.
     static let refundWithoutRestock: RPCMethod<Refund.Request, Bool> = RPCMethod(
         "shop.Orders.RefundWithoutRestock", .idempotent)
-    /// See `OrderManager.contents`.
     static let contents: RPCMethod<[OrderKey], [OrderContents]> = RPCMethod("shop.Orders.Contents", .safe)
     /// Takes the ID of a deleted user, at that user's partition. It fails with 409 while the user has an open order.
     static let forget: RPCMethod<String, NoContent> = RPCMethod("shop.Orders.Forget", .idempotent)

@@ -2,7 +2,6 @@ import ApusApp
 import HTTPTypes
 
 struct OrderRoutes: Sendable {
-    /// The maximum number of orders that `GET /internal/orders/recent` returns.
     static let maxRecent = 50
     /// The maximum `wait_ms`, which is below the deadline of a request.
     static let maxWaitMilliseconds = 8_000

@@ -1,7 +1,6 @@
 import ApusApp
 import ApusSecurity
 
-/// Reads orders together with their addresses and refunds.
 extension OrderStore {
     /// `refunds.*` has `restock` unless the data is that of 0.2.0. It is last, so `reason` and `ended_at` are the order's.
     private static let detailColumns: SQLQuery = """

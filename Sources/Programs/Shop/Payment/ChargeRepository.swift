@@ -4,7 +4,6 @@ import ApusSQL
 ///
 /// No two operations of a batch may concern the same order. Times are milliseconds since 1970.
 struct ChargeRepository {
-    /// A row of `charges`.
     struct Record {
         let charge: Charge
         let token: Int64

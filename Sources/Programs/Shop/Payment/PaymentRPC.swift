@@ -1,6 +1,5 @@
 import ApusApp
 
-/// The RPC methods of the payment service, which the order service calls.
 enum PaymentRPC {
     /// The call may be repeated, because an unused token simply expires.
     static let tokenize = RPCMethod<PaymentAPI.CardRequest, PaymentAPI.CardResponse>(

@@ -5,7 +5,6 @@ import ApusPlacement
 struct SiteExcerpt: Sendable {
     let name: String
     var ledgers: [String: StockLedger] = [:]
-    /// The units of lost orders that the inventory has written off.
     var writtenOff = AuditExcerpt.Quantities()
     var copies: [String: OrderCopy] = [:]
     /// The IDs of this site's own orders that it lost in a restore, and knows only from other sites.

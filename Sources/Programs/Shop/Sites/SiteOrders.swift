@@ -49,7 +49,6 @@ struct SiteOrders: SharedOrders {
     let client: ServiceClient
     private let carts: Peer
     private let users: Peer
-    /// The home site of each user.
     private let homes: LocalCache<String, String> = LocalCache(maxWeight: 100_000)
 
     var site: LocalSite { replica.site }

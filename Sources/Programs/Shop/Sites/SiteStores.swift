@@ -11,7 +11,6 @@ import ServiceLifecycle
 typealias SiteRecords = CRDTStore<MVRegister<Bytes>>
 
 extension ShopPart {
-    /// The name of the store of each service that has one.
     static let siteStores: [(part: ShopPart, name: String)] = [
         (.user, "users"), (.auth, "sessions"), (.cart, "carts"), (.inventory, "stock"), (.order, "orders"),
     ]

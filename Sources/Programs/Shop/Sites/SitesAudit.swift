@@ -8,14 +8,11 @@ struct SitesAudit: Sendable {
     /// A note for each order that would be lost with its site.
     private(set) var notes = FindingList()
     private var orderFindings = FindingList()
-    /// The stock of each site.
     private let all: [Excerpt]
     private let hasAll: Bool
     /// The ledger of each product, with each entry as its author has it.
     private var ledgers: [String: StockLedger] = [:]
-    /// The units of the confirmed orders of all sites.
     private var ordered: AuditExcerpt.Quantities = [:]
-    /// The units of the confirmed orders that each site has lost.
     private var lostUnits: [String: AuditExcerpt.Quantities] = [:]
 
     /// - Parameters:

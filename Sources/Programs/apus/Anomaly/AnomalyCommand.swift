@@ -8,7 +8,6 @@ import Foundation
 struct AnomalyCommand: ParsableCommand {
     struct Report {
         let analyses: [SeriesAnalysis]
-        /// The lines for standard output.
         let lines: [String]
         /// The lines for standard error.
         let notes: [String]

@@ -8,7 +8,6 @@ import ServiceLifecycle
 struct CtlStoreSession: Sendable {
     let store: any CoordinationStore & Service
     let output: CtlOutput
-    /// The name of the etcd user.
     var user: String?
 
     private var etcd: EtcdClient? { (store as? EtcdStore)?.client }

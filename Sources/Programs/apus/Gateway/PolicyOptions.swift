@@ -9,7 +9,6 @@ import Foundation
 import Logging
 import ServiceLifecycle
 
-/// Where `apus gateway` finds its policy and its services.
 struct PolicyOptions: ParsableArguments {
     static let filesHelp: ArgumentHelp = "Policy files, and directories of them (gateway.yaml)."
     /// The timeout for the store in a check or an explanation. A running gateway waits indefinitely.

@@ -1,13 +1,11 @@
 import ApusAgreement
 import ArgumentParser
 
-/// An incident that a flag asks for.
 struct ScriptLine {
     let flag: String
     let incident: Faults.Incident
     let moment: Faults.Moment
 
-    /// The likely reason if the incident had no effect.
     var reasonForNoEffect: String {
         switch (incident, moment) {
         case (.restart(let peer), _): "\(peer) was not down then, or the run was stopped earlier"

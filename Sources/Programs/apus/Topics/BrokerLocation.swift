@@ -6,7 +6,6 @@ import ApusStorage
 import ApusText
 import Foundation
 
-/// The value of `--broker`.
 enum BrokerLocation {
     case server(host: String, port: Int)
     case rabbit(url: String)

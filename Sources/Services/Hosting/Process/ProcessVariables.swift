@@ -2,7 +2,6 @@
 struct ProcessVariables: Sendable {
     /// Whether `HostSettings.port` was taken from the environment variable `PORT`.
     var providesPort: Bool = false
-    /// The value of `APUS_INSTANCE`.
     var instance: String?
     /// Whether `APUS_ENDPOINTS` is set.
     var namesControlPlane: Bool = false

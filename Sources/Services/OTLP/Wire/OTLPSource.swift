@@ -2,7 +2,6 @@ import ApusObservability
 
 /// The resource and the scope that some records of a request share.
 struct OTLPSource {
-    /// The scope under which Apus exports its own spans and metrics.
     static let ownScope: String = "apus"
     private static let serviceKey: String = "service.name"
     private static let instanceKey: String = "service.instance.id"

@@ -51,7 +51,6 @@ struct OTLPWriter {
         }
     }
 
-    /// Writes a `KeyValue`.
     mutating func attribute(_ number: Int, _ key: String, _ value: TelemetryAttribute.Value) {
         message(number) { pair in
             pair.string(1, key)

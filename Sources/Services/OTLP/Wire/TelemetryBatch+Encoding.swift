@@ -108,7 +108,6 @@ extension OTLPWriter {
         id(10, line.spanID)
     }
 
-    /// Writes the series of one metric.
     fileprivate mutating func write(_ series: [MetricRecord]) {
         string(1, series[0].name)
         string(2, series[0].help)
@@ -153,7 +152,6 @@ extension OTLPWriter {
 }
 
 extension Logger.Level {
-    /// OTLP's `SeverityNumber`.
     var severity: UInt64 {
         switch self {
         case .trace: 1

@@ -6,7 +6,6 @@ package struct JSONRPCResponder: Sendable {
     package static let maxBatch = 1_000
     package static let maxConcurrent = 16
 
-    /// Converts a handler's error to the problem that the caller receives.
     package typealias Explanation = @Sendable (any Error, RPCSignature) -> Problem
 
     private let methods: [String: JSONRPCMethod]

@@ -5,7 +5,6 @@ struct NetRPCJSON {
     private let maxBytes: Int
     private var framing: JSONRPCFraming
 
-    /// - Parameter maxBytes: the maximum size of one object.
     init(maxBytes: Int) {
         self.maxBytes = maxBytes
         framing = JSONRPCFraming(maxBytes: maxBytes)

@@ -2,13 +2,10 @@ import ApusPrimitives
 
 /// The command line of `apus dns`. Zones and names are added to those of the file; other options override it.
 package struct DNSOptions: Sendable {
-    /// The path of `dns.yaml`.
     package var configuration: String?
     /// Like `10.0.0.5:53`, `[::1]:53`, `10.0.0.5` or `5353`.
     package var listen: [String] = []
-    /// The path of `sites.yaml`.
     package var sitesFile: String?
-    /// The site that this server is in.
     package var site: String?
     /// `FILE` or `ORIGIN=FILE`.
     package var zones: [String] = []

@@ -31,7 +31,6 @@ struct SteeredName: Sendable {
     var whenCutOff = PartitionPolicy.others
 }
 
-/// The attributes of a site that steering uses.
 package struct SteeredSite: Sendable {
     /// In degrees.
     package typealias Location = (latitude: Double, longitude: Double)

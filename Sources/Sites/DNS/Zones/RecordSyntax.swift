@@ -1,4 +1,3 @@
-/// The zone file syntax of one record type's data.
 struct RecordSyntax: Sendable {
     indirect enum Field: Sendable {
         case name, ipv4, ipv6

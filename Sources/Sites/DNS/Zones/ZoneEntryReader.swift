@@ -13,7 +13,6 @@ struct ZoneEntryReader {
     private let file: String
     var origin: DNSName?
     private(set) var words: ArraySlice<ZoneLexer.Word>
-    /// The line of the last word that was read.
     private(set) var line: Int
     /// Probable mistakes that BIND loads too.
     private(set) var warnings: [String] = []

@@ -35,7 +35,6 @@ extension ExternalCheck {
         }
     }
 
-    /// A request to an authorization service.
     package struct Message: Sendable {
         package var method: String
         package var target: String

@@ -14,7 +14,6 @@ public struct ExternalCheck: Hashable, Sendable {
         case envoyGRPC
     }
 
-    /// The upper limit of `maxBodyBytes`.
     package static let bodyLimit: Int = 16 << 20
     /// The maximum size of a response body. A denial with a longer body is forwarded without it.
     package static let maxResponseBytes: Int = 1 << 20

@@ -14,7 +14,6 @@ package struct ExternalGrant: Sendable {
     /// The lowercase names of the headers to remove. They include every name in `added`.
     package var removed: [String] = []
     package var added: [ExternalCheck.Header] = []
-    /// The changes to the headers of the client's response.
     package var clientChanges: [ExternalHeaderChange] = []
 
     /// The result of applying `clientChanges` to an empty response. The setter stores each header as an append.

@@ -1,7 +1,6 @@
 import ApusPatterns
 import ApusPrimitives
 
-/// A validation error for a value in a policy.
 package struct PatternFlaw: Error {
     package let message: String
 

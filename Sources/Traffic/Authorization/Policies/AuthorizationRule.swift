@@ -25,7 +25,6 @@ package struct AuthorizationRule: Hashable, Sendable {
         }
     }
 
-    /// The values of `paths` and `notPaths`.
     var pathPatterns: [ValuePattern] { to.joined().filter { $0.attribute == .path }.flatMap(\.values) }
 
     /// Returns whether `paths`, or `notPaths` if `negated`, has a pattern for the path of the request.

@@ -33,7 +33,6 @@ package struct MeshPolicy: Hashable, Sendable {
         (self.namespace, self.name, self.selector, self.spec) = (namespace, name, selector, spec)
     }
 
-    /// Creates the mesh configuration, which applies to all workloads.
     package init(providers: [ExtensionProvider]) {
         self.init(namespace: MeshWorkload.rootNamespace, name: "extensionProviders", spec: .requestAuthentication([]))
         self.providers = providers

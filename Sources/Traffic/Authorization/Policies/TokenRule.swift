@@ -29,7 +29,6 @@ package struct TokenRule: Hashable, Sendable {
     /// Maps lowercase header names to the claims that they receive. Dots separate the names of nested claims.
     package var claimHeaders: [String: String] = [:]
     package var spaceDelimitedClaims = ["scope", "permission"]
-    /// The timeout for fetching the keys.
     package var timeout = Duration.seconds(5)
 
     package init(issuer: String?, keys: Keys) { (self.issuer, self.keys) = (issuer, keys) }

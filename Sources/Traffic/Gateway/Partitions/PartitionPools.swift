@@ -14,7 +14,6 @@ final class PartitionPools {
     private var refreshed: NIODeadline = .distantPast
     /// The current assignment of partitions to instances; nil while the service has no partitions.
     private var map: ServicePartitions?
-    /// The pools by partition number.
     private(set) var pools: [Int: UpstreamPool] = [:]
 
     /// Returns nil if `plan` lists fixed addresses, since only a service in the registry can have partitions.

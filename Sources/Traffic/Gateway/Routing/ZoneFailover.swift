@@ -7,7 +7,6 @@ final class ZoneFailover {
     private let cluster: UpstreamCluster?
     /// One `Forwarding` for each group of zones ("tier"), in order of preference. There is always at least one.
     private let tiers: [Forwarding]
-    /// The service's instances at the last `refresh`.
     private var registered: [ServiceInstance]?
     /// The tiers that have instances. It is recomputed only when `registered` changes.
     private var occupied: [Forwarding] = []

@@ -15,7 +15,6 @@ extension CORSPolicy {
             maxAge: maxAge ?? .seconds(5), otherPreflights: otherPreflights)
     }
 
-    /// Reads `cors` of the native format.
     init(_ fields: PolicyFields) throws {
         try self.init(
             origins: fields.require("origins").strings(),

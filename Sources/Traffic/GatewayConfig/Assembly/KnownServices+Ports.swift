@@ -2,7 +2,6 @@ import ApusDocuments
 import ApusPatterns
 import ApusTraffic
 
-/// One target of a `BackendTLSPolicy`.
 struct BackendTLS {
     /// The name of a port; nil for all.
     let section: String?

@@ -4,7 +4,6 @@ import ApusTraffic
 /// The services behind the gateway, as the policy files describe them.
 struct KnownServices {
     var hasRegistry = false
-    /// The clusters that `services` declares, by name.
     var declared: [String: UpstreamCluster] = [:]
     /// The health checks of the entries in `services` that have no endpoints.
     var healthChecks: [String: UpstreamHealthCheck] = [:]
@@ -12,7 +11,6 @@ struct KnownServices {
     var entries: [ServiceEntry] = []
     var rules: [DestinationRule] = []
     var objects: [ServiceName: KubernetesService] = [:]
-    /// The documents of `EndpointSlice`s.
     var slices: [ServiceName: [PolicyNode]] = [:]
     /// The `BackendTLSPolicy` targets of each service, in order of precedence.
     var backendTLS: [ServiceName: [BackendTLS]] = [:]

@@ -19,7 +19,6 @@ final class PolicyDraft {
     /// The `Gateway` that is missing from the files, and whose routes the default listener serves instead.
     var absentGateway: String?
     var bindings: [RouteBinding] = []
-    /// The kind of each object that was skipped.
     var skipped: [String] = []
     /// The indices of the routes that were generated instead of read from a file.
     private(set) var implicitRoutes: Set<Int> = []

@@ -7,7 +7,6 @@ import ApusTraffic
 /// Warns of values that are valid, but that do not mean what they appear to. It runs on files that were read without
 /// an error.
 struct FieldCheck {
-    /// The variables that are common in nginx's rewrites and redirects.
     private static let nginxVariables: Set<String> = [
         "$args", "$document_uri", "$host", "$http_host", "$is_args", "$query_string", "$request_uri", "$scheme",
         "$server_name", "$uri",
@@ -70,7 +69,6 @@ struct FieldCheck {
         draft.warn(node, "\(host) is not a valid IP address")
     }
 
-    /// Checks an exact path or a prefix.
     func check(path node: PolicyNode) {
         guard let path = try? node.string(), !path.isEmpty else { return }
         if !path.hasPrefix("/") {

@@ -25,7 +25,6 @@ extension RouteRuleReader {
         }
     }
 
-    /// Reads the filters of the route's last destination.
     func readBackendFilters(_ backend: PolicyFields, isOnly: Bool, into route: inout GatewayPolicy.Route) throws {
         let index = route.traffic.destinations.count - 1
         var destination = route.traffic.destinations[index]

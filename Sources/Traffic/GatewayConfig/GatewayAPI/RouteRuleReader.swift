@@ -3,7 +3,6 @@ import ApusGateway
 import ApusPatterns
 import ApusTraffic
 
-/// Reads the `rules` of an `HTTPRoute` or a `GRPCRoute`.
 struct RouteRuleReader {
     let draft: PolicyDraft
     let owner: KubernetesObject

@@ -2,7 +2,6 @@ import ApusDocuments
 import ApusHTTP
 import ApusTraffic
 
-/// One of the `servers` of an Istio `Gateway`.
 struct IstioServer {
     let port: Int
     let listener: Int

@@ -3,7 +3,6 @@ import ApusGateway
 import ApusHTTP
 import ApusTraffic
 
-/// The settings in the top-level `acme` section.
 struct AutomaticCertificates {
     private(set) var settings: ACMESettings
     /// The `Secret`s of `Gateway`s that ACME replaces, as `name` or `namespace/name`.

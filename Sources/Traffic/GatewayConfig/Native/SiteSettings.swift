@@ -10,7 +10,6 @@ struct SiteSettings {
     static let defaultListener = "default"
 
     var settings = GatewaySettings()
-    /// The defaults of all routes.
     var options = RouteOptions()
     var bodyRule = MirrorRule.BodyRule.ignored
     var listen: [GatewayListener] = []
@@ -22,7 +21,6 @@ struct SiteSettings {
     var mergesGateways = false
     var secretsDirectory: String?
     var acme: AutomaticCertificates?
-    /// The Kubernetes namespace of the gateway as a workload.
     var namespace = "default"
     var labels: [String: String] = [:]
 

@@ -16,7 +16,6 @@ import X509
 /// The methods throw `IdentityError` and the errors of the store.
 public struct TrustDomain: Sendable {
     public static let maxTokenLife = Duration.seconds(30 * 86_400)
-    /// The maximum number of compare-and-swap attempts for one change.
     private static let maxAttempts = 50
 
     let store: any CoordinationStore

@@ -21,7 +21,6 @@ final class DecisionLog: Sendable {
     }
 
     static let window = Duration.seconds(60)
-    /// The maximum number of log lines for each kind of event in one window.
     static let maxLines = 200
     /// The limit for each rule and caller in one window, so that one caller's flood does not hide the others.
     static let maxLinesOfCaller = 20

@@ -17,11 +17,9 @@ final class TokenIssuer: Sendable {
 
     /// The same tolerance as in Envoy.
     static let clockSkewSeconds = 60.0
-    /// The size limit of the cache of verified tokens.
     static let maxCheckedBytes = 256 << 10
 
     let rule: TokenRule
-    /// The title of the policy that contains the rule.
     let policy: String
     private let keys: PublishedKeys
     private let checked = CheckedTokens<Verified>(maxBytes: maxCheckedBytes)

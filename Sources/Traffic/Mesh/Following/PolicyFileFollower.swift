@@ -2,7 +2,6 @@ import ApusDocuments
 import ApusResilience
 import NIOPosix
 
-/// An update from a policy source to its `PolicyGuard`.
 enum PolicyUpdate: Sendable {
     /// All policies, the oldest first.
     case policies([MeshDocument])

@@ -33,7 +33,6 @@ final class WorkloadLedger: Sendable {
     /// A plaintext caller is forgotten this long after its last call.
     static let memory = Duration.seconds(3600)
     static let maxPolicies = 100
-    /// The maximum number of unmatched rules that are reported for each policy.
     static let maxUnmatchedRules = 32
     static let maxProblemLength = 500
 

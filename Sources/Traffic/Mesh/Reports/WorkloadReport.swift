@@ -1,6 +1,5 @@
 import ApusAuthorization
 
-/// The report of one running instance of a workload to the control plane.
 struct WorkloadReport: Codable, Hashable, Sendable {
     struct ClearCaller: Codable, Hashable, Sendable {
         /// The caller's address; nil in an entry that aggregates the callers beyond the limit.
@@ -15,7 +14,6 @@ struct WorkloadReport: Codable, Hashable, Sendable {
 
     /// An `AuthorizationPolicy` in force.
     struct Policy: Codable, Hashable, Sendable {
-        /// The policy's `MeshDocument.version`.
         var version: String
         /// The rules that have decided no request.
         var unmatched: [Int]

@@ -1,4 +1,3 @@
-/// The rules of one listener.
 package struct RuleTable: Hashable, Sendable {
     package struct Rule: Hashable, Sendable {
         package var match: RequestMatch

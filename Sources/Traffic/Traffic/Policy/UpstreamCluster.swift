@@ -42,7 +42,6 @@ package struct UpstreamCluster: Hashable, Sendable {
         /// The maximum number of requests in flight; further ones get 503.
         package var maxRequests: Int?
         package var maxRequestsPerConnection: Int?
-        /// The maximum number of retries in flight.
         package var maxRetries: Int?
         package var connectTimeout: Duration?
         package var idleTimeout: Duration?

@@ -70,7 +70,6 @@ extension TopicLog {
         return hasMore
     }
 
-    /// Makes all groups skip the messages of `lostSegments`.
     func skipLostMessages() throws(DiskError) {
         let starts = [state.first] + state.segments
         for (start, next) in zip(starts, starts.dropFirst()) where lostSegments.contains(start.position.segment) {

@@ -4,12 +4,10 @@ import ApusPrimitives
 import DequeModule
 import NIOCore
 
-/// The calls of one channel.
 struct AMQPChannel: Sendable {
     /// Gets each delivery, and the channel's end; called on the event loop.
     typealias Listener = @Sendable (Result<(tag: Int, content: AMQPContent), MessagingError>) -> Void
 
-    /// The flags of a declaration.
     enum Life: UInt8 {
         /// A passive declaration, which throws `notFound` if the exchange or queue does not exist.
         case existing = 1

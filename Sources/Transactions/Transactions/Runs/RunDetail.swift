@@ -16,7 +16,6 @@ package struct RunDetail: Sendable, Codable {
     }
 
     package let summary: RunSummary
-    /// The instance that is executing the run.
     package let owner: String?
     /// The ID of the parent workflow run; nil unless this run is a child workflow.
     package var parent: String?

@@ -7,7 +7,6 @@ struct MoveReport: Codable, Sendable {
     static let interval: Duration = .milliseconds(500)
     private static let maxAgeMilliseconds: Int64 = 10_000
 
-    /// The version of the catalog.
     let version: Int
     /// Nil from an owner of release 0.2.0, which knows neither cancellations nor generations.
     var format: Int? = 2

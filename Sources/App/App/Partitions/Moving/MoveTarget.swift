@@ -17,7 +17,6 @@ struct MoveTarget {
     /// Whether the source logs changes, and no slot is known to wait for a request.
     private var isInSync: Bool = false
     private var pace: ReleasePace = ReleasePace()
-    /// The number of IDs that the last step has scanned.
     private(set) var scanned: Int = 0
 
     init(

@@ -118,7 +118,6 @@ final class PartitionOwner: Service {
 
     private func address(of number: Int) -> String? { set.catalog.members.first { $0.number == number }?.address }
 
-    /// Returns the partitions to start.
     private func step() async throws -> [Int] {
         if try await !leases.renew() { state.withLock { $0.plan.lostLease(at: time.now()) } }
         var view = try await leases.read()

@@ -49,7 +49,6 @@ enum DatabaseDump {
         }
     }
 
-    /// Returns the table that a statement of a dump fills, if it does.
     static func table(of statement: String) -> Substring? {
         statement.hasPrefix("INSERT") ? statement.drop { $0 != "\"" }.dropFirst().prefix { $0 != "\"" } : nil
     }

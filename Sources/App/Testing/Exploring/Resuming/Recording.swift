@@ -42,7 +42,6 @@ struct Recording: Codable, Sendable {
         let moment: String
         /// The time of day, since 1970.
         let milliseconds: Int64
-        /// The revision of the coordination store.
         let revision: Int64
         /// The indices in `statements` that create each database, by its path. Those that have not changed are left out.
         var databases: [String: [Int]]

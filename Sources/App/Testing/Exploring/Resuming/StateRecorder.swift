@@ -38,7 +38,6 @@ final class StateRecorder {
         recording = Recording(components: world.system.layout.schemas.map(\.name))
     }
 
-    /// Records the state before the scenario.
     func begin() {
         let directory: String = world.dataDirectory.path
         let names: [String] = (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []

@@ -63,7 +63,6 @@ struct RunRecord: Sendable {
     var faults: [String] { events.filter { $0.kind == .fault }.map(\.text) }
     /// The points within the run, without those of its start.
     var innerPoints: [Opportunity] { points.filter { !$0.point.label.isEmpty } }
-    /// The points after the last fault.
     var laterPoints: ArraySlice<Opportunity> { innerPoints.dropFirst(pointsBeforeRecovery) }
 
     /// Takes what the process has printed, which may show a failure that it could not report itself.

@@ -2,7 +2,6 @@ import ApusPrimitives
 import ApusRuntime
 import Foundation
 
-/// The child processes of one exploration, and their directory.
 struct WorkerPool: Sendable {
     private let directory: URL
     private var workers: [WorkerConnection] = []

@@ -18,7 +18,6 @@ extension CallSite {
         self.init(details: [parts.filter { !$0.isEmpty }.joined(separator: ", ")])
     }
 
-    /// Returns an input or a result as a timeline shows it.
     static func text(of value: Any) -> String {
         if value is NoContent || value is Void { return "" }
         if let call = value as? any StepCall { return text(of: call.stepInput) }

@@ -3,7 +3,6 @@ import Foundation
 
 /// The test's own connection to the database of a component, or of one of its partitions.
 struct InspectedDatabase: Sendable {
-    /// Work that has not ended.
     struct Work {
         let name: String
         /// When it goes on by itself, in milliseconds since 1970; nil if it is running or ready to run.

@@ -70,7 +70,6 @@ extension Problem {
     var summary: String { "\(status) \(detail ?? title)" }
 }
 
-/// Puts the errors that a simulated process logs into the timeline.
 struct TimelineLogHandler: LogHandler {
     let process: String
     var logLevel: Logger.Level = .error

@@ -16,7 +16,6 @@ extension World {
 
     var partitions: Int { number(of: .severalPartitions) ?? options.partitions }
 
-    /// The sentence for the condition in a timeline.
     var conditionText: String? {
         if let lastDay { return "the run begins 5 s before the end of \(lastDay.name)" }
         return number(of: .severalPartitions).map { "the run begins with \($0) partitions" }
@@ -26,7 +25,6 @@ extension World {
     /// Returns the parameter of the run's condition, or nil if that is of another kind.
     func number(of fault: Fault) -> Int? { condition?.fault == fault ? condition?.point.occurrence : nil }
 
-    /// Reports the conditions that other runs can have.
     func offerConditions() async throws {
         func offer(_ fault: Fault, _ number: Int) {
             faults.offer([fault], at: FaultPlan.Point(label: "", occurrence: number))

@@ -45,7 +45,6 @@ extension World: PartSimulator {
 
     // MARK: Requests and parts
 
-    /// Returns the number of the request, saga, event or job with this name.
     func request(for subject: String) -> CInt {
         let number: CInt = requests[subject] ?? CInt(requests.count + 1)
         requests[subject] = number

@@ -15,7 +15,6 @@ extension World {
     /// How long the work that has become due may delay the end of a skip.
     private static let maxCatchUp: Duration = .seconds(30)
 
-    /// A description of the work that has exceeded the time limit.
     var overdueWork: String {
         guard let backlog else { return "The scenario or the check does not end within the time limit." }
         return "The application does not settle: \(backlog.prefix(5).joined(separator: "; "))."

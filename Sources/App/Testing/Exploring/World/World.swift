@@ -8,7 +8,6 @@ import NIOEmbedded
 /// The processes of a simulation, and the network, disk and servers that they share.
 // Safe: a simulation has one thread.
 final class World: @unchecked Sendable {
-    /// The longest time that a timer can skip.
     static let maxTimer: Duration = .seconds(366 * 86_400)
     /// Long enough for concurrent work to overtake.
     static let shortDelay: Duration = .milliseconds(200)
@@ -72,7 +71,6 @@ final class World: @unchecked Sendable {
     var keys: Set<String> = []
     /// The `strayRows` before the scenario, which migrations have put into every partition.
     private(set) var initialStrays: [String] = []
-    /// The statuses of the responses to the scenario.
     var clientStatuses: [Int] = []
     /// Whether code of the application has run since the scenario began.
     var hasWorked: Bool = false
@@ -98,7 +96,6 @@ final class World: @unchecked Sendable {
         self.directory = directory
     }
 
-    /// The process that the calling code belongs to.
     var current: SimulatedProcess { byID[apus_sim_process()] ?? host }
 
     /// Whether the errors and expectations of the scenario do not count, because it cannot expect a cancelled saga.

@@ -35,7 +35,6 @@ struct WatchTable {
         /// The events of a revision whose last fragment has not arrived.
         var partial: [Event] = []
         var failure: CoordinationError?
-        /// Whether the server has confirmed the watch at least once.
         var hasBeenOpen = false
         var wasDenied = false
     }

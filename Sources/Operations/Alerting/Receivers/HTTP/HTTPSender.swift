@@ -5,7 +5,6 @@ import Foundation
 import NIOCore
 import NIOHTTP1
 
-/// Sends requests with the settings of an `http_config`.
 struct HTTPSender: Sendable {
     private struct Response: Sendable {
         let status: UInt

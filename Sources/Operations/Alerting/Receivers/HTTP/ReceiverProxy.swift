@@ -10,7 +10,6 @@ struct ReceiverProxy: Sendable {
 
     static let fields: [String] = ["proxy_url", "no_proxy", "proxy_from_environment", "proxy_connect_header"]
 
-    /// The proxy for each URL scheme.
     private var servers: [String: Server] = [:]
     private var exceptions: [String] = []
 

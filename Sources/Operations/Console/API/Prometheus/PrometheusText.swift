@@ -17,7 +17,6 @@ struct PrometheusText: Sendable {
     static let maxSamples: Int = 200_000
 
     private(set) var lines: [Line] = []
-    /// The metadata of each metric family, by name.
     private(set) var metadata: [String: MetricMetadata] = [:]
 
     /// Creates the page of a scrape that failed.

@@ -1,4 +1,3 @@
-/// The bodies of the merchant's requests about products. The response is a `CatalogProduct`.
 enum CatalogAPI {
     /// The body of `POST /admin/products` and `PATCH /admin/products/{id}`.
     struct ProductRequest: Codable, Hashable, Sendable {

@@ -11,9 +11,7 @@ struct ImportLayout {
     let format: ImportFormat
     /// The headings that the user has assigned to fields. An empty one means that the field is not imported.
     let choices: [ImportField: String]
-    /// The rows above the header.
     let titles: ArraySlice<CSVTable.Row>
-    /// The rows below the header.
     let rows: ArraySlice<CSVTable.Row>
     private(set) var columns: [ImportField: Int] = [:]
 

@@ -14,7 +14,6 @@ struct RetentionGate: Sendable {
     static let orderEnded = Problem(
         "order-ended", status: 409, title: "Order Ended", detail: "The order has ended, and its records were removed.")
 
-    /// See `OrderManager.status`.
     var status: @Sendable (_ orderID: String) async throws -> Order.Status = { _ in .cancelled }
 
     /// Runs a step, and repeats it with the generation that has stopped it, as long as the order has the expected status.

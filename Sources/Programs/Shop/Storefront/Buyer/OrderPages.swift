@@ -1,7 +1,6 @@
 import ApusApp
 import ApusConsole
 
-/// The buyer's orders, and the live page of each.
 struct OrderPages: Sendable {
     static let path: String = "/store/orders"
 

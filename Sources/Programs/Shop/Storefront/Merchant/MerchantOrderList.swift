@@ -1,7 +1,6 @@
 import ApusApp
 import ApusConsole
 
-/// The merchant's search for orders, and the export of its results.
 struct MerchantOrderList: Sendable {
     static let path: String = "/merchant/orders"
     private static let exportPath: String = "/merchant/orders.csv"

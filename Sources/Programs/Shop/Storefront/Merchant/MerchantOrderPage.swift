@@ -1,7 +1,6 @@
 import ApusApp
 import ApusConsole
 
-/// The merchant's page of an order, with the form that refunds it.
 struct MerchantOrderPage: Sendable {
     /// After this time, the page is shown without the steps.
     private static let stepsTimeout: Duration = .seconds(2)

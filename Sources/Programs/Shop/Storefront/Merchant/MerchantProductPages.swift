@@ -4,7 +4,6 @@ import ApusSecurity
 import ApusText
 import HTTPTypes
 
-/// The pages that add a product, and that change, withdraw and restore one.
 enum MerchantProductPages {
     /// This path is not below `/merchant/products`, because "new" is a valid product ID.
     static let newPath: String = "/merchant/new-product"

@@ -2,7 +2,6 @@ import ApusApp
 import ApusConsole
 import ApusSecurity
 
-/// The form that adds to the stock of a product, or sets it.
 enum StockForm {
     private static let staleSlug: String = "stock-changed"
 

@@ -1,6 +1,5 @@
 import ApusConsole
 
-/// The script and the style that every page of the storefront carries.
 enum StoreAssets {
     /// Updates a live page in place, which keeps the focus and lets a screen reader announce the change.
     static let script: HTML = """

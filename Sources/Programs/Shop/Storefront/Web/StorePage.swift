@@ -7,7 +7,6 @@ struct StorePage: Sendable {
     var subtitle: HTML = ""
     /// The links or the search form beside the title.
     var tools: HTML = ""
-    /// Whether the page is one narrow column, as for a short form.
     var isNarrow: Bool = false
     /// Whether the browser keeps updating the page. With JavaScript, only elements with an ID and `data-live` change.
     var isLive: Bool = false

@@ -8,7 +8,6 @@ struct MetricFile {
 
     private let table: MetricTable
     private let options: Options
-    /// The series that `--series` selects.
     private(set) var series: [RecordedSeries] = []
     /// Whether the file has several series, so that the output must name them.
     private(set) var hasSeveralSeries: Bool = false

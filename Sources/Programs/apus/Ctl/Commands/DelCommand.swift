@@ -21,7 +21,6 @@ struct DelCommand: StoreLeaf {
     }
 }
 
-/// The flags of `del`, both as a command and in a transaction.
 struct RemovalOptions: ParsableArguments {
     @Flag(help: "All keys with this prefix.") var prefix = false
     @Flag(help: "All keys greater than or equal to the key.") var fromKey = false

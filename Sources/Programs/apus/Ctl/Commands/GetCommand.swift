@@ -32,7 +32,6 @@ struct GetCommand: StoreLeaf {
     }
 }
 
-/// The flags of `get`, both as a command and in a transaction.
 struct ReadOptions: ParsableArguments {
     @Option(help: "l (linearizable) or s (serializable: may be stale).") var consistency = "l"
     @Option(help: "Sort order: ASCEND or DESCEND.") var order = ""

@@ -28,7 +28,6 @@ struct PutCommand: StoreLeaf {
     }
 }
 
-/// The flags of `put`, both as a command and in a transaction.
 struct WriteOptions: ParsableArguments {
     @Option(help: "ID of the lease to attach to the key, in hexadecimal.") var lease = "0"
     @Flag(help: "Print the previous value.") var prevKv = false

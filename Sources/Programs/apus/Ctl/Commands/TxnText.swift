@@ -3,7 +3,6 @@ import ArgumentParser
 import Foundation
 import SwiftProtobuf
 
-/// Parses etcdctl's input syntax for `txn`.
 enum TxnText {
     /// Parses a comparison such as `value("key") = "x"`.
     static func compare(_ line: String) throws -> EtcdCompare {

@@ -4,7 +4,6 @@ import Logging
 /// A service in the configuration of a proxy.
 struct Upstream {
     struct Server {
-        /// An IP address and a port.
         let address: String
         /// The weight, which is always positive.
         let weight: Int

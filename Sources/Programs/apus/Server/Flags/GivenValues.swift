@@ -7,7 +7,6 @@ struct GivenValues: Sendable, Equatable {
 
     /// Whether they come from a --config-file, which replaces flags and environment.
     var isOfFile = false
-    /// The values, by the name of their flag.
     private(set) var values: [String: Value] = [:]
 
     subscript(name: String) -> Value? { values[name] }

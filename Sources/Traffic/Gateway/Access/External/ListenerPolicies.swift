@@ -4,7 +4,6 @@ import ApusJSON
 
 /// Istio's `AuthorizationPolicy`s that apply to the listeners of a gateway.
 package struct ListenerPolicies: Sendable {
-    /// The authorizer of each listener, by listener name.
     package var authorizers: [String: Authorizer] = [:]
     /// The external authorization services that Istio's `CUSTOM` policies call, by provider name.
     package var providers: [String: ExternalAuthorization] = [:]

@@ -8,7 +8,6 @@ extension PartitionCatalog {
 
     func targets(of source: Int) -> [Int] { Set(movingSlots(from: source).map { goal[$0] }).sorted() }
 
-    /// Returns the slots that the current resharding moves from or to a partition.
     func movingSlots(from source: Int? = nil, to target: Int? = nil) -> Set<Int> {
         Set(
             origin.indices.filter { slot in

@@ -1,5 +1,4 @@
 extension MovedTable {
-    /// The columns, indexes and foreign keys of all tables of a database.
     struct Catalog {
         private let stored: StoredDatabase
         private let tables: [StoredTable]

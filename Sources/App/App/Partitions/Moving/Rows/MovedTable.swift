@@ -11,7 +11,6 @@ struct MovedTable: Sendable {
 
         let name: String
         let kind: Kind
-        /// The type as it was declared.
         let type: String
         /// The type without its length, because a cast to a length would silently cut a value.
         let baseType: String
@@ -35,7 +34,6 @@ struct MovedTable: Sendable {
         var columns: [String?] = []
         /// Only SQLite reports them.
         var collations: [String] = []
-        /// The condition of a partial index.
         let condition: String?
     }
 
@@ -81,7 +79,6 @@ struct MovedTable: Sendable {
         names.compactMap { name in columns.indices.map { $0 }.first(named: name) { columns[$0].name } }
     }
 
-    /// Returns the condition that the columns have these values.
     static func matching(_ names: [String], _ values: [SQLValue]) -> SQLQuery {
         let terms: [SQLQuery] = zip(names, values).map {
             $1 == .null ? "\(quoted: $0) IS NULL" : "\(quoted: $0) = \($1)"

@@ -1,4 +1,3 @@
-/// The partitioned tables in all databases of one partition.
 struct PartitionRows: Sendable {
     /// The components, in the order of the layout.
     private(set) var components: [Component]

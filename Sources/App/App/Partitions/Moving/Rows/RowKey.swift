@@ -2,7 +2,6 @@ import ApusPrimitives
 
 /// The values by which `RowLocator` finds a row of a table.
 struct RowKey: Sendable, Hashable {
-    /// The position of the table in its group.
     let table: Int
     let values: [SQLValue]
 

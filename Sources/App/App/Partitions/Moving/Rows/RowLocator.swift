@@ -6,7 +6,6 @@ struct RowLocator: Sendable {
     struct Part: Sendable {
         enum Form: Sendable { case value, prefix, length }
 
-        /// The position of the column in its table.
         let column: Int
         var form: Form = .value
     }
@@ -49,7 +48,6 @@ struct RowLocator: Sendable {
 
     var hasIndex: Bool { uniqueCount > 0 }
 
-    /// Returns whether at most one row can have the key.
     func isUnique(_ key: RowKey) -> Bool { hasIndex && !key.values.prefix(uniqueCount).contains(.null) }
 
     /// Returns the values of a row's key. The table must have an index.
