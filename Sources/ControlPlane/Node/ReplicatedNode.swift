@@ -38,7 +38,8 @@ public final class ReplicatedNode<Machine: StateMachine>: Service {
     /// - Parameters:
     ///   - id: the node's ID, unique in its cluster. A node that has lost its data must use a new ID.
     ///   - machine: the state before the first command. Pass the same state on every node.
-    ///   - beginning: whether this node founded or joined its cluster. Pass the same value at every start.
+    ///   - beginning: how this node first became a member, `.founding` or `.joining`. Pass it unchanged after a
+    ///     restart.
     ///   - storage: the node's persistent data.
     ///   - observer: notified of applied entries, restored snapshots and leadership changes. The node retains it.
     ///   - eventLoop: runs the node and the state machine; by default, one of the process's shared event loops.

@@ -79,8 +79,8 @@ final class CallResponder: MethodMiddleware {
                 "detail": "\(problem.detail ?? "")",
             ])
         ended(in: span, status: problem.status, problem.detail, since: start)
-        // Pass a `GRPCError` on unchanged, to keep its details. But do not pass on a downstream error that says "not
-        // started, safe to retry" (`isBeforeWork`), because this handler did start.
+        // Return a `GRPCError` unchanged, to keep its details. The exception is an error from a downstream call that
+        // says "not started, safe to retry". That is false for this handler, so return the plain `problem` instead.
         return error is GRPCError && !problem.isBeforeWork ? error : problem
     }
 

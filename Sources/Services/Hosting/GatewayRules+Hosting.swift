@@ -20,7 +20,8 @@ extension GatewayRules {
 
     init?(_ request: Request) { self.init(request.headers[values: Self.field]) }
 
-    /// Throws 404 if the request came through a gateway's catch-all route, which should not expose private paths.
+    /// Throws 404 if the request came through a gateway's catch-all route. Private endpoints such as `/metrics` call
+    /// this, so that they are reachable only through a gateway route that names them.
     static func requireNamedRoute(_ request: Request) throws(Problem) {
         if GatewayRules(request)?.isCatchAll == true { throw .notFound("There is no resource at this path.") }
     }

@@ -19,8 +19,9 @@ struct HostRegistration: Service {
     func run() async throws {
         let partition: PartitionAnnouncement? = host.settings.partition
         defer { partition?.set(.stopped, of: host.name) }
-        // A host with a partition normally lets its registry entry expire. But a registry client that is shared with
-        // other hosts would keep the entry alive. So remove the entry on exit, even if this task is cancelled.
+        // A partitioned host does not deregister at shutdown. It marks its entry as draining, and the entry expires
+        // when its registry client stops renewing it. A client that is shared with other hosts never stops, so in that
+        // case remove the entry on exit.
         let entry = ServiceInstance(service: host.name, id: host.id, host: "", port: 0)
         defer {
             if partition != nil, host.settings.sharedRegistry != nil { Task { try? await registry.deregister(entry) } }
@@ -55,7 +56,7 @@ struct HostRegistration: Service {
         try? await Task.sleep(for: delay)
     }
 
-    /// Keeps the partition's metadata in the registry entry up to date, until cancelled.
+    /// Registers this instance again whenever the state of its partition changes, until the task is cancelled.
     private func follow(_ partition: PartitionAnnouncement, as instance: ServiceInstance) async throws {
         var last: ServiceInstance = instance
         for await _ in partition.changes() {

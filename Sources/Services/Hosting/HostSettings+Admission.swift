@@ -34,8 +34,9 @@ extension HostSettings {
         return settings
     }
 
-    /// The default of `maxConcurrentRequests` in an `App`. In-process calls normally bypass the admission queue. If an
-    /// application lowers the setting, it evidently wants a strict limit, so they are queued too.
+    /// The default of `maxConcurrentRequests` in an `App`.
+    ///
+    /// In-process calls bypass the concurrency limit, unless the application has configured a limit below this default.
     package static let applicationConcurrency: Int = 1_024
     static let waitingRequests: ClosedRange<Int> = 0...1_000_000
     static let connections = 1...1_000_000

@@ -116,7 +116,8 @@ public struct HostSettings: Sendable {
     /// A service registry that all hosts of a process share; whoever sets it must run it.
     package var sharedRegistry: ServiceRegistry?
 
-    /// Returns the CORS headers for an origin. It returns no headers to deny it, and nil to defer to CORS middleware.
+    /// Returns the CORS response headers for an origin. Empty headers deny the origin, and nil leaves the decision to
+    /// the CORS middleware.
     package var corsHeaders: (@Sendable (_ origin: String) -> HTTPFields?)?
     /// A custom message for the 403 response that rejects a cross-origin request.
     package var foreignOriginDetail: String?

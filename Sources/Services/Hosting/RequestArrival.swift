@@ -3,7 +3,7 @@ import ApusPrimitives
 import ApusResilience
 import HTTPTypes
 
-/// The start time, deadline, trace and priority of a request, read from its header fields in one pass.
+/// The time at which a request arrived, together with the deadline, trace and priority from its headers.
 struct RequestArrival: Sendable {
     let start: MonotonicTime
     let deadline: Deadline

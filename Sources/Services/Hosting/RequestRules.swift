@@ -5,15 +5,15 @@ import HTTPTypes
 package import Hummingbird
 import NIOCore
 
-/// A middleware that provides the client's address and the JSON date format to handlers, and limits request bodies to
-/// `ServiceContext.maxUploadSize`.
+/// A middleware that limits request bodies to `ServiceContext.maxUploadSize`. It also sets two task-local values for
+/// the handler: the client's address, and whether JSON dates include milliseconds.
 package struct RequestRules: RouterMiddleware, RPCMiddleware {
     /// The IP address of the client of the current HTTP request or RPC call.
     @TaskLocal package static var clientAddress: IPAddress?
     static let forwardedFor: HTTPField.Name = HTTPField.Name("x-forwarded-for")!
 
     let settings: HostSettings
-    /// The remote address of the connection; nil for HTTP and gRPC, where each request provides that address.
+    /// The connection's remote address, for protocols whose calls do not carry one (frames, net/rpc and JSON-RPC).
     var peer: SocketAddress?
 
     /// Returns a route's key in `HostSettings.routeLimits`. For example, `HEAD /users/{id}` becomes `GET /users/*`.

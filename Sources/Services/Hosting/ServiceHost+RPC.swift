@@ -37,9 +37,8 @@ extension ServiceHost {
             router.on(RouterPath(method.path), method: verb) { request, context in
                 let path = method.pathNames.map { context.parameters.get($0) ?? "" }
                 let body = try await method.hasBody ? json(of: request, context) : ByteBuffer()
-                // A gateway's catch-all route can reach any RPC method. So enforce the access rules that the gateway
-                // has sent in a header. If the gateway has a route for this specific path, it has checked the request
-                // itself.
+                // A request on a gateway's catch-all route could be for a path that the gateway restricts, so check it
+                // against the rules in the gateway's header. Requests on specific routes were already checked.
                 let rules = GatewayRules(request).flatMap { $0.isCatchAll ? $0 : nil }
                 return try await GatewayRules.applying(rules) {
                     try await context.runningCalls {

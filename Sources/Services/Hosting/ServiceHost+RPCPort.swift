@@ -40,8 +40,8 @@ extension ServiceHost {
 
         var limits = NetRPCSettings()
         limits.maxMessageBytes = settings.maxBodyBytes
-        // Limit each connection's concurrent calls to less than the host's lowest concurrency limit. A burst from one
-        // client then waits on its connection, instead of being rejected by the host.
+        // The host's concurrency limit adapts, but never falls below `minConcurrentRequests`. Keep each connection
+        // below that floor, so that a burst from one client waits on its connection instead of being rejected.
         limits.maxCalls = max(1, settings.minConcurrentRequests * 3 / 4)
         limits.stalledOutputTimeout = settings.readTimeout
         limits.handlersOnEventLoop = settings.callsOnEventLoop

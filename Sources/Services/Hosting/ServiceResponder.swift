@@ -193,8 +193,8 @@ final class ServiceResponder: Sendable {
     private func handled(_ request: Request, _ context: ServiceContext, _ terms: Terms) async throws -> Response {
         let (control, deadline) = (terms.control, terms.deadline)
         if terms.isDirect {
-            // This request does not run in the connection's task, so the current task is safe to cancel. Call
-            // `beginHandler` first, so that a deadline that expires right away finds a task to cancel.
+            // A direct request has a task of its own already. `beginHandler` registers that task with the connection,
+            // which cancels it at the deadline or when the client disconnects.
             control.beginHandler(until: deadline)
             defer { control.endHandler() }
             return try await deadline.runInCurrentTask(on: time) {

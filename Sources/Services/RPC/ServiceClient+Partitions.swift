@@ -46,7 +46,7 @@ extension ServiceClient {
         do {
             try await wait(for: call, timeout: nil) { try hasOwner(call) }
         } catch is Problem {
-            // The partition still has no instance. Do not throw, so that the call reports its previous attempt's error.
+            // The wait has timed out. Let the retry go ahead and fail, so that the caller gets the original error.
         }
     }
 
@@ -82,8 +82,10 @@ extension ServiceClient {
         return try call.partition != nil && hasOwner(call)
     }
 
-    /// Returns the partition that owns a hash slot, or nil if unknown. For this process's own partition, the local
-    /// settings override the registry, which may be stale.
+    /// Returns the partition that owns a hash slot, or nil if that is unknown.
+    ///
+    /// The local settings alone say which slots this process's own partition has. If the registry assigns it another
+    /// slot, the registry is stale, and the result is nil.
     private func partition(ofSlot slot: Int, in service: String) -> Int? {
         if let own = settings.partition, own.label.slots.contains(slot) { return own.number }
         let number: Int? = directory.partitions(of: service)?.partition(ofSlot: slot)

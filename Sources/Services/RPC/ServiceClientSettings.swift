@@ -14,8 +14,8 @@ public struct ServiceClientSettings: Sendable {
 
     /// The maximum size of a response, in bytes. A longer one fails the call.
     public var maxResponseBytes = 4 * 1024 * 1024
-    /// Whether to skip the socket and use a function call if the host is in this process. It applies to
-    /// `RPCWire.frames`.
+    /// Whether a call to a service that runs in this same process is a function call instead of a network call. It
+    /// applies only to `RPCWire.frames`.
     public var callsInProcess = true
     /// Whether `RPCWire.frames` calls go to an instance in this process while it is healthy. It applies only with
     /// `callsInProcess`, with `Balancing.leastRequest`, and while all instances of the service have the same weight.
@@ -42,7 +42,6 @@ public struct ServiceClientSettings: Sendable {
     /// Calls to the client's own partition are handled in this process. If the process no longer owns that partition,
     /// they fail with a 503 instead of going to the new owner.
     public var partition: PartitionAnnouncement?
-    /// The mutual TLS settings for calls to instances in the mesh.
     package var mutualTLS: MutualTLS?
 
     public init() {}

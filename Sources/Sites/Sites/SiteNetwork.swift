@@ -51,7 +51,8 @@ public final class SiteNetwork: Service {
         state = Locked(State(health: SiteHealth(sites: sites, local: local, timing: settings.timing, at: time.now())))
     }
 
-    /// The health of all sites as seen from here. During a `.fail` drill, the local site is `down` and has no majority.
+    /// The health of all sites as seen from here. While the local site simulates an outage (`SiteDrill.fail`), it is
+    /// shown as `down` and without a majority.
     public var view: SiteView {
         var (view, drill) = state.withLock { ($0.health.view, $0.drill) }
         guard drill == .fail else { return view }

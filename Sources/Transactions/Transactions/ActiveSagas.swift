@@ -44,9 +44,10 @@ struct ActiveSagas: Sendable {
         for saga in takeReady() { sagas[saga.record.id] = nil }
     }
 
-    /// Gives a new saga a slot so that it can run immediately, unless it has to queue in the database.
+    /// Reserves one of the coordinator's execution slots for a new saga, so that it can run immediately.
     ///
-    /// - Returns: the current `session` number, to pass to `hand(over:isCreated:of:)`; nil if the saga has to queue.
+    /// - Returns: a token to pass to `hand(over:isCreated:of:)`. It is nil if the saga must wait in the database, for
+    ///   example because all slots are taken or older sagas are waiting.
     mutating func admit(_ saga: ClaimedSaga) -> Int? {
         if room <= 0 { hasBacklog = true }
         guard session % 2 == 1, !isStopping, !hasBacklog, sagas[saga.record.id] == nil else { return nil }
@@ -54,11 +55,12 @@ struct ActiveSagas: Sendable {
         return session
     }
 
-    /// Takes over a new saga that got a slot from `admit`, and normally queues it for running.
+    /// Queues a new saga for running, after `admit` has reserved a slot for it.
     ///
-    /// Its slot is freed instead if `isCreated` is false, or if the coordinator has stopped since `admit`. In the
-    /// second case, a later poll finds the saga in the database.
+    /// The slot is freed instead if the saga was not stored (`isCreated` is false), or if the coordinator has stopped
+    /// in the meantime. In the second case, a later poll finds the saga in the database.
     ///
+    /// - Parameter session: the token from `admit`. It changes whenever the coordinator starts or stops.
     /// - Returns: whether the caller has to wake the coordinator's main loop.
     mutating func hand(over saga: ClaimedSaga, isCreated: Bool, of session: Int) -> Bool {
         guard isCreated, session == self.session else { return leave(saga.record.id, hasEnded: true) }

@@ -5,8 +5,10 @@ package protocol PartSimulator: AnyObject, Sendable {
 
     /// Runs `body`, which is the code of the step, handler or job that was declared under the name `part`.
     ///
-    /// - Parameter subject: identifies the saga, event or run that `body` works on; nil for the handler of a call.
-    /// - Throws: the error of `body`, or `SagaAbort` if the simulation cancels the saga at a `cancellableStep`.
+    /// - Parameters:
+    ///   - role: determines which faults the simulation may inject.
+    ///   - subject: the ID of the saga, event or job execution that `body` works on; nil for an RPC handler.
+    /// - Throws: the error of `body`, or `SagaAbort` if the simulation decides to cancel the saga.
     func run<Value>(_ part: String, as role: PartRole, for subject: String?, _ body: () async throws -> Value)
         async throws -> Value
 }
@@ -17,7 +19,7 @@ package enum PartRole: Sendable {
     case handler
     /// Work that the simulation does not cancel: jobs, compensations, and the saga steps that cannot be cancelled.
     case work
-    /// A cancellable saga step. The simulation may cancel the saga before the step. If the step has a compensation, the
-    /// saga may also be cancelled during the step.
+    /// A saga step before which the simulation may cancel the saga. A step that has a compensation can be undone, so
+    /// the simulation may also cancel the saga while that step runs.
     case cancellableStep(hasCompensation: Bool)
 }

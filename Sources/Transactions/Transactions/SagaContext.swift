@@ -27,8 +27,8 @@ public struct SagaContext: Sendable, Hashable {
     /// The name of the step. All operations of a step, such as its action and its compensation, get the same name.
     public let step: String
     public let operation: SagaOperation
-    /// The key that identifies this call in all its attempts. It is `<sagaID>/<step>` for an action or a try; the other
-    /// operations append `/compensate`, `/confirm` or `/cancel`.
+    /// The key that identifies this call in all its attempts. It is `<sagaID>/<step>` for the operations `.action` and
+    /// `.try`. The other operations append `/compensate`, `/confirm` or `/cancel`.
     public let idempotencyKey: String
     /// The number of this attempt, from 1. It can exceed `RetryPolicy.maxAttempts`, because some attempts do not count
     /// toward that limit: those that a restart interrupted, and those that could not reach the service in an outage.

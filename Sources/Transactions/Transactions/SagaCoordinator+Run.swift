@@ -17,8 +17,8 @@ extension SagaCoordinator {
         monitor.markStarted()
         defer { metrics.stopped() }
         await withGracefulShutdownHandler {
-            // An application can pause the coordinator by cancelling `run`, and call `run` again later. If a shutdown
-            // began during that pause, the loop must still run once, to finish the remaining sagas.
+            // An application can pause the coordinator by cancelling `run`, and resume it by calling `run` again. If it
+            // is resumed during a shutdown, run one more session, so that the remaining sagas can finish.
             var wasPaused: Bool = active.withLock { $0.isStopping && $0.hasRun }
             while exchange(&wasPaused, with: false) || !isStopping, !Task.isCancelled {
                 do {

@@ -52,11 +52,11 @@ public final class SagaCoordinator: Service {
     /// They are tracked separately from the application's own migrations.
     public static let migrations: [SQLMigration] = SagaStore.migrations
 
-    /// An optional migration that stores progress compactly and needs fewer index entries. It follows `migrations`.
+    /// An optional migration that stores progress compactly and needs fewer index entries. Apply it after `migrations`.
     ///
-    /// Apply it to a new database, or once every program that uses the database has been upgraded to list it. After it
-    /// is applied, older programs can neither migrate the database nor read the compact sagas. The migration rebuilds
-    /// an index, and blocks writes while it does so.
+    /// Programs that do not include this migration can neither migrate the database afterwards nor read the compact
+    /// sagas. So apply it only to a new database, or after every program that uses the database has been upgraded. It
+    /// rebuilds an index, and blocks writes while it does so.
     public static let compactMigration: SQLMigration = SagaStore.compactMigration
 
     public let owner: String

@@ -9,8 +9,8 @@ final class SagaDefinition: Sendable {
     typealias Body = @Sendable (SagaAttempt) async throws -> [UInt8]
 
     final class Operation: Sendable {
-        /// The value of `SagaContext.step`. It is the step's name, except that a confirm step uses the name of its try
-        /// step.
+        /// The name that the step's code sees as `SagaContext.step`. In try-confirm-cancel, the confirm step gets the
+        /// name of its try step, so that the called service can match the two. Any other step gets its own name.
         let branch: String
         let timeout: Duration
         let classify: @Sendable (any Error) -> RetryDecision
@@ -90,9 +90,9 @@ final class SagaDefinition: Sendable {
             try checkState(record.state)
             return nil
         } catch {
-            // Another program version may be able to decode this state, so leave the saga to it. There are two
-            // exceptions. No version can decode a state that is not JSON. And the state does not matter if no remaining
-            // step needs it.
+            // This version cannot decode the state. Report that as an obstacle, so that another version gets the saga.
+            // But return nil if the state is not even JSON, since no version could decode it, or if no remaining step
+            // needs the state.
             guard SagaState.isJSON(record.state), !record.neededSteps.isEmpty else { return nil }
             return SagaState.unreadableState(record.state, of: name, error: error)
         }

@@ -14,8 +14,8 @@ extension SagaExecution {
     func readCrashes() async -> CrashLog.History {
         let (log, steps): (CrashLog, [SagaStepRecord]) = (coordinator.store.crashes, saga.record.steps)
         if steps.contains(where: \.isUnderWay) { return await log.history(of: saga.crashName) }
-        // A step error about repeated crashes means that the saga was stuck, and has been resumed by an operator. Reset
-        // its crash count, so that it gets a fresh start.
+        // The saga got stuck earlier after repeated crashes. It is running again now, so an operator has resumed it.
+        // Reset its crash count, to give it a fresh start.
         if steps.contains(where: { $0.error.map(CrashLog.isParkingReason) == true }) {
             await log.forget(saga.crashName)
         }

@@ -178,8 +178,8 @@ final class SagaExecution {
         let now = checkTime()
         switch report {
         case .finished(let attempt, let outcome):
-            // A service keeps a log of its own crashes, and rejects a call that has caused several. Do not retry such a
-            // call. Mark the saga as stuck until an operator resumes it.
+            // The called service rejects a call that has crashed it several times, with a "parking reason" as the
+            // error. Retrying would not help, so mark the saga as stuck until an operator resumes it.
             if case .failed(let reason, _) = outcome, CrashLog.isParkingReason(reason) {
                 return try step(.parked(reason: reason), at: now, in: &group)
             }

@@ -15,7 +15,7 @@ extension SagaMachine {
         /// Returns whether this plan can run the stored `step`. The saga's code may have changed since it was stored. A
         /// step must keep its role, with one exception: a plain step (no role) may become a `.try` or a `.confirm`.
         func fits(_ step: SagaStepRecord, of record: SagaRecord) -> Bool {
-            // A `.try` can be completed only if the stored saga also has the step that confirms it.
+            // If the current code confirms this step later, the stored saga must contain that confirming step too.
             if let confirmStep, !record.steps.contains(where: { $0.name == confirmStep }) { return false }
             return step.role == role || step.role == nil && (role == .try || role == .confirm)
         }
@@ -87,12 +87,12 @@ extension SagaMachine {
         case claimLost
     }
 
-    /// Specifies which saves the machine may skip. Only a saga whose state never changes can skip any.
+    /// Specifies which database saves may be skipped. Skipping requires `Saga.hasFixedState`, so that no data is lost.
     enum Skipping: Sendable {
         case nothing
         /// The machine saves once for a group of parallel steps, after the last one has finished.
         case branches
-        /// The machine also runs a series of steps without saving, as long as each of them can be compensated.
+        /// Like `branches`, and consecutive steps run without a save in between, provided that each can be compensated.
         case steps
     }
 }

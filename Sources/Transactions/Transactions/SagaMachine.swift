@@ -150,7 +150,7 @@ struct SagaMachine: Sendable {
     }
 
     /// Decides which steps run next, and saves the record before they begin.
-    /// - Parameter maySkip: allows skipping the save if an earlier save has already announced those steps.
+    /// - Parameter maySkip: allows skipping the save if the database already shows those steps as "may have run".
     private mutating func advance(retrying: [Int] = [], maySkip: Bool = false, at now: Int64) -> [Action] {
         for index in record.steps.indices where record.steps[index].role == .try && !isRunning(index) {
             if record.phase == .running, isTooLate(now, for: index) {

@@ -45,7 +45,8 @@ struct SagaProgress: Sendable {
         }
     }
 
-    /// Returns the unsaved progress, if it has been unsaved at least since `time`. Each change is returned only once.
+    /// Returns the unsaved progress if its oldest change was made at or before `time`. Each change is returned only
+    /// once.
     func takeUnsaved(since time: Int64) -> Unsaved? {
         state.withLock { [shared = state] state in
             guard let since = state.unsavedSince, since <= time, let record = state.record else { return nil }

@@ -23,9 +23,11 @@ extension SagaRecord {
         steps.firstIndex { $0.phase == .pending && !$0.hasCompensation } ?? steps.count
     }
 
-    /// Returns a copy to save before running the first `count` steps without further saves. In the copy, the pending
-    /// ones among them look like failed steps that may have taken effect. After a crash, they are thus retried or
-    /// compensated.
+    /// Returns a copy of the record in which the first `count` steps are marked as "may have run", unless they have
+    /// already started.
+    ///
+    /// Once this copy is saved, those steps can run without further saves. After a crash, a marked step is treated as a
+    /// failure with an unknown outcome, so it is retried or compensated.
     func marking(first count: Int) -> SagaRecord {
         var record = self
         for index in 0..<count where steps[index].phase == .pending {
@@ -92,13 +94,13 @@ extension SagaStepRecord.Intervention {
 }
 
 extension SagaStepRecord {
-    /// Whether the step is being undone or confirmed. These operations are never given up, but retried until they
+    /// Whether the step is a compensation, or the confirm phase of try-confirm-cancel. Both are retried until they
     /// succeed.
     var mustEnd: Bool { phase == .compensating || phase == .running && role == .confirm }
 
-    /// Whether the step was saved as "may have run" before it started, so that a crash could not hide it.
+    /// Whether the step is stored as "may have run". That mark is saved in advance for steps whose start is not saved.
     ///
-    /// This is stored as a failure with no attempts, a state that older releases also know how to retry or compensate.
+    /// The mark is a failure with no attempts, because older releases also know how to retry or compensate that.
     var isMarked: Bool { phase == .failed && attempts == 0 && startedAt == nil }
 
     /// Whether this step waits for an external signal, which had not arrived when the step last checked.

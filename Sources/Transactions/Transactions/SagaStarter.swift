@@ -33,7 +33,8 @@ extension SagaCoordinator {
     }
 }
 
-/// Creates sagas in batches, together with their callers' own writes. See `SagaCoordinator.batchedStart(_:key:_:)`.
+/// Creates sagas in batches. Each saga is stored in the same transaction as the application's related writes. See
+/// `SagaCoordinator.batchedStart(_:key:_:)`.
 public struct SagaStarter<State: Codable & Sendable, Input: Sendable, Reason: Sendable>: Sendable {
     final class Call: Sendable {
         let input: Input

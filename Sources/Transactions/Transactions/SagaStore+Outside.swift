@@ -60,7 +60,8 @@ extension SagaStore {
         return true
     }
 
-    /// Returns the payload of a signal: nil if none was sent, and empty once the wait has timed out.
+    /// Returns the payload of a signal, or nil if the signal can still come. An empty payload means that the wait has
+    /// timed out.
     func signal(_ name: String, for id: String) async throws -> [UInt8]? {
         try await database.read { try Self.signal(name, for: id, in: $0) }
     }

@@ -92,8 +92,8 @@ extension SagaStore {
     func write(_ save: Save, isRepeated: Bool = false) async throws -> Bool {
         let call = Save.Call(save: save, isRepeated: isRepeated)
         do {
-            // Always go through the queue `saves`, so that older saves are written first. If the queue reports that
-            // this save needs its own transaction, run it separately.
+            // Submit the save to the batching queue first, so that it cannot overtake older saves. When its turn comes,
+            // the queue may report that it cannot be batched. It then runs in a transaction of its own.
             do {
                 return try await saves(call, timer: save.timer).get()
             } catch let error as SQLError where error.code == .needsOwnTransaction {

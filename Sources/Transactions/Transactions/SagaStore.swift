@@ -125,8 +125,8 @@ final class SagaStore: Sendable {
     /// - Parameters:
     ///   - definitions: the sagas that this program defines. A stored saga that does not match its definition is left
     ///     for other processes.
-    ///   - hasBacklog: whether more sagas were due than could be run. If so, the search usually covers only a narrow
-    ///     range of due times, which is faster (see `DueWindow`).
+    ///   - hasBacklog: whether more sagas were due than could be run. If so, a faster search is used, which can
+    ///     overlook a saga for up to a second (see `DueWindow`).
     ///   - room: is called with the number of due sagas, and returns how many of them to claim.
     /// - Returns: the claimed sagas, and when the next one will be due (nil if none is waiting).
     func claim(

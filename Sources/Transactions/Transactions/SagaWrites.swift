@@ -16,8 +16,10 @@ public struct SagaWrites<Input: Sendable>: Sendable {
         self.init(timer: nil, body)
     }
 
-    /// - Parameter timer: measures how long `body` takes, so that a slow body gets smaller batches. Passing a timer
-    ///   also turns on isolation: errors and `SET LOCAL` statements in `body` do not affect the other sagas.
+    /// Creates writes that are isolated from the other sagas in the same transaction, provided that `timer` is not nil.
+    /// An error or a `SET LOCAL` statement in `body` then does not affect those sagas.
+    ///
+    /// - Parameter timer: measures how long `body` takes, so that a slow body gets smaller batches.
     package init(timer: SQLBodyTimer?, _ body: @escaping @Sendable ([Input], any SQLConnection) throws -> Void) {
         self.body = SagaWrite.Body(timer: timer) { erased, connection in
             var inputs: [Input] = []
@@ -32,9 +34,12 @@ extension SagaContext {
     /// Runs `body` on the coordinator's database, in the same transaction that records this attempt's success.
     ///
     /// Either the writes and the success are both stored, or neither is. Nothing is written if the attempt throws or
-    /// times out, or if the coordinator has lost its claim. If `body` throws, the attempt fails with that error, and
-    /// the step is compensated if the saga rolls back. A step with writes is always saved before the next one begins,
-    /// even if `Saga.checkpoints` would skip that save.
+    /// times out, or if the coordinator has lost its claim.
+    ///
+    /// If `body` throws, the attempt fails with that error. The step's other effects have already happened by then, so
+    /// the step is compensated if the saga rolls back.
+    ///
+    /// A step with writes is always saved before the next one begins, even if `Saga.checkpoints` would skip that save.
     ///
     /// Call this method before the step returns, and only on a context that a coordinator has passed to a step.
     ///
@@ -57,7 +62,7 @@ extension SagaContext {
 
 /// A database write that a step has registered with `SagaContext.atCommit`.
 struct SagaWrite: Sendable {
-    /// The closure that performs a write. Sagas that are saved together and share a `Body` can share one call of `run`.
+    /// The closure that performs a write. `run` takes an array of inputs, so that one call can serve several sagas.
     final class Body: Sendable {
         let timer: SQLBodyTimer?
         let run: @Sendable ([any Sendable], any SQLConnection) throws -> Void

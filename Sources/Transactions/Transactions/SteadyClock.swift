@@ -34,8 +34,8 @@ final class SteadyClock: Sendable {
     func now() -> Int64 {
         state.withLock { state in
             let wall = wall()
-            // `lead` is a correction that makes up for a wall clock that was set back. Drop it as soon as the wall
-            // clock alone has caught up with the latest value that this method has returned.
+            // `lead` is added to make up for a wall clock that was set back. It is no longer needed once the wall clock
+            // itself has reached the latest time that this method has returned.
             if wall >= state.last, state.lead > Self.toleranceMilliseconds { state.lead = 0 }
             if wall + state.lead < state.last - Self.toleranceMilliseconds { state.lead = state.last - wall }
             state.last = wall + state.lead

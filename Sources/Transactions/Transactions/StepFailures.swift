@@ -3,17 +3,18 @@ import ApusResilience
 
 /// Counts the failed attempts of a saga or workflow step toward `RetryPolicy.maxAttempts`.
 ///
-/// Two kinds of attempt do not count: those interrupted by a restart, and those whose call could not be sent during a
-/// short outage. `now` is in milliseconds since 1970.
+/// An attempt does not count if a restart interrupted it, or if the called service was unreachable, within the limit of
+/// `maxFreeOutage`. All times are in milliseconds since 1970.
 struct StepFailures: Hashable, Sendable, Codable {
-    /// How long calls can be unsendable before they count as failures. A step with a deadline has no such limit.
+    /// How long the called service may be unreachable before attempts count as failures again. For a step with a
+    /// deadline, such attempts never count.
     private static let maxFreeOutage: Duration = .seconds(60)
     /// The minimum backoff, before jitter, while calls cannot be sent. Without it, a policy with no backoff would spin.
     private static let minOutageInterval: Duration = .milliseconds(500)
 
     /// The number of failures that count against `RetryPolicy.maxAttempts`.
     private(set) var count: Int = 0
-    /// When the current series of unsendable calls began; nil if the latest call was sent.
+    /// When the called service became unreachable; nil if the latest call was sent.
     private var outageStart: Int64?
 
     /// Records a failure, and returns whether it counts against `RetryPolicy.maxAttempts`.
@@ -24,8 +25,8 @@ struct StepFailures: Hashable, Sendable, Codable {
         return true
     }
 
-    /// Moves the start of the outage forward by as much as this retry is late. The retry may be late because no
-    /// coordinator was running, which says nothing about the called service.
+    /// Excludes a late retry's delay from the length of the outage. A retry is late if no coordinator was running, and
+    /// that time says nothing about the called service.
     mutating func beginRetry(due: Int64?, at now: Int64) {
         outageStart = outageStart.map { $0 + max(0, now - (due ?? now)) }
     }

@@ -77,7 +77,7 @@ extension CircuitBreaker.Configuration: Codable {
     /// Decodes the settings, with defaults for missing keys. Durations are in milliseconds, as in `openMilliseconds`.
     /// For the window, give either `windowCalls`, or `windowMilliseconds` with `windowBuckets`.
     ///
-    /// - Throws: a `DecodingError` that names the field, its value and the range.
+    /// - Throws: `DecodingError` if a value is outside its allowed range. The message names the field.
     public init(from decoder: any Decoder) throws {
         let fields = try StrictFields(decoder, keyedBy: CodingKeys.self)
         let standard = Self()

@@ -12,8 +12,8 @@ public struct CircuitBreaker: Sendable {
         case closed
         /// Calls are rejected until the given time, when the breaker becomes half-open.
         case open(until: MonotonicTime)
-        /// A fixed number of trial calls (probes) are admitted. The breaker opens as soon as too many have failed or
-        /// been slow. It closes as soon as the remaining probes could no longer reach a threshold.
+        /// A fixed number of trial calls are admitted. The breaker opens as soon as too many of them have failed or
+        /// been slow. It closes as soon as so many have succeeded that the remaining ones cannot change the result.
         case halfOpen
         /// Calls are rejected until `forceClosed` or `reset`.
         case forcedOpen

@@ -13,7 +13,7 @@ final class DeadlineEnforcer: Sendable {
     // Safe: only the task that created this object accesses `alarm`, through `setAlarm` and `cancelAlarm`.
     @exclusivity(unchecked) nonisolated(unsafe) private var alarm: TimeSource.Alarm?
 
-    /// The value of `task` once the body has ended. No task has this address.
+    /// A sentinel that is stored in `task`, instead of a task's memory address, once the body has ended.
     private static let ended = -1
 
     @usableFromInline

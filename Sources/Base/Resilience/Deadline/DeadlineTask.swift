@@ -46,7 +46,8 @@ package final class DeadlineTask: Sendable {
     /// Whether the caller of `run(_:)` was cancelled. It stays false if only a deadline has cancelled the task.
     package var isCallerCancelled: Bool { state.withLock { $0.isCallerCancelled } }
 
-    /// Whether the task is cancelled or about to be. Read this inside the task, between calls of `run(until:...)`.
+    /// Whether this task can run no more closures, because it was cancelled or an earlier closure's deadline has
+    /// passed. Check it inside the task, after `run(until:on:from:_:)` returns.
     package var isSpent: Bool { Task.isCancelled || state.withLock { $0.hasExpired } }
 
     /// Runs `body`. If `deadline` passes first, cancels this task and throws the deadline's error.

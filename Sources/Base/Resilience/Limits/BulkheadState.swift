@@ -45,8 +45,8 @@ struct BulkheadState<Waiter: Sendable>: Sendable {
         waiters[number] = nil
     }
 
-    /// Takes all free permits for the lock-free `PermitPool`, unless a call is waiting, and returns their number.
-    /// `running` counts the permits in that pool as taken.
+    /// Hands all free permits over to the lock-free `PermitPool`, and returns how many the caller must add to that
+    /// pool. They count as `running` from then on. If a call is waiting, nothing is handed over.
     mutating func lend() -> Int {
         guard waiters.isEmpty, running < configuration.maxConcurrent else { return 0 }
         defer { running = configuration.maxConcurrent }

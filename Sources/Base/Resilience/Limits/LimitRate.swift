@@ -11,7 +11,8 @@ struct LimitRate: Sendable {
     let period: Int64
     let maxWait: Int64
     let capacity: Int128
-    /// The most permits that can be reserved in advance. Like `capacity`, it is stored multiplied by `period`.
+    /// The most permits that callers may reserve in advance: as many as accrue within `maxWait`. The value is
+    /// fixed-point, with one permit equal to `period` units.
     private let longestDebt: Int128
 
     init(_ configuration: RateLimiter.Configuration) {

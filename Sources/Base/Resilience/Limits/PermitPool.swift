@@ -1,9 +1,9 @@
 import Synchronization
 
-/// A lock-free pool of a bulkhead's free permits.
+/// A lock-free pool of a bulkhead's free permits. It is the fast path, for a bulkhead that is not full.
 ///
-/// Calls may be waiting while the pool is empty, and the pool cannot wake them. So an empty pool refuses a returned
-/// permit, and the bulkhead passes it to a waiting call instead.
+/// Once the pool is empty, calls may be waiting, so permits are released under the bulkhead's lock instead. The
+/// bulkhead gives such a permit to a waiting call, or refills the pool with it if no call waits.
 struct PermitPool: ~Copyable, Sendable {
     private let free: Atomic<Int>
     /// The total number of permits, free or taken.
@@ -40,8 +40,9 @@ struct PermitPool: ~Copyable, Sendable {
         return false
     }
 
-    /// Returns whether the pool has had spare permits since this method last ran: a permit came back while another was
-    /// free. The bulkhead times its releases only under full load.
+    /// Returns whether the bulkhead has had spare capacity since the last call of this method.
+    ///
+    /// The bulkhead measures how fast permits are released under full load, and discards a measurement after a lull.
     func takeLull() -> Bool {
         hadLull.load(ordering: .relaxed) && hadLull.exchange(false, ordering: .relaxed)
     }

@@ -27,7 +27,8 @@ public struct QuotaShares: Sendable {
         }
     }
 
-    /// A change to this instance's share of the limit, which the caller of `read` must write to the shared store.
+    /// A change to this instance's share of the rate limit. `read` returns it, and the caller then writes it to the
+    /// shared store.
     public enum Write: Hashable, Sendable {
         /// Lower the share, provided that it has not changed since it was read.
         case lower(to: Int)
@@ -61,9 +62,11 @@ public struct QuotaShares: Sendable {
     public private(set) var instances = 0
 
     private let lifetime: Duration
-    /// The share that this instance may use until `expires`. It never exceeds the share recorded in the store.
+    /// This instance's part of the shared rate limit, in permits. It is valid until `expires`, and never exceeds the
+    /// share recorded in the store.
     private var granted = 0
-    /// The revision that an unanswered compare-and-swap write expected; nil if no such write can still take effect.
+    /// Set if a write of this instance's share got no response, so that the write may still take effect later. The
+    /// value is the store revision on which that write was conditional.
     private var revisionInDoubt: Int64?
     /// The store revision of this instance's share, as seen in the latest read.
     private var revision: Int64 = 0

@@ -62,7 +62,7 @@ extension OutlierConfiguration: Codable {
 
     /// Decodes the settings, with durations in whole milliseconds and defaults for missing members.
     ///
-    /// - Throws: a `DecodingError` that names the field, its value and the range.
+    /// - Throws: `DecodingError` if a value is outside its allowed range. The message names the field.
     public init(from decoder: any Decoder) throws {
         let fields = try StrictFields(decoder, keyedBy: CodingKeys.self)
         let standard = Self()

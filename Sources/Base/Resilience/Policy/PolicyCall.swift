@@ -79,13 +79,13 @@ struct PolicyCall: Sendable {
     @usableFromInline
     struct Start: Sendable {
         @usableFromInline let attempt: ResiliencePolicy.Attempt
-        /// The time at which the policy cancels the attempt, if it has to. Hedged calls get a limit per request
-        /// instead.
+        /// The deadline at which the policy must cancel the attempt. It is nil if there is no time limit, or if the
+        /// caller's own deadline will cancel the attempt first. Hedged calls use `hedgedCutOff` instead.
         @usableFromInline let cutOff: Deadline?
         @usableFromInline let isHedged: Bool
     }
 
-    /// Returns the time limit for a hedged request that starts at `now`. Its child task always gets its own timer.
+    /// Returns the time limit for one request of a hedged call, if that request starts at `now`.
     func hedgedCutOff(at now: MonotonicTime) -> CutOff {
         CutOff(after: attemptTimeout, within: expires, isEnforced: false, from: now)
     }
@@ -123,8 +123,8 @@ struct PolicyCall: Sendable {
         return expires.map { now >= $0 } ?? false ? .callTooLate : .attemptTooLate
     }
 
-    /// Returns whether an attempt missed the caller's deadline only because that deadline left it very little time.
-    /// Such a timeout is not the callee's fault, so it does not count as a failure in the breakers.
+    /// Returns whether an attempt timed out after the caller's deadline had given it less than `fairTime`. The callee
+    /// is not to blame for such a timeout, so the circuit breakers do not count it as a failure.
     func isHurried(_ lateness: Lateness, since start: MonotonicTime) -> Bool {
         guard lateness == .callTooLate, isCallersDeadline, let expires else { return false }
         return expires - start < min(attemptTimeout ?? Self.fairTime, Self.fairTime)

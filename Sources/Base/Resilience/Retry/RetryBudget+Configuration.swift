@@ -3,7 +3,7 @@ import ApusPrimitives
 extension RetryBudget {
     /// The size of a budget. The initializer clamps a value that is out of range, and decoding rejects it.
     public struct Configuration: Hashable, Sendable {
-        /// The retries allowed per first attempt: 0 to 10. For example, 0.2 allows one retry for every five calls.
+        /// The number of retries allowed per call: 0 to 10. For example, 0.2 allows one retry for every five calls.
         public let share: Double
         /// The retries allowed per second on top of `share`: 0 to 10,000. They are counted per `window`, so 10 per
         /// second with a 10 s window allows a burst of 100 retries.

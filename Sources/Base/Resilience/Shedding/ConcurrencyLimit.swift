@@ -58,7 +58,7 @@ public struct ConcurrencyLimit: Sendable {
         var limit: Int
         /// The latency under the normal limit, before the probe began.
         let loaded: Duration?
-        /// The latency just before `limit` was last halved.
+        /// The latency before the probe's most recent halving. If the new latency is lower, requests were queueing.
         let last: Duration?
     }
 

@@ -12,7 +12,8 @@ final class KVService: Sendable {
     private let quota: WriteQuota
     private let memory: GRPCMemoryBudget
 
-    /// While the `memory` budget is used up, read responses of 1 MiB or more are rejected before they are encoded.
+    /// - Parameter memory: the server's memory budget. While it is used up, a read fails if its result is 1 MiB or
+    ///   more.
     init(member: LocalMember, quota: WriteQuota, memory: GRPCMemoryBudget) {
         self.member = member
         self.quota = quota

@@ -11,8 +11,7 @@ struct GatheredEvents {
 
     var isEmpty: Bool { batch == nil }
 
-    /// The number of revisions that still fit in the response. As many events will also fit, since an event adds at
-    /// most one revision.
+    /// The number of events that can safely be added. The limit is on revisions, and each event adds at most one.
     var room: Int { Self.maximumRevisions - revisions }
 
     func isFull(limitBytes: Int) -> Bool { room <= 0 || bytes >= limitBytes }

@@ -20,8 +20,8 @@ final class LogWorker {
     private var completions: [LogCompletion] = []
     private var buffer = RecordBuffer()
     private var nextRoomCheck = DispatchTime.now()
-    /// The maximum total size of the writes that are combined into one log record. It keeps a batch from outgrowing the
-    /// preallocated segment files, which are all that is available on a full disk.
+    /// The maximum total size of the writes that are combined into one log record. A record must fit into an existing
+    /// segment file, because a full disk has no room for a larger one.
     private let maximumBatchBytes: Int
 
     init(

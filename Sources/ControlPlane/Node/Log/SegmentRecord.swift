@@ -29,9 +29,9 @@ enum SegmentRecord {
         let recordBytes = buffer.count
         buffer.withUnsafeMutableBytes { bytes in
             let content = UnsafeRawBufferPointer(rebasing: bytes[headerBytes...])
-            // After a torn write, the unwritten sectors read as zeros. To detect that, store how many all-zero sectors
-            // the record is supposed to have. The header is still blank, so set a byte to exclude its sector.
+            // The header is filled in below. Set one byte now, so that its sector is not counted as all zeros.
             bytes[0] = UInt8.max
+            // After a torn write, the unwritten sectors read as zeros. Recovery detects that by comparing this count.
             let zeroSectors = DiskSectors.zeros(in: UnsafeRawBufferPointer(bytes), at: offset)
             bytes.store(UInt32(recordBytes), at: 0)
             bytes.store(UInt32(payloadBytes), at: 4)

@@ -19,9 +19,9 @@ public final class DiskStorage: NodeStorage {
     init(log: DiskLog, recovered: PersistentState) {
         self.log = log
         var recovered = recovered
-        // A cluster that was created from existing data starts with a snapshot of term 1, but the node is in term 0.
-        // Its first election would be for term 1, which peers would reject as already used. So catch up with the
-        // snapshot.
+        // A node's term must not be lower than the term of its snapshot, or its peers reject its vote requests as
+        // invalid. A cluster that was created from existing data starts like that: in term 0, with a snapshot of term
+        // 1.
         if let snapshot = recovered.snapshot, snapshot.term > recovered.hardState.term {
             recovered.hardState = HardState(term: snapshot.term, commitIndex: recovered.hardState.commitIndex)
         }

@@ -19,8 +19,10 @@ public struct PersistentState: Hashable, Sendable {
     }
 
     /// Returns the state from which the founding members of a new cluster start: an empty log, with `configuration` as
-    /// its membership. If a founding member restarts before it has stored a snapshot, use the `snapshot` of this state.
-    /// Nodes that join later use `PersistentState()`.
+    /// its membership. Nodes that join later start from `PersistentState()` instead.
+    ///
+    /// The membership is held in the result's `snapshot`. When you restart a founding member that has no snapshot on
+    /// disk yet, pass that `snapshot` again, together with the stored entries.
     public static func bootstrap(_ configuration: Configuration) -> PersistentState {
         PersistentState(snapshot: SnapshotMetadata(index: .zero, term: .zero, configuration: configuration))
     }

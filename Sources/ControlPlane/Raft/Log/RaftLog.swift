@@ -26,7 +26,8 @@ struct RaftLog: Sendable {
     /// messages to all up-to-date followers can share one array.
     private var recent: [Entry] = []
 
-    /// Creates an empty log that follows `snapshot`. Without a snapshot, the log starts empty and knows no cluster members.
+    /// Creates an empty log that continues after `snapshot`. If `snapshot` is nil, it starts at index 1 with no
+    /// members.
     init(after snapshot: SnapshotMetadata?) {
         compactedIndex = snapshot?.index ?? .zero
         compactedTerm = snapshot?.term ?? .zero

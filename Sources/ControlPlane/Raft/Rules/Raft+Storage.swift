@@ -79,12 +79,13 @@ extension Raft {
             mustSync: voteSequence == sequence || !entries.isEmpty || chunk != nil)
     }
 
-    /// Returns the term, vote and commit index to store in the write numbered `sequence`, or nil if none has changed.
+    /// Returns the hard state (term, vote and commit index) for the write numbered `sequence`. Returns nil if that
+    /// state has not changed since the previous write.
     private mutating func nextHardState(_ sequence: UInt64) -> HardState? {
         guard isVoteUnwritten || writtenCommit < durableCommit else { return nil }
         if isVoteUnwritten { voteSequence = sequence }
         isVoteUnwritten = false
-        // Writes that only store the commit index are limited to one per tick: the next tick sets this flag again.
+        // Wait for the next tick before starting another write only to store a newer commit index.
         isCommitWriteDue = false
         writtenCommit = max(writtenCommit, durableCommit)
         return HardState(term: term, votedFor: votedFor, commitIndex: writtenCommit)

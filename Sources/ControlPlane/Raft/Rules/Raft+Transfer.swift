@@ -1,4 +1,4 @@
-// Leadership transfer (dissertation, section 3.10).
+// Leadership transfer (Ongaro's Raft dissertation, section 3.10).
 extension Raft {
     /// Transfers leadership to `target`. Proposals are rejected until `target` takes over or `electionTicks` pass.
     ///

@@ -168,8 +168,9 @@ final class ClientCore: Sendable {
             for (id, waiting) in state.waiting.sorted(by: { $0.key < $1.key }) {
                 switch state.balancer.pick(for: key(of: waiting.head), at: now) {
                 case .endpoint(let index, let lease):
-                    // `pick` has counted this call as in flight. Undo that now, because the call might be cancelled
-                    // before it starts, and would then stay counted forever.
+                    // A call that had to wait is left out of the balancer's in-flight count, so undo what `pick`
+                    // counted. The call might be cancelled before it starts, and nothing would then decrement the
+                    // count.
                     if let lease { state.balancer.ended(lease, .ignored, at: now) }
                     guard let handle = state.handles[index] else { continue }
                     state.waiting[id] = nil

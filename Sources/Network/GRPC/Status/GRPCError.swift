@@ -26,7 +26,7 @@ public struct GRPCError: Error, Sendable {
     public var details: [Google_Protobuf_Any]
     /// The trailers that accompany the status.
     public var metadata: GRPCMetadata
-    /// Whether the call was unsent, refused, answered, or has an unknown fate. This property stays in this process.
+    /// How far the call got: not sent, refused, answered, or unknown. This value is not sent over the network.
     public var reach: Reach
     /// How long the server asked to wait before a retry; negative if it asked not to retry.
     public var retryPushback: Duration?

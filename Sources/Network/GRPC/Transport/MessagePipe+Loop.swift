@@ -35,12 +35,15 @@ extension MessagePipe {
         }
     }
 
-    /// A message is a slice of a read buffer, so a small queued message can keep a large buffer alive. To prevent that,
-    /// the message is copied if the buffer is mostly unused, by more than this factor.
+    /// A queued message is copied if its read buffer is more than this many times larger than the data. Otherwise a
+    /// small message would keep the whole buffer in memory, because it is a slice of that buffer.
     static let storageRatio = 16
 
-    /// Hands a message to the waiting reader and returns true, or queues the message and returns false. `count` is the
-    /// size of the received chunk that completed the message.
+    /// Hands a message to the waiting reader and returns true, or queues the message and returns false.
+    ///
+    /// - Parameters:
+    ///   - heldBytes: the flow-control credit to grant when a queued message is read.
+    ///   - count: the number of bytes that arrived in the same chunk as the end of the message.
     private func received(_ message: ByteBuffer, heldBytes: Int, cameWith count: Int) -> Bool {
         let reader = state.withLock { state -> CheckedContinuation<ByteBuffer?, any Error>? in
             if let reader = state.reader {

@@ -169,7 +169,7 @@ final class Admission: Sendable {
         throw problem
     }
 
-    /// Queues the request until it gets a permit. Returns nil if it is not queued, is evicted or times out.
+    /// Queues the request until it gets a permit. Returns nil if the queue rejects or evicts it, or it times out.
     private func permit(of client: Int, until deadline: MonotonicTime, on time: TimeSource)
         async throws -> ConcurrencyLimit.Permit?
     {

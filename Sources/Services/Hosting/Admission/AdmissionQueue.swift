@@ -2,7 +2,8 @@ import ApusPrimitives
 import ApusResilience
 import DequeModule
 
-/// A concurrency limit, and the queue of requests that wait for a permit. This is the pure state behind `Admission`.
+/// A concurrency limit, and the queue of requests that wait for a permit. It does no I/O and reads no clock.
+/// `Admission` adds the locking and the timers.
 ///
 /// Clients are served round-robin, and each client's requests run in order of arrival.
 struct AdmissionQueue<Request: AnyObject> {

@@ -11,7 +11,7 @@ extension ServiceResponder {
 
     /// Whether `policy` has a rate limit, a bulkhead or load shedding.
     ///
-    /// If so, RPC requests must take the ordinary path. The fast path would queue them before checking these limits.
+    /// If so, RPC requests go through Hummingbird's request loop, which applies these limits before admission control.
     var policyLimitsRequests: Bool {
         let parts: ResiliencePolicy.Configuration = policy.configuration
         return parts.rateLimit != nil || parts.bulkhead != nil || parts.loadShedding != nil

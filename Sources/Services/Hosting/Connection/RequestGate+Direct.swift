@@ -10,7 +10,8 @@ import NIOHTTPTypes
 /// Serves direct requests, which go from the event loop straight to their handler, bypassing Hummingbird's request
 /// loop. `HostSettings.requestsOnEventLoop` and `servesMethodsDirectly` enable them.
 extension RequestGate {
-    /// A worker task (see `startWorker`) that waits for a request. Resume it with the next request, or nil to end it.
+    /// The continuation of a worker task that waits for a request. Resume it with the next request, or with nil to end
+    /// the task.
     typealias IdleWorker = UnsafeContinuation<DirectRequest?, Never>
 
     /// Returns whether a request can bypass Hummingbird's request loop.

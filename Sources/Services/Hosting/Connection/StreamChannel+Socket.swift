@@ -24,7 +24,8 @@ extension StreamChannel {
     func connect0(to: SocketAddress, promise: EventLoopPromise<Void>?) { decline(promise) }
     func triggerUserOutboundEvent0(_ event: Any, promise: EventLoopPromise<Void>?) { decline(promise) }
 
-    // Nothing is left to do at the end of the pipeline: a channel handler has passed all input to the request's task.
+    // NIO calls these two methods for events that reach the end of the pipeline. They are empty because an earlier
+    // handler has already passed all input to the request's task.
     func channelRead0(_ data: NIOAny) {}
     func errorCaught0(error: any Error) {}
 

@@ -71,7 +71,7 @@ package struct HostMesh: Sendable {
     }
 
     let tls: MutualTLS
-    /// The background service that keeps the host's mesh certificate and authorization policy up to date.
+    /// This host's membership in the mesh. It runs in the background, and keeps the certificate and the policy current.
     let member: any Service
     let waitUntilReady: @Sendable () async throws -> Void
     /// Whether the host may register under its name even if its certificate was issued to a different service.

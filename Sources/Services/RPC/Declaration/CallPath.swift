@@ -52,11 +52,11 @@ extension RPCSignature {
 }
 
 extension RPCService {
-    /// A copy of this service that is hidden from gateways which block `/internal`.
+    /// A copy of this service that cannot be called through a gateway that hides the path `/internal`.
     ///
-    /// Each call is checked against the gateway's rules as if its path were "/internal/Service/Method". To block it,
-    /// use `GatewaySettings.hiddenPrefixes` (where it is the default), or the `hide` option of `apus gateway`. An
-    /// explicit gateway route to a method's REST path still exposes the method.
+    /// Each call is checked against the gateway's rules as if its path were "/internal/Service/Method".
+    /// `GatewaySettings` hides `/internal` by default, and `apus gateway` does so with the option `hide`. An explicit
+    /// gateway route to a method's REST path still exposes the method.
     package var internalOnly: RPCService {
         replacingBodies { method, body in
             let paths = [CallPath(method: "POST", path: "/internal/\(method.service)/\(method.method)", isREST: false)]

@@ -11,10 +11,11 @@ import ApusPatterns
 package struct GatewayRules: Sendable {
     private typealias Rule = GatewayRulesHeader.Rule
 
-    /// The gateway rules that apply to the call that the current task handles.
+    /// The gateway rules for the current call; nil if there are none.
     @TaskLocal static var current: GatewayRules?
 
-    /// Whether the request's gateway route is a catch-all or a regular expression, instead of naming a specific path.
+    /// True unless the gateway route that matched the request names a specific path. A regex route counts as a
+    /// catch-all.
     package let isCatchAll: Bool
     private var lists: [[(rule: Rule, regex: LinearRegex?)]] = []
 
@@ -68,8 +69,9 @@ package struct GatewayRules: Sendable {
         let first = list.first { rule, regex in
             guard rule.methods.isEmpty || rule.methods.contains(call.method) else { return false }
             if let regex { return path.withUnsafeBytes(regex.matches) }
-            // Each call is checked under two paths: its REST path and "/Service/Method". Ignore rules for "/" in the
-            // second check. Otherwise the rules "allow /cart, deny /" would deny even a call to /cart.
+            // A call must be allowed under both of its paths: the REST path, and "/Service/Method". A rule for "/"
+            // applies only to the REST path. Otherwise "allow /cart, deny /" would block the method behind /cart,
+            // because its second path matches only "deny /".
             guard call.isREST || rule.path.count > 1 else { return false }
             let foldsCase = call.isREST && !rule.isAllowed
             guard path.starts(with: rule.path, by: { $0 == $1 || foldsCase && $0 | 0x20 == $1 | 0x20 }) else {

@@ -8,7 +8,7 @@ public struct RPCMethod<Input: Codable & Sendable, Output: Codable & Sendable>: 
 
     /// - Parameters:
     ///   - name: the service and the method, such as "Arith.Multiply".
-    ///   - rest: the HTTP method and path, such as "GET /products/{id}". The default is like "POST /Arith/Multiply".
+    ///   - rest: the HTTP method and path, such as "GET /products/{id}". The default is "POST /<service>/<method>".
     public init(_ name: String, _ effect: RPCSignature.Effect = .other, rest: String? = nil) {
         signature = RPCSignature(name, effect, .none, rest: rest)
     }

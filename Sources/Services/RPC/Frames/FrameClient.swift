@@ -102,7 +102,9 @@ public final class FrameClient: Sendable {
         return FrameValue(bytes: begun.output)
     }
 
-    /// Makes a streaming call. A `WireFailure` means that the stream could not be opened, and neither closure has run.
+    /// Makes a streaming call.
+    ///
+    /// - Throws: `WireFailure` if the stream cannot be opened. In that case, `sending` and `receiving` are not called.
     func stream<Input: Encodable, Output: Decodable, Result: Sendable>(
         _ head: FrameCallHead, _ sending: @escaping @Sendable (RPCSender<Input>) async throws -> Void,
         _ receiving: (RPCValues<Output>) async throws -> Result

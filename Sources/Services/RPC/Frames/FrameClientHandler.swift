@@ -12,7 +12,8 @@ final class FrameClientHandler: ChannelInboundHandler, @unchecked Sendable {
     /// The error for a call that is not sent, because the server has a different schema for the method, or none.
     struct SchemaMismatch: Error {}
 
-    // Safe: the event loop sets `stream` once, before the caller wakes up to read it. Only the loop uses `number`.
+    // Safe: only two properties are mutable. The event loop sets `stream` once, before it wakes the caller that reads
+    // it, and only the event loop uses `number`.
     final class Call: @unchecked Sendable {
         let kind: Frame.Kind
         let head: FrameCallHead

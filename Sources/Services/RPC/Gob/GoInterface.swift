@@ -21,7 +21,8 @@ public struct GoInterface: Codable, Sendable {
         registry.withLock { $0.add(type, name) }
     }
 
-    /// Sets `value` to nil. Formats other than gob do not record the value's concrete type, so they cannot decode it.
+    /// Sets `value` to nil. Only formats other than gob call this initializer, and they do not record the concrete type
+    /// that would be needed to decode the value.
     public init(from decoder: any Decoder) throws { value = nil }
 
     public func encode(to encoder: any Encoder) throws {

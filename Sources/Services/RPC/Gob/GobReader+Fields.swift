@@ -14,7 +14,8 @@ extension GobReader {
         return nil
     }
 
-    /// Records that the field returned by the last `find` has been decoded, and that its bytes end at the cursor.
+    /// Remembers that the field just decoded ends at the cursor, so that the next field can be found without parsing
+    /// this one again. It does nothing if the field was read out of order. `level` is the structure's nesting depth.
     func hasRead(_ level: Int) {
         guard frames[level].isUnread, frames[level].expected == frames[level].last + 1 else { return }
         frames[level].isUnread = false

@@ -100,8 +100,8 @@ struct NetRPCServerState {
     private mutating func open() {
         guard let first = opening.getInteger(at: opening.readerIndex, as: UInt8.self) else { return }
         let second = opening.getInteger(at: opening.readerIndex + 1, as: UInt8.self)
-        // Detect gob by its first two bytes. A gob message starts with its length and its type ID. Because of how these
-        // are encoded, either the first byte is at least 0x80, or the second byte is at least 0x7F.
+        // Recognize gob by its first two bytes, which tell it apart from ASCII text. A long gob message starts with a
+        // byte of at least 0x80. A short one starts with a one-byte length, followed by a byte of at least 0x7F.
         if first >= 0x80 || second.map({ $0 >= 0x7F }) == true {
             begin(.gob(NetRPCGob(isServer: true, maxBytes: settings.maxMessageBytes)))
         } else if second == nil {

@@ -13,10 +13,11 @@ final class ProtobufKeys: Sendable {
     /// The address of the lookup table, which is never freed; 0 until the table is built.
     private let table = Atomic<UInt>(0)
 
-    /// Returns a lookup table for finding a coding key in `fields`, or nil if there is no table for `Key`.
+    /// Returns a table that maps each case of the `CodingKeys` enum `Key` to its index in `fields`. The table's
+    /// subscript is the one byte that represents the case in memory.
     ///
-    /// The table is indexed by the single byte that represents a `CodingKeys` case in memory. Only one enum type can
-    /// have a table: the first one that is passed in.
+    /// Each instance builds one table, for the first enum type that it is given. For other key types, the result is
+    /// nil.
     func fieldIndices<Key: CodingKey>(
         of type: Key.Type, _ fields: UnsafeBufferPointer<ProtobufField>
     ) -> UnsafeMutablePointer<Int16>? {

@@ -3,7 +3,8 @@ import Foundation
 /// A type that reads and writes its protobuf field directly, without going through a `Decoder` or an `Encoder`.
 protocol ProtobufScalar: Codable {
     func write(_ field: ProtobufField.Pointer, to writer: ProtobufWriter) throws
-    /// - Parameter slot: a numeric field's value, or another field's location. It is zeroed if the field is missing.
+    /// - Parameter slot: the value of a numeric field, or where the bytes of a non-numeric field are. It is all zeros
+    ///   if the field is missing.
     static func read(_ slot: ProtobufSlot, _ field: ProtobufField.Pointer) throws -> Self
 }
 

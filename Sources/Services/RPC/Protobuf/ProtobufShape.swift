@@ -54,7 +54,7 @@ struct ProtobufField {
     let isOptional: Bool
     /// The schema of the value, or of a list's elements.
     let schema: TypeSchema
-    /// The layout of a nested message, or of a map's entries.
+    /// The layout of a nested message. It is also set for a map, because protobuf encodes each map entry as a message.
     let message: ProtobufShape.Pointer?
     /// How to encode a list's elements as separate fields, each with its own tag.
     let element: Pointer?

@@ -7,7 +7,8 @@ struct JSONPayload: RPCPayload {
     var isStrict: Bool = true
     /// The query parameters with an empty value, as in `?limit=`. They count as absent if "" is not a valid value.
     var emptyMembers: Set<String> = []
-    /// The size that is checked against the method's limit. It is 0 for REST, because the host limits the HTTP body.
+    /// The input's size, for checking the method's size limit. REST calls leave it at 0 to skip that check, because the
+    /// host has already limited the HTTP body.
     var byteCount: Int = 0
 
     func decode<Value: Decodable>(_ type: Value.Type) throws -> Value {

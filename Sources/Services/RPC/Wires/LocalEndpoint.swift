@@ -6,7 +6,6 @@ import NIOCore
 
 /// Lets clients in the same process call a host's services directly, without a network connection.
 package final class LocalEndpoint: Sendable {
-    /// The key of the endpoint's `token` in an instance's metadata.
     package static let metadataKey = "rpc.local"
 
     private static let all = Locked<[String: LocalEndpoint]>([:])
@@ -82,8 +81,7 @@ package final class LocalEndpoint: Sendable {
 private final class LocalMethods: Sendable {
     /// A method whose input and output are pure value types, so that they can be passed in memory without encoding.
     ///
-    /// `body` is called with a box that carries the input. It puts the output into that box, and returns an empty
-    /// buffer.
+    /// `body` gets a `LocalValues` object, reads the input from it and stores the output in it. Its result is unused.
     private struct Direct {
         let input: ObjectIdentifier
         let output: ObjectIdentifier
@@ -122,8 +120,8 @@ private final class LocalMethods: Sendable {
         return values
     }
 
-    /// Runs a call as if it came over the network. A plain function call would leak the caller's task-local values to
-    /// the handler. So this method clears the caller's identity and partition route, and passes on its bearer token.
+    /// Runs a call as if it came over the network. The handler does not inherit the caller's identity or routing key,
+    /// which are task-local values. It does get the bearer token that a network call would carry.
     @inline(never)
     func runIsolated<Output>(
         _ name: String, _ input: some Encodable, returning output: Output.Type

@@ -2,7 +2,8 @@ import ApusGRPC
 import ApusResilience
 
 extension Problem {
-    /// Converts a handler's error to the `Problem` to send. Returns nil if the client must not see the error.
+    /// Converts a handler's error to the `Problem` to send to the client. Returns nil for an unexpected error, whose
+    /// text may be private. The server then sends a generic 500 instead.
     init?(answering error: any Error) {
         switch error {
         case let problem as Problem: self = problem

@@ -11,7 +11,7 @@ import NIOSSL
 
 /// The server side of the links between sites: RPC frames over TLS.
 struct LinkListener: Sendable {
-    /// The open connections; nil once the listener has stopped.
+    /// The set of open connections, behind a lock. The locked value becomes nil when the listener stops.
     private typealias Connections = Locked<LinkAdmission<any Channel>?>
 
     /// The time that a new connection has to authenticate: enough for two slow round trips and a retransmission.

@@ -3,11 +3,11 @@ import ApusKV
 import ApusPrimitives
 import Crypto
 
-/// Synchronizes one application's settings between this site's store and the other sites. Each setting has a
-/// `SettingRecord` in the store, which holds its version.
+/// Synchronizes one application's settings between this site's store and the other sites. The version of each setting
+/// is kept in the store too, as a `SettingRecord`.
 ///
-/// Several processes may do this on the same store concurrently. That is safe, because each write is conditional: it
-/// fails if its keys have changed since they were read.
+/// Several processes can safely synchronize the same store concurrently, because each write fails if its keys have
+/// changed since they were read.
 struct MirroredApplication: Sendable {
     private struct Step {
         let entry: Bytes
@@ -41,7 +41,10 @@ struct MirroredApplication: Sendable {
         stored = StorePrefixCache("apus/sites/settings/" + name)
     }
 
-    /// The settings to offer to other sites, by full key. A local change is left out until it has been given a version.
+    /// The settings to offer to other sites, by full key.
+    ///
+    /// A setting whose digest differs from the recorded one was just edited at this site. It is left out until `next`
+    /// has given the edit a version.
     var settings: [Bytes: SharedSetting] {
         records.reduce(into: [:]) { settings, pair in
             guard pair.value.digest == digests[pair.key] else { return }
@@ -68,7 +71,7 @@ struct MirroredApplication: Sendable {
     ///
     /// - Parameters:
     ///   - others: the other sites' latest settings, by full key.
-    ///   - wasWatched: false if changes may have happened unnoticed some time ago. It affects their timestamps.
+    ///   - wasWatched: whether the store was polled without interruption, so that any change in it is recent.
     func next(
         site: String, others: [Bytes: SharedSetting], at now: SharedClock.Reading, wasWatched: Bool
     ) throws -> TxnRequest? {
@@ -89,10 +92,10 @@ struct MirroredApplication: Sendable {
 
     /// Returns the timestamp for a change made at this site. Between sites, the change with the later timestamp wins.
     ///
-    /// Normally the store records when a setting was written. Without that record, the time is guessed:
-    /// - If the store was watched without interruption, the change has only just happened, and gets `now`.
-    /// - If the watch was interrupted, the store may have been restored from a backup in the meantime. The change is
-    ///   then dated just after the setting's previous version, so that newer values at other sites still win.
+    /// Normally the setting was stored together with its write time, and that time is used. Otherwise:
+    /// - If `wasWatched` is true, the change must have just happened, so it gets the current time.
+    /// - If not, the "change" may be an old value that was restored from a backup. It gets the earliest possible
+    ///   timestamp, so that it does not overwrite newer values at other sites.
     private func stamp(ofChangeTo entry: Bytes, at now: SharedClock.Reading, wasWatched: Bool) -> Int64 {
         let own = release(values.entries[entry]?.value, at: entry).map { $0.serial &* 1000 } ?? written[entry.text] ?? 0
         let time =
@@ -140,8 +143,8 @@ struct MirroredApplication: Sendable {
 
     /// Returns the value to store locally for a setting from another site. Only config files need adjusting.
     ///
-    /// This site's services cache each config file, and write their copy back if the store has a lower serial number.
-    /// So the incoming file gets a higher serial number and version than the local file that it replaces.
+    /// An incoming file is renumbered to be newer than the local file that it replaces. Otherwise this site's services
+    /// would conclude that the store has lost data, and would overwrite the file with their cached copy.
     private func localized(_ setting: SharedSetting, at entry: Bytes, _ now: SharedClock.Reading) throws -> Bytes? {
         guard var incoming = release(setting.value, at: entry) else { return setting.value }
         let old = release(values.entries[entry]?.value, at: entry)

@@ -11,8 +11,8 @@ struct SettingsMirror: Sendable {
     private struct State {
         var fetched: [String: FeedExchange.Fetched] = [:]
         var uncopied: [String] = []
-        /// Whether the local store was unavailable at some point since the last merge. It may have been restored from a
-        /// backup meanwhile, so the next merge must not take every changed value for a new edit.
+        /// Whether the local store was unavailable at some point since the last merge. If so, it may have been restored
+        /// from a backup, and the old values that came back must not be mistaken for new edits.
         var hasGap: Bool = false
     }
 
@@ -103,7 +103,8 @@ struct SettingsMirror: Sendable {
         _ application: inout MirroredApplication, others: [Bytes: SharedSetting], lead: Int64, wasWatched: Bool
     ) async throws {
         for _ in 0..<Self.maxTransactions {
-            // Read the clock in each iteration. `refresh` may find new changes, which an old reading would backdate.
+            // `next` uses this time as the version of local edits. Read it in each iteration, since new edits may
+            // appear.
             let now = SharedClock.Reading(lead: lead)
             guard let request = try application.next(site: site, others: others, at: now, wasWatched: wasWatched) else {
                 return

@@ -12,7 +12,7 @@ struct SharedClock: Sendable {
     /// One moment on both the shared clock and this machine's clock, in microseconds since 1970.
     struct Reading: Sendable {
         let shared: Int64
-        /// The local wall clock, which the config center uses for its timestamps.
+        /// This machine's own wall clock, without the correction that `shared` has.
         let machine = Int64(Date().timeIntervalSince1970 * 1e6)
 
         init(lead: Int64) { shared = machine &+ lead }

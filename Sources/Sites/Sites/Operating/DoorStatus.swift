@@ -12,7 +12,7 @@ public struct DoorStatus: Sendable, Codable {
     }
 
     public var drill: SiteDrill?
-    /// How long the current drill has lasted; nil if there is no drill.
+    /// How long ago an operator started the current failover drill at this site; nil if there is no drill.
     public var drillMilliseconds: Int64?
     public var view: SiteView
     /// The health report of the endpoint's own site. It includes the replication progress of settings and registry.

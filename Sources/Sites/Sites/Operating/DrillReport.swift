@@ -20,10 +20,11 @@ public struct DrillReport: Sendable, Codable {
     /// The time from the drill command until the site had replicated all its changes. If the command ended a drill,
     /// this also includes receiving the other sites' changes. It is nil on timeout, and for a `.fail` drill.
     public var copiedMilliseconds: Int64?
-    /// The data keys that were not yet replicated when the operator issued the drill command. During a simulated
-    /// failure (`.fail`), the list is refreshed from the site's reports.
+    /// The data keys whose replication the drill has delayed. For a `.fail` drill, these are the keys that the site
+    /// holds back while it simulates the outage. Otherwise they are the keys that were unreplicated when the command
+    /// was issued.
     public var delayed: [Keys] = []
-    /// The data keys that were still not replicated at the end of the wait.
+    /// The data keys that were still not replicated when the drill command finished or timed out.
     public var uncopied: [Keys] = []
     /// If the site has stopped responding, this lists the unreplicated keys from its last report.
     public var lost: [Keys] = []

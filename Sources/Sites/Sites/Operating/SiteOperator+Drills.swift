@@ -43,7 +43,11 @@ extension SiteOperator {
 }
 
 extension DrillReport {
-    /// Updates the report from `survey`. `sinceOrder` is the time from the drill command to the start of that survey.
+    /// Updates the report with the state of the sites in `survey`.
+    ///
+    /// - Parameters:
+    ///   - sinceOrder: the time from the site's acceptance of the drill command to the start of the survey.
+    ///   - elapsed: the time from sending the command to the end of the survey.
     fileprivate mutating func take(_ survey: SiteSurvey, sinceOrder: Duration, elapsed: Duration) {
         guard let status = survey[site]?.status else {
             // The site is unreachable, so its unreplicated keys count as lost. Another site may still hold its last
@@ -63,12 +67,12 @@ extension DrillReport {
             if !status.report.isReady {
                 copying.append("\(site) is not ready, so its report may omit unreplicated keys")
             }
-            // Replication does not count as finished until all sites have noticed the drain, because until then they
-            // may send more writes to the site.
+            // Even if everything is replicated, keep waiting while some sites have not noticed the drain. They may
+            // still send writes to this site.
             if copying.isEmpty, !disagreeing.isEmpty { return waitingFor = disagreeing }
         case nil:
-            // `site` is returning to service, and must fetch the changes that it missed. If no other site is alive,
-            // there is nothing to fetch, and `copiedMilliseconds` is not set.
+            // The drill is being ended, so wait until `site` has fetched the changes that it missed. That is impossible
+            // if no other site is alive.
             guard survey.alive.contains(where: { $0.name != site }) else { return waitingFor = disagreeing + copying }
             copying = survey.lagging(around: site, by: sinceOrder)
         }

@@ -34,7 +34,7 @@ public final class SiteActivity: Sendable {
     private struct State {
         /// When this process last changed replicated data.
         var recorded: MonotonicTime
-        /// When an incoming health probe last reported that its sender had changed data.
+        /// When another process last announced, in a health probe, that it had changed replicated data.
         var relayed: MonotonicTime
         var woken: MonotonicTime
         /// The most recent idle period that has ended.

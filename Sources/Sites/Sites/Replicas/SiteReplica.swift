@@ -20,7 +20,7 @@ public final class SiteReplica: Service {
         fileprivate let component: String
         fileprivate let service: String
 
-        /// Creates an ID whose RPC methods belong to the service `<application>.Site.<component>`.
+        /// Creates the ID of a replica. Its RPC service is named `<application>.Site.<component>`.
         public init(application: String, component: String) {
             self.component = component
             service = "\(application).Site.\(component)"
@@ -88,12 +88,11 @@ public final class SiteReplica: Service {
         }
     }
 
-    /// Returns a service that replicates the `CRDTStore`. The service pauses while no site changes any data. Run this
-    /// service instead of running the store itself.
+    /// Returns a background service that replicates the `CRDTStore`, and that pauses while no site changes any data.
+    /// Use it instead of `CRDTStore.run`.
     ///
-    /// An update in this process resumes replication immediately. If other processes update the same store, include
-    /// this replica's `State.progress` in the site's `SiteReport`. Replication then runs whenever that report shows
-    /// unreplicated keys.
+    /// The service notices updates that this process makes. To make it notice updates from other processes too, include
+    /// this replica's `State.progress` in the site's `SiteReport`.
     public func replication() -> any Service {
         sleepsWhenIdle.withLock { $0 = true }
         return ClosureService(replicate)
@@ -140,7 +139,8 @@ public final class SiteReplica: Service {
 
     /// Waits until the instance may serve a request.
     ///
-    /// - Throws: `Problem` 503 during a failure drill, or if the replica is not ready within `timeout`.
+    /// - Throws: `Problem` 503 while the site simulates an outage (`SiteDrill.fail`), or if the replica is not ready
+    ///   within `timeout`.
     public func admit() async throws {
         try checkDrill()
         guard !isReady else { return }

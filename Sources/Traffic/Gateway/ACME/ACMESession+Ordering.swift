@@ -55,7 +55,8 @@ extension ACMESession {
         let isOverdue: Bool = abs(now - order.createdAt) > ACMEOrder.maxAgeSeconds
         let state: Resource
         do { state = try await post(to: order.url).decoded() } catch let error as ACMEError {
-            // Give up on an order that is unknown to the authority, belongs to a former account, or is too old.
+            // Give up on the order if the certificate authority does not know it (404), if it was placed with an
+            // earlier account (`unauthorized`), or if it is too old.
             guard error.status == 404 || error.type == "unauthorized" || isOverdue else { throw error }
             return nil
         }

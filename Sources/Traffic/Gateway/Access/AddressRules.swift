@@ -26,9 +26,8 @@ public struct AddressRules: Hashable, Sendable {
     /// Returns whether the rules allow the request. `client` is the address that `client(of:)` returned for it.
     func admits(_ client: IPAddress?, of request: Request) -> Bool {
         guard trustedProxies.isEmpty, request.forwarded?.isListed == false else { return admits(client) }
-        // The gateway's `trustForwarded` setting is on, with no list of trusted proxies (`isListed` is false). In this
-        // mode, `client` comes from a forwarding header that any peer can forge. So only the connection's own address
-        // can grant access, and `client` can only deny it.
+        // The gateway accepts forwarding headers from any peer, because it has no list of trusted proxies. `client` may
+        // therefore be forged. So the connection's own address must be allowed, and `client` can only cause a denial.
         return admits(IPAddress(request.peer.address)) && !denies(client)
     }
 

@@ -33,8 +33,8 @@ struct ProxyTrust {
     /// Sets `request.forwarded` from a trusted proxy's headers. Call it before routing, and again once the route's
     /// `access` policy is known, since that policy may trust other proxies.
     func identifyClient(of request: Request, on access: AccessPolicy? = nil) {
-        // Skip this in a sidecar (a non-nil `role`). There, the mesh's policy decides which proxies to trust for
-        // inbound requests, and outbound requests come straight from the local service.
+        // `role` is set only if this process is a mesh sidecar. A sidecar skips this step: the mesh's policy decides
+        // which proxies to trust, and outbound requests come straight from the local service.
         guard request.peer.role == nil else { return }
         let own = access?.addresses.trustedProxies ?? []
         let peer = IPAddress(request.peer.address)

@@ -30,8 +30,10 @@ struct CacheFills {
         return running[key]
     }
 
-    /// Records whether the latest response for `key` was shareable. Concurrent requests normally wait for one shared
-    /// response. After one that was not shareable, they skip that wait for a while.
+    /// Records whether the latest response for `key` could be reused for other clients.
+    ///
+    /// Concurrent requests for a key normally wait for one response and share it. That wait is useless if responses
+    /// cannot be reused, so it is then turned off for `bypassSeconds`.
     mutating func note(_ key: String, isReusable: Bool, now: Int64) {
         let hash = key.hashValue
         bypassed[hash & (Self.bypassSlots - 1)] = isReusable ? nil : (hash, now + Self.bypassSeconds)

@@ -15,8 +15,8 @@ struct StoredResponse: Sendable {
         "vary",
     ]
 
-    /// A response's age is measured by both the wall clock and the monotonic clock. If the wall-clock age is smaller by
-    /// more than this, the wall clock is assumed to have been set back, and the monotonic age is used.
+    /// The wall clock is assumed to have been set back if it shows a response as this many seconds younger than the
+    /// monotonic clock does.
     private static let clockToleranceSeconds: Int64 = 30
 
     let status: Int

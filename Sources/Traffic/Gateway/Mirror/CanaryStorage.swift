@@ -73,8 +73,8 @@ final class CanaryStorage: Sendable {
                 if own.supersedes(stored) { try await write(JSONCoding.encode(own)) }
             } catch {
                 failure = "\(canary.id): \(error)"
-                // If the saved progress could not be read, report that it is still unknown. The exception is
-                // "permission denied": a gateway that may not use the store simply works without it.
+                // Remember that the saved progress is still unknown. "Permission denied" does not count, because a
+                // gateway that may not use the store simply works without it.
                 if !hasRead, (error as? CoordinationError)?.code.rawValue != "permission denied" { isRead = false }
             }
         }

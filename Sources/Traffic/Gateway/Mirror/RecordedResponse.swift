@@ -16,7 +16,8 @@ struct RecordedResponse {
     var isBroken = false
     /// Whether the client disconnected before the response ended.
     var isAbandoned = false
-    /// Whether the mirror refused the copied request. For example, the `MirroredWrites` middleware refuses writes.
+    /// Whether this response comes from a shadow service that declined to run the mirrored request. For example, a
+    /// service with the `MirroredWrites` middleware declines requests that write.
     var isRejectedCopy = false
 
     var sample: ResponseSample {

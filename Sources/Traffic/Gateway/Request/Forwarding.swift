@@ -16,8 +16,8 @@ final class Forwarding {
     var timeout: TimeAmount?
     var limits: RouteLimits.Resolved
     var retries = RetryPlan()
-    /// True if the configuration defines services in this namespace, but not the route's service. A request that finds
-    /// no endpoint then gets 500 (a configuration error) instead of 503.
+    /// Whether the route names a service that the configuration shows not to exist. If no endpoint is found, the client
+    /// then gets 500 (a configuration error) instead of 503.
     var isUndefined: Bool = false
     var cors: CORSPolicy?
     var partitionKey: PartitionKeySource?

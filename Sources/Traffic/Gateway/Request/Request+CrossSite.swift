@@ -2,8 +2,9 @@ import ApusHTTP
 import ApusJSON
 
 extension Request {
-    /// Guards against requests from malicious web pages. Returns a 403 reply, or nil if the request may pass. The
-    /// gateway must do this check, because a service skips it for requests that have a `Via` header.
+    /// Guards against requests from malicious web pages. Returns a 403 reply, or nil if the request may pass.
+    ///
+    /// Services have the same check, but they skip it for requests that a proxy has forwarded, and rely on the gateway.
     func crossSiteRejection(_ decision: Router.Decision?) -> LocalReply? {
         // Check only requests that a web page could send. A page cannot use a mesh certificate, gRPC or CONNECT.
         guard peer.mutual?.identity == nil, !isGRPC, head.method != .connect else { return nil }

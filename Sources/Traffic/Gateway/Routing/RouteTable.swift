@@ -44,8 +44,10 @@ final class RouteTable: Sendable {
         defaultCORS = settings.cors
     }
 
-    /// Returns the trustworthy replacement for `header` in routing rules, for peers that could forge the header. For
-    /// example, `X-Forwarded-Proto` is replaced by the connection's real scheme.
+    /// Returns what a routing rule on `header` tests instead if the client could have forged that header.
+    ///
+    /// For example, a rule on `X-Forwarded-Proto` tests the connection's real scheme. A forgeable header without such a
+    /// substitute becomes `.untrustedHeader`, which is treated as absent.
     private static func asForwarded(_ header: String) -> RequestCondition.Subject {
         switch FieldKind(header) {
         case .forwardedProto: .scheme
@@ -88,8 +90,8 @@ final class RouteTable: Sendable {
         }
     }
 
-    /// Returns the path to route by. An irregular path such as `/a//b` has a normalized and a literal spelling. The one
-    /// that matches the higher-ranked rule wins. In a tie, the normalized one wins.
+    /// Returns the spelling of the path to route by. An irregular path such as `/a//b` can be routed in its normalized
+    /// form, `/a/b`, or as it was sent. The form that matches the earlier rule wins, and the normalized one wins a tie.
     func spelling(of path: RoutingPath, in view: RequestView) -> [UInt8] {
         guard path.isIrregular else { return path.bytes }
         func rank(_ spelling: [UInt8]) -> Int {

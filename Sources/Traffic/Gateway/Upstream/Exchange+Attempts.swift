@@ -65,7 +65,7 @@ extension Exchange {
         request.truncate(code)
     }
 
-    /// Handles the earliest of the exchange's deadlines (`due`), which has just been reached.
+    /// Handles a timeout of the whole exchange, of the request body, or of the current attempt.
     func timerFired(at now: NIODeadline) {
         if state.phase == .responding { return act(on: state.stalled()) }
         if excusesWaitingSide(at: now) { return }

@@ -2,10 +2,13 @@ import ApusHTTP
 import ApusTraffic
 import NIOCore
 
-// An upload can stall because the client stops sending, or because the instance stops reading. Only the side that
-// causes the stall times out: the client after `bodyTimeout`, the instance after the route's timeouts. Progress
-// restarts these timeouts, so an upload may take any time in total. The exception is a client that sends its own
-// deadline, shorter than the route's timeout: that deadline is fixed.
+// The timeouts of an upload, which can stall because the client stops sending or because the instance stops reading.
+//
+// Only the side that causes the stall times out: the client after `bodyTimeout`, the instance after the route's
+// timeouts. Progress restarts these timeouts, so an upload may take any time in total.
+//
+// A client can also send a deadline of its own. If that is shorter than the route's timeout, progress does not extend
+// it.
 extension Exchange {
     private var isUploading: Bool { bodyDue != .distantFuture }
 

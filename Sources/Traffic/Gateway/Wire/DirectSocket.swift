@@ -45,7 +45,8 @@ final class DirectSocket: ChannelOutboundHandler, BatchWriter {
     /// Adds a `DirectSocket` as the first handler of the pipeline. Never insert a handler that transforms outbound
     /// bytes, such as TLS, between it and the socket, because direct writes would bypass that handler.
     ///
-    /// - Parameter reader: the last handler of the pipeline; nil leaves all reads to the channel.
+    /// - Parameter reader: the last handler of the pipeline. If it is given, the `DirectSocket` may also read from the
+    ///   socket itself, bypassing NIO.
     /// - Returns: nil for a channel without a socket.
     @discardableResult
     static func install(in channel: any Channel, batch: WriteBatch, reader: (any BatchReader)? = nil) -> DirectSocket? {

@@ -1,9 +1,10 @@
 import ApusObservability
 import ApusPrimitives
 
-/// The IDs of the span that the gateway creates for a request. With telemetry on, they are sent to the service.
+/// The trace and span IDs that the gateway generates for a request.
 ///
-/// With telemetry off, only requests without a `traceparent` header get them, for use in logs and error responses.
+/// With telemetry on, the IDs are sent to the service. With telemetry off, they only identify the request in logs and
+/// error responses, and are generated only if the client has not sent IDs in a `traceparent` header.
 struct NewTrace {
     private let high, low, span: UInt64
     /// The parent span's ID; 0 for none.

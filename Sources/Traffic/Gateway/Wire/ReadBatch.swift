@@ -54,8 +54,8 @@
 
         /// Reads the sockets that have new input, without waiting, and passes that input to their pipelines.
         ///
-        /// - Returns: the number of sockets that had input. At 0, the caller must stop polling. It is also
-        ///   0 if a socket's buffer filled up, so that NIO gets to read the rest.
+        /// - Returns: the number of sockets that were read, or 0 to make the caller stop polling and return to NIO.
+        ///   That is necessary if no socket had input, or if one has more input than a single read could take.
         func read() -> Int {
             for index in 0..<max(0, Int(epoll_wait(epoll, events, CInt(Self.maxSockets), 0))) {
                 let descriptor = Int(apus_epoll_socket(events + index))

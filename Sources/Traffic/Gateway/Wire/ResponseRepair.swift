@@ -12,7 +12,7 @@ struct ResponseRepair {
     /// The number of bytes that `headLength` has already searched for the blank line that ends the current head.
     private var scanned: Int = 0
 
-    /// Whether this head has a bare LF. `UpstreamHandler` scans only such heads, so `scanned > 0` implies a bare LF.
+    /// Whether `headLength` was needed for the current head, which happens only if a line ends in LF without CR.
     var hasBareLineFeed: Bool { scanned > 0 }
 
     /// Returns the length of the head in `input`, whose lines may end with LF or CR LF; nil if it is incomplete.

@@ -10,10 +10,11 @@ final class WriteBatch {
     /// The size of the output buffer that all `DirectSocket`s of a loop share. Bytes that do not fit go through NIO.
     static let capacity: Int = 256 << 10
 
-    /// The event loop counts as busy if at least this many sockets have pending output. In that case, after writing,
-    /// the batch polls the sockets itself, which is cheaper than going through NIO's selector.
+    /// If at least this many sockets have pending output, the event loop counts as busy. After writing, a busy loop
+    /// checks the sockets for new input directly, which is cheaper than returning to NIO's selector.
     static let busyWriters: Int = 4
-    /// After this many reads in a row, a busy loop yields to NIO's selector, to serve timers and other sockets.
+    /// The most socket reads that a busy loop makes directly before it returns to NIO's selector, which runs the
+    /// timers.
     static let maxReads: Int = 256
 
     let reads: ReadBatch? = ReadBatch()

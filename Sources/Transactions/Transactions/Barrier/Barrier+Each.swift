@@ -33,7 +33,8 @@ extension SQLConnection {
     }
 
     /// - Parameter prepare: runs once before `accept`, for example to load data in bulk. It gets the indices of the
-    ///   calls for which `accept` is expected to run. That is a guess if two calls are for the same step.
+    ///   calls that are expected to reach `accept`. If the batch has two calls for the same step, the second one
+    ///   depends on the first, so the list may wrongly include or omit it.
     package func barrier(
         each calls: [BranchCall], prepare: ([Int]) throws -> Void, accept: (Int) throws -> Bool
     ) throws -> [BarrierOutcome] {
@@ -90,7 +91,8 @@ extension SQLConnection {
 private struct BarrierRow {
     let transactionID: String
     let branch: String
-    /// The first and the latest operation recorded for the branch; nil if there is none yet.
+    /// The first and the latest operation recorded for this step, such as "try" and "confirm"; nil if there is none
+    /// yet.
     var operations: (first: String, last: String)?
     var isStored = false
     var isChanged = false

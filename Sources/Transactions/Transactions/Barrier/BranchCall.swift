@@ -7,8 +7,8 @@ public struct BranchCall: Codable, Hashable, Sendable, CustomStringConvertible {
 
     /// The ID of the saga or the try-confirm-cancel transaction.
     public var transactionID: String
-    /// The name of the step or branch. A handler that calls `barrier` twice must use a different name each time, or the
-    /// second call is treated as a duplicate.
+    /// The name of the step or branch. Together with `transactionID`, it identifies duplicate calls. So if one handler
+    /// protects two separate pieces of work with `barrier`, each needs its own name.
     public var branch: String
     public var operation: SagaOperation
     /// The caller's `SagaContext.fencingToken`, or 0 if it has none. The barrier does not need it.

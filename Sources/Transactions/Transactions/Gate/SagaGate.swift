@@ -7,7 +7,8 @@ import Logging
 package protocol SagaGate: Sendable {
     /// Whether a resharding is in progress, so that the database may contain copies of sagas.
     var isMoving: Bool { get }
-    /// Returns the partition key of a saga. The key must stay the same when the saga's state changes.
+    /// Returns the partition key of a saga, or nil if the saga is not partitioned. The key must stay the same when the
+    /// saga's state changes.
     func key(of id: String, state: [UInt8]) -> String?
     /// Prevents a resharding from moving the sagas with the partition key `key` until the returned `SagaPass` ends.
     /// Returns nil if those sagas belong to another partition, or are being moved to one.

@@ -5,7 +5,7 @@ package struct FailedAttempts: Hashable, Sendable, Codable {
 
     package let isCompensation: Bool
     package let error: String
-    /// The number of the first attempt in this series. A step's attempts are numbered from 1.
+    /// The number of the first of these failed attempts. A step's attempts are numbered from 1.
     package let first: Int
     package var last: Int
     package let firstAt: Int64

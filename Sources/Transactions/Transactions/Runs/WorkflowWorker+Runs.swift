@@ -93,7 +93,8 @@ extension WorkflowWorker: RunEngine {
         return status
     }
 
-    /// Applies the operator's action. Returns the run's final transition for a cancel, and nil for any other action.
+    /// Applies the operator's action to the run. If the action cancels the run, the result describes how the run ended.
+    /// For other actions, it is nil.
     private func commit(_ request: RunRequest, to status: WorkflowStatus, in row: WorkflowRow) throws
         -> WorkflowRow.Transition?
     {

@@ -123,9 +123,9 @@ extension TwoPhaseCoordinator {
                 if let isLive = try? await self.log.commit(decisions, in: run) {
                     if isLive { return true }
                     self.giveUp(run)
-                    // The log no longer accepts this coordinator's writes. Check whether an earlier try has stored the
-                    // decision. If the decision is missing, the outcome is unknown: it may have been stored, carried
-                    // out by recovery, and deleted.
+                    // The log no longer accepts this coordinator's writes, but an earlier try may have stored the
+                    // decision. Finding it proves the commit. Not finding it proves nothing, because recovery deletes a
+                    // decision after carrying it out. So the caller then gets `outcomeUnknown`.
                     return try await !self.log.view(of: decisions.map(\.branch)).decided.isEmpty
                 }
                 try await self.time.sleep(for: Self.decisionRetryInterval)

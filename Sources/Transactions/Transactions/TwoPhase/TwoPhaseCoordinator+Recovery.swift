@@ -107,8 +107,8 @@ extension TwoPhaseCoordinator {
         let (own, active) = state.withLock { ($0.run, $0.active) }
         let now = time.now()
         var doubtful: [(name: String, run: TwoPhaseRun)] = []
-        // `watched` collects the branches that recovery reports, but does not commit or roll back. It starts with those
-        // whose database has been replaced by another one with the same name.
+        // `watched` collects the branches that recovery only reports. It starts with those that were prepared in a
+        // different database, to which this participant's name used to point. Recovery cannot reach them.
         var watched = ((try? decided.get()) ?? []).filter { $0.identity != found.identity }.map(\.branch)
         for name in found.branches {
             guard let id = TwoPhaseID(branch: name, besides: run) else { continue }

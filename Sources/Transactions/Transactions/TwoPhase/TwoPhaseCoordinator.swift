@@ -30,8 +30,9 @@ public final class TwoPhaseCoordinator: Service {
             maxAttempts: 5, baseDelay: .milliseconds(100), maxDelay: .seconds(2), jitter: .full)
         /// How often each database is searched for prepared transactions that nobody has committed or rolled back.
         public var recoveryInterval: Duration = .seconds(1)
-        /// How long recovery waits before it rolls back another coordinator's prepared branch that has no decision. It
-        /// should exceed `timeout`, or transactions that are merely slow will have to run again.
+        /// How long another coordinator may leave a transaction prepared without deciding to commit it. After that,
+        /// this coordinator presumes the other one dead, and rolls the transaction back. Keep this above `timeout`, or
+        /// transactions that are merely slow will have to run again.
         public var takeOverAfter: Duration = .seconds(15)
 
         public init() {}

@@ -43,8 +43,8 @@ struct TwoPhaseDoubts {
     ///
     /// - Parameters:
     ///   - run: the number under which the branch's coordinator is registered in the log.
-    ///   - isOwn: whether the branch is from one of this coordinator's own transactions. Pass true only if that
-    ///     transaction had ended before `view` was read.
+    ///   - isOwn: whether the branch is from one of this coordinator's own transactions. Pass true only if this
+    ///     coordinator had finished with it before `view` was read, so that `view` shows its final decision.
     ///   - view: a snapshot of the decision log.
     mutating func step(
         for branch: String, of run: Int64, isOwn: Bool, view: TwoPhaseLog.View, takeOverAfter: Duration,

@@ -19,7 +19,8 @@ struct TwoPhaseID: Hashable, Sendable {
         (self.run, self.sequence) = (run, sequence)
     }
 
-    /// Parses the name of a branch. Returns nil unless the branch belongs to the same log as `run`.
+    /// Parses the name of a prepared branch. Returns nil for a foreign name: one that does not come from a coordinator
+    /// with the same decision log as `run`.
     init?(branch name: String, besides run: TwoPhaseRun) {
         let numbers = name.dropFirst(run.prefix.count).split(separator: ":").compactMap { Int64($0) }
         guard numbers.count == 3 else { return nil }

@@ -104,8 +104,8 @@ struct TwoPhaseLog: Sendable {
             let (named, identity): (SQLQuery, String) = (
                 "database_name = \(name) AND database_identity", identity ?? ""
             )
-            // `others` are decisions for an earlier database with the same name. They are never deleted, and the query
-            // returns only one batch. Sort them, so that recovery always reports the same ones.
+            // `others` are decisions for an earlier database with the same name. The query has a row limit, so sort
+            // them, to make recovery report the same ones each time.
             let others = try Self.decisions(where: "\(named) <> \(identity) ORDER BY branch", in: connection)
             return try Self.decisions(where: "\(named) = \(identity)", in: connection) + others
         }

@@ -140,8 +140,8 @@ struct WorkflowExecution: Sendable {
         case .stuck(let reason):
             try await markStuck(pass, reason, until: retry)
         case .runaway:
-            // The workflow's code keeps catching the error that should suspend it. This worker may already have
-            // released the run, so use the variant of `markStuck` that also works in that case.
+            // The workflow's code keeps catching the error that should suspend it. The claim on the run may already be
+            // released by now, so write to the store directly, which does not require the claim.
             logger.error("the workflow is stuck", metadata: ["error": "\(Self.runaway)"])
             try await worker.store.markStuck(claim, because: Self.runaway)
         case .abandoned(let error):

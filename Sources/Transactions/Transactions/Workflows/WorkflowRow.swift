@@ -158,7 +158,7 @@ struct WorkflowRow {
             """)
     }
 
-    /// Clears the `parent` column of this run's children, so that they can be purged.
+    /// Detaches this run's child runs, by clearing their `parent` column. Only runs without a parent are ever purged.
     private func disownChildren() throws {
         try connection.execute("UPDATE apus_workflows SET parent = NULL WHERE parent = \(id)")
     }

@@ -8,7 +8,7 @@
 public final class WorkflowSteps {
     typealias Event = WorkflowHistory.Event
 
-    /// A body that makes this many further calls after catching `Interruption` is treated as an endless loop.
+    /// Workflow code that catches `Interruption`, and then calls this many more methods, is assumed to loop forever.
     static let maxCallsAfterInterruption = 10_000
 
     private struct Interruption: Error, CustomStringConvertible {

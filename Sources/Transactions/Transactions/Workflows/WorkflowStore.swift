@@ -26,7 +26,7 @@ struct WorkflowStore: Sendable {
 
     var database: any SQLDatabase
     let owner: String
-    /// The clock for due times. `takeOver` and `claim` synchronize it with the time stored in the database.
+    /// The clock for due times. It never runs backwards, and is kept in step with other workers through the database.
     var clock: SteadyClock?
     /// A random ID for this process. When the worker's code cannot continue a run, it marks the run with this ID and
     /// skips it. A restart may bring new code. It also brings a new ID, so the worker then tries those runs again.
@@ -95,12 +95,12 @@ struct WorkflowStore: Sendable {
 
     /// Claims up to `limit` due runs of the workflows in `names`, oldest first.
     ///
-    /// If a worker's code cannot replay a run, the worker requeues the run and skips it for a while. This gives
-    /// workers with another version of the code a chance to claim the run.
+    /// If a worker's code cannot replay a run, the worker requeues the run and skips it for a while. This gives workers
+    /// with another version of the code a chance to claim the run.
     ///
     /// - Parameters:
     ///   - active: runs that this worker is still executing. They are not claimed, even if a clock jump made them due.
-    ///   - skippedBefore: runs that this worker skipped at or before this time are tried again.
+    ///   - skippedBefore: a time. If this worker skipped a run at or before that time, it may claim the run again.
     /// - Returns: the claims, and when the next run is due.
     func claim(
         _ names: [String], except active: Set<String>, limit: Int, at now: Int64, until expiry: Int64,
@@ -222,8 +222,8 @@ struct WorkflowStore: Sendable {
         }
     }
 
-    /// Deletes up to `limit` runs that ended before `time`, and returns their number. A child run is kept as long as
-    /// its `parent` column is set. Signals that were consumed before `time` are deleted too, and with them their
+    /// Deletes up to `limit` runs that ended before `time`, and returns their number. A child run is kept until its
+    /// parent has ended or started over. Signals that were consumed before `time` are deleted too, and with them their
     /// idempotency keys.
     func purge(before time: Int64, limit: Int) async throws -> Int {
         try await database.purge(

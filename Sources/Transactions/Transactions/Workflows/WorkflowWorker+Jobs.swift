@@ -26,7 +26,8 @@ extension WorkflowWorker {
     /// Restricts this worker to the runs that `gate` admits. Call it before the worker is used.
     package func use(_ gate: any WorkflowGate) { state.withLock { $0.admission = WorkflowAdmission(gate: gate) } }
 
-    /// Limits the concurrent runs of a workflow across all workers of the database. Call `use(_:)` first.
+    /// Sets how many runs of a workflow may execute at a time, counting all workers of the database; nil removes the
+    /// limit. Each worker needs the same setting. Call `use(_:)` first.
     package func limit(_ name: String, to count: Int?) { state.withLock { $0.admission?.limits[name] = count } }
 
     package func isRegistered(_ name: String) -> Bool { state.withLock { $0.definitions[name] != nil } }

@@ -3,8 +3,9 @@ public struct TCPTransportSettings: Sendable {
     /// The maximum bytes queued for a peer; further messages are dropped. Must exceed
     /// `RaftOptions.maximumInflightBytes`.
     public var maximumQueueBytes = 64 << 20
-    /// The maximum frame size in bytes; a peer that sends a larger frame is disconnected. It must be at least 25 %
-    /// above `RaftOptions.maximumMessageBytes`, `snapshotChunkBytes` and `NodeSettings.maximumCommandBytes`.
+    /// The maximum frame size in bytes; a peer that sends a larger frame is disconnected. It must be at least 1.25
+    /// times the largest of `RaftOptions.maximumMessageBytes`, `snapshotChunkBytes` and
+    /// `NodeSettings.maximumCommandBytes`.
     public var maximumFrameBytes = 8 << 20
     /// The maximum number of inbound connections. At the limit, a new connection replaces the oldest connection that is
     /// still in its handshake, or is rejected if there is none.

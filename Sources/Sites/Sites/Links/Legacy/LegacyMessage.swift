@@ -13,7 +13,7 @@ enum LegacyMessage {
         var speaksTLS: Bool?
     }
 
-    /// The handshake method. The client sends its greeting. The server replies with its own greeting, followed by its
-    /// encrypted `Identity` (with nonce 0).
+    /// The method that starts a connection. The two sides exchange greetings, from which they derive the encryption
+    /// keys. The server's reply also carries its `Identity`, encrypted with nonce 0.
     static let open = RPCMethod<[UInt8], [UInt8]>("apus.link.Open")
 }
