@@ -16,11 +16,12 @@ extension SagaState {
     {
         if stored == before { return after }
         let merged: [UInt8] = applying(after, from: before, to: stored)
-        // The bytes are sorted so that their order does not matter, because a `Set` is encoded in random order.
-        func fingerprint(of json: [UInt8]) -> [UInt8]? { try? encode(decode(json) as State).sorted() }
-        // A preserved field can change how `merged` decodes: a custom decoder may prefer the old key of a renamed
-        // property to the new one. In that case, drop the preserved fields.
-        return merged == after || fingerprint(of: merged) == fingerprint(of: after) ? merged : after
+        func value(of json: [UInt8]) -> ArraySlice<UInt8>? {
+            try? JSONFragment(accepted: encode(decode(json) as State)[...]).withSortedArrays.bytes
+        }
+        // `merged` keeps the stored fields that this version does not encode. A custom decoder might still read one,
+        // such as the old key of a renamed property, and so undo the change. In that case, use `after` alone.
+        return merged == after || value(of: merged) == value(of: after) ? merged : after
     }
 
     /// Applies the differences between `before` and `after` to `stored`, at every depth. All three are valid JSON.
@@ -31,14 +32,15 @@ extension SagaState {
 }
 
 extension SagaCoordinator {
-    /// Returns whether a start of the existing saga `id` is a repetition, although its JSON differs from the first one.
+    /// Returns whether a second request to start the saga `id` is a retry of the first one, although their JSON
+    /// differs.
     ///
     /// That can happen during an upgrade, because two program versions may have different fields in `State`.
     ///
     /// - Parameters:
-    ///   - state: the initial state in the repeated start.
+    ///   - state: the initial state in the second request.
     ///   - json: the encoding of `state`, with sorted members and without escaped slashes.
-    ///   - isOriginal: returns whether the first start had the given JSON.
+    ///   - isOriginal: returns whether the first request had the given JSON.
     package func wasStartedByOtherVersion<State>(
         _ saga: Saga<State>, id: String, state: State, json: [UInt8], isOriginal: (String) -> Bool
     ) async throws -> Bool {
@@ -51,9 +53,11 @@ extension SagaCoordinator {
             let completed: String = SagaStore.text(SagaState.applying(json, from: known, to: record.state))
             if isOriginal(completed.replacing("\\/", with: "/")) { return true }
         }
-        // An older version may have started the saga without some of today's fields, so compare only the old fields.
-        // This is lax, so require evidence that it was another version: a different list of steps.
-        guard record.steps.map(\.name) != saga.records.map(\.name) else { return false }
+        let isFromOtherVersion: Bool = record.steps.map(\.name) != saga.records.map(\.name)
+        guard isFromOtherVersion else { return false }
+        // The older version that started the saga may have had fewer fields, so ignore the fields that it did not
+        // store. Within one version, this would be wrong: two different requests could differ only in an optional
+        // field.
         let stored = JSONFragment(accepted: record.state[...])
         return isOriginal(JSONFragment(accepted: json[...]).restricted(toMembersOf: stored).source)
     }
@@ -62,6 +66,13 @@ extension SagaCoordinator {
 extension JSONFragment {
     private var membersByName: [String: JSONFragment] {
         Dictionary(members.map { ($0.name, $0.value) }) { first, _ in first }
+    }
+
+    /// The value with the elements of every array sorted, so that two encodings of the same `Set` are equal.
+    fileprivate var withSortedArrays: JSONFragment {
+        if isObject { return .object(members.map { (name: $0.name, value: $0.value.withSortedArrays) }) }
+        guard isArray else { return self }
+        return .array(elements.map(\.withSortedArrays).sorted { $0.bytes.lexicographicallyPrecedes($1.bytes) })
     }
 
     fileprivate func changed(from before: JSONFragment, to after: JSONFragment) -> JSONFragment {
@@ -80,13 +91,15 @@ extension JSONFragment {
         return .object(sorted.map { (name: $0.key, value: $0.value) })
     }
 
-    /// Returns the array `after`, but with each unchanged element as it is stored in `self`. This preserves the fields
-    /// that only another program version knows.
+    /// Returns the array `after`, with the fields restored that only another program version knows.
     ///
-    /// - Parameter before: the stored array without those fields, as this version decoded it.
+    /// - `self` is the stored array, which has those fields.
+    /// - `before` is the same array without them, and `after` is `before` as a step has changed it.
+    ///
+    /// Elements that the step has changed are taken from `after` as they are.
     private func changedArray(from before: JSONFragment, to after: JSONFragment) -> JSONFragment {
         var originals: [ArraySlice<UInt8>: ArraySlice<JSONFragment>] = [:]
-        // Find the stored form of each element of `before`. It is at the same position, unless the array is a `Set`.
+        // Pair the elements of `self` and `before` by position. They may not match if the array is a reordered `Set`.
         for (stored, known) in zip(elements, before.elements) where stored.includes(known) {
             originals[known.bytes, default: []].append(stored)
         }

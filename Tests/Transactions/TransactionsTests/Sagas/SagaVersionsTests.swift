@@ -182,6 +182,20 @@ struct SagaVersionsTests {
         #expect(SagaState.preserving(texts[0], before: texts[1], after: texts[2], as: Renamed.self) == texts[2])
     }
 
+    @Test func `a member under a former name does not undo a change that only reorders digits`() {
+        struct Renamed: Codable {
+            enum Keys: CodingKey { case new, old }
+            var new: Int
+
+            init(from decoder: any Decoder) throws {
+                let members = try decoder.container(keyedBy: Keys.self)
+                new = try members.decodeIfPresent(Int.self, forKey: .old) ?? members.decode(Int.self, forKey: .new)
+            }
+        }
+        let texts = [#"{"old":12}"#, #"{"new":12}"#, #"{"new":21}"#].map { Array($0.utf8) }
+        #expect(SagaState.preserving(texts[0], before: texts[1], after: texts[2], as: Renamed.self) == texts[2])
+    }
+
     private struct Booking: Codable {
         struct Guest: Codable { var name: String }
 
