@@ -16,14 +16,15 @@ public struct Message: Hashable, Sendable {
     }
 
     public enum Body: Hashable, Sendable {
-        /// RequestVote (Raft, section 5.2). `isTransfer` means that the leader is handing over to the sender. Receivers
-        /// may then grant their vote even though they have recently heard from that leader.
+        /// RequestVote (Raft paper, section 5.2). `isTransfer` means that the leader is handing over to the sender.
+        /// Receivers may then grant their vote even though they have recently heard from that leader.
         case voteRequest(lastIndex: LogIndex, lastTerm: Term, isTransfer: Bool)
         case vote(granted: Bool)
-        /// Asks whether the receiver would vote in `term`, without changing any term (dissertation, section 9.6).
+        /// Asks whether the receiver would vote in `term`, without changing any term (Ongaro's dissertation, section
+        /// 9.6).
         case preVoteRequest(lastIndex: LogIndex, lastTerm: Term)
         case preVote(granted: Bool)
-        /// AppendEntries (Raft, section 5.3).
+        /// AppendEntries (Raft paper, section 5.3).
         case append(previousIndex: LogIndex, previousTerm: Term, entries: [Entry], commitIndex: LogIndex)
         /// The sender's log matches the leader's, and is on disk, through `lastIndex`.
         case appendAccepted(lastIndex: LogIndex)
@@ -41,7 +42,7 @@ public struct Message: Hashable, Sendable {
         indirect case snapshot(SnapshotChunk)
         /// The sender has the first `nextOffset` bytes of the snapshot at `index` on disk.
         case snapshotProgress(index: LogIndex, nextOffset: UInt64)
-        /// Asks the receiver to campaign immediately (dissertation, section 3.10).
+        /// Asks the receiver to campaign immediately (Ongaro's dissertation, section 3.10).
         case timeoutNow
         /// Proposals that a follower forwards to the leader.
         case proposal([Bytes])

@@ -13,7 +13,7 @@ public struct Raft: Sendable {
     public let options: RaftOptions
     var random: SeededRandom
 
-    // The persistent state (Raft, figure 2), and how much of it is on disk. See Raft+Storage.swift.
+    // The persistent state (Raft paper, figure 2), and how much of it is on disk. See Raft+Storage.swift.
     var term: Term
     var votedFor: NodeID?
     var log: RaftLog
@@ -118,7 +118,7 @@ extension Raft {
     public var firstIndex: LogIndex { log.firstIndex }
     /// The index of the last log entry that is on this node's disk.
     public var durableIndex: LogIndex { writes.durableIndex }
-    /// The configuration in effect: the last in the log, committed or not (dissertation, section 4.1).
+    /// The configuration in effect: the last in the log, committed or not (Ongaro's dissertation, section 4.1).
     public var configuration: Configuration { log.configuration }
     public var hardState: HardState { HardState(term: term, votedFor: votedFor, commitIndex: commitIndex) }
     package var logBytes: Int { log.bytes }

@@ -4,7 +4,7 @@ public struct RaftOptions: Hashable, Sendable {
     public var electionTicks = 10
     /// The heartbeat interval, in ticks; less than `electionTicks`.
     public var heartbeatTicks = 1
-    /// Enables pre-vote, so that a partitioned node cannot disrupt the cluster (dissertation, section 9.6).
+    /// Enables pre-vote, so that a partitioned node cannot disrupt the cluster (Ongaro's dissertation, section 9.6).
     public var preVote = true
     /// Makes a leader step down after `electionTicks` without hearing from a majority, and makes followers with a live
     /// leader ignore vote requests. Lease reads need it.

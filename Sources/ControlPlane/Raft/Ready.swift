@@ -3,7 +3,7 @@
 ///
 /// It is safe to send `messages` before `write` is on disk. `Raft` itself waits for `Raft.persisted(through:)` before
 /// it emits a vote or an acknowledgement, or counts its own copy of an entry towards a majority. A leader can therefore
-/// replicate entries while it is still writing them (dissertation, section 10.2.1).
+/// replicate entries while it is still writing them (Ongaro's dissertation, section 10.2.1).
 public struct Ready: Hashable, Sendable {
     /// The messages to send. Losing or reordering them is safe, but those to the same node should be sent in order.
     public var messages: [Message] = []

@@ -1,4 +1,5 @@
-/// A period with at most one leader (Raft, section 5.1): the logical clock of a cluster. A fresh node is in term 0.
+/// A period with at most one leader (Raft paper, section 5.1): the logical clock of a cluster. A fresh node is in term
+/// 0.
 public struct Term: RawRepresentable, Hashable, Comparable, Sendable, CustomStringConvertible {
     public let rawValue: UInt64
 

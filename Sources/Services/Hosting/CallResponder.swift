@@ -79,15 +79,17 @@ final class CallResponder: MethodMiddleware {
                 "detail": "\(problem.detail ?? "")",
             ])
         ended(in: span, status: problem.status, problem.detail, since: start)
-        // Return a `GRPCError` unchanged, to keep its details. The exception is an error from a downstream call that
-        // says "not started, safe to retry". That is false for this handler, so return the plain `problem` instead.
+        // Pass a `GRPCError` on unchanged, to keep its details, unless it is marked as "not started, safe to retry".
+        // That mark comes from a call that the handler made. It would wrongly tell our caller that this handler never
+        // ran.
         return error is GRPCError && !problem.isBeforeWork ? error : problem
     }
 
     @inline(never)
     private func ended(in span: TraceContext, status: Int, _ detail: String?, since start: MonotonicTime) {
         let took = TimeSource.continuous.now() - start
-        // Record the span if the call was sampled, if it failed, or if it was slow and is not a stream.
+        // `span.end` keeps a span that was sampled, failed or slow. Being slow is normal for a stream, so skip that
+        // case.
         let isKept =
             (method.streaming == .none || span.isSampled || status >= 500)
             && span.end(after: took, hasFailed: status >= 500) {

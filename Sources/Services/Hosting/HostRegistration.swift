@@ -19,9 +19,8 @@ struct HostRegistration: Service {
     func run() async throws {
         let partition: PartitionAnnouncement? = host.settings.partition
         defer { partition?.set(.stopped, of: host.name) }
-        // A partitioned host does not deregister at shutdown. It marks its entry as draining, and the entry expires
-        // when its registry client stops renewing it. A client that is shared with other hosts never stops, so in that
-        // case remove the entry on exit.
+        // A partitioned host leaves its registry entry to expire after shutdown. With a shared registry client, that
+        // would never happen, because the client goes on renewing the entry. So remove it explicitly in that case.
         let entry = ServiceInstance(service: host.name, id: host.id, host: "", port: 0)
         defer {
             if partition != nil, host.settings.sharedRegistry != nil { Task { try? await registry.deregister(entry) } }
@@ -56,7 +55,7 @@ struct HostRegistration: Service {
         try? await Task.sleep(for: delay)
     }
 
-    /// Registers this instance again whenever the state of its partition changes, until the task is cancelled.
+    /// Updates this instance's registry entry whenever its partition gains or loses hash slots, until cancelled.
     private func follow(_ partition: PartitionAnnouncement, as instance: ServiceInstance) async throws {
         var last: ServiceInstance = instance
         for await _ in partition.changes() {

@@ -8,8 +8,8 @@ extension HostSettings {
     /// host. A smaller rise is ignored, because a mix of fast and slow requests can cause it without any overload. The
     /// limit never falls below `minConcurrentRequests`.
     ///
-    /// With queueing (`maxWaitingRequests` above 0), the queues limit the concurrency, and the policy only limits the
-    /// rate.
+    /// If `maxWaitingRequests` is above 0, the host's `Admission` limits the concurrency and queues the excess
+    /// requests. This policy then only limits the rate.
     public var admission: ResiliencePolicy.Configuration {
         let settings = clamped
         guard settings.maxWaitingRequests == 0 else { return ResiliencePolicy.Configuration(rateLimit: rateLimit) }
@@ -36,7 +36,8 @@ extension HostSettings {
 
     /// The default of `maxConcurrentRequests` in an `App`.
     ///
-    /// In-process calls bypass the concurrency limit, unless the application has configured a limit below this default.
+    /// It also serves as a threshold. In-process calls normally bypass the admission queue, but not if the application
+    /// has asked for a stricter limit than this.
     package static let applicationConcurrency: Int = 1_024
     static let waitingRequests: ClosedRange<Int> = 0...1_000_000
     static let connections = 1...1_000_000

@@ -125,8 +125,9 @@ public struct HostSettings: Sendable {
     /// The body size limits and timeouts of individual routes, keyed by `RequestRules.key` (such as `GET /users/*`).
     /// This setting does not work together with `requestsOnEventLoop`.
     package var routeLimits: [String: (maxBodyBytes: Int?, timeout: Duration?)] = [:]
-    /// Whether HTTP/1 requests for RPC methods bypass Hummingbird's request loop. This makes connections much cheaper.
-    /// Middleware must then not use `consumeWithInboundCloseHandler`, which works only inside that loop.
+    /// Whether HTTP/1 requests for RPC methods go straight from the connection to their handler. This saves the cost of
+    /// the request loop that Hummingbird otherwise runs for each connection. Middleware must then not use
+    /// `consumeWithInboundCloseHandler`, which works only inside that loop.
     package var servesMethodsDirectly: Bool = false
     package var hasMillisecondDates: Bool = false
     /// The number of proxies in front of the host that append to `X-Forwarded-For`.

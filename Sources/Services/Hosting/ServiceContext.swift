@@ -11,8 +11,9 @@ public struct ServiceContext: RequestContext, RemoteAddressRequestContext {
     public internal(set) var deadline: Deadline?
     /// The span of this request. It is also available as `TraceContext.current`.
     public internal(set) var trace: TraceContext
-    /// The authenticated caller, set by `HostSettings.authenticate` or by a middleware. RPC handlers see it as
-    /// `Caller.current`. If both have set it, `Caller.current` is the one from `authenticate`.
+    /// The authenticated caller, set by `HostSettings.authenticate` or by a middleware.
+    ///
+    /// RPC handlers see it as `Caller.current`. If both set a caller, RPC handlers see the one from `authenticate`.
     public var identity: Identity?
     public let remoteAddress: SocketAddress?
     public let maxUploadSize: Int

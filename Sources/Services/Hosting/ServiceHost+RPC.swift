@@ -37,8 +37,9 @@ extension ServiceHost {
             router.on(RouterPath(method.path), method: verb) { request, context in
                 let path = method.pathNames.map { context.parameters.get($0) ?? "" }
                 let body = try await method.hasBody ? json(of: request, context) : ByteBuffer()
-                // A request on a gateway's catch-all route could be for a path that the gateway restricts, so check it
-                // against the rules in the gateway's header. Requests on specific routes were already checked.
+                // An unusual spelling of a restricted path could slip past the gateway's route for that path, and
+                // arrive through a catch-all route. So check such requests against the rules that the gateway sends in
+                // a header.
                 let rules = GatewayRules(request).flatMap { $0.isCatchAll ? $0 : nil }
                 return try await GatewayRules.applying(rules) {
                     try await context.runningCalls {

@@ -40,8 +40,8 @@ extension ServiceHost {
 
         var limits = NetRPCSettings()
         limits.maxMessageBytes = settings.maxBodyBytes
-        // The host's concurrency limit adapts, but never falls below `minConcurrentRequests`. Keep each connection
-        // below that floor, so that a burst from one client waits on its connection instead of being rejected.
+        // A connection stops reading once it has `maxCalls` calls in progress. Keep that number below the host's
+        // minimum concurrency limit, so that a burst from one client is slowed down instead of rejected.
         limits.maxCalls = max(1, settings.minConcurrentRequests * 3 / 4)
         limits.stalledOutputTimeout = settings.readTimeout
         limits.handlersOnEventLoop = settings.callsOnEventLoop

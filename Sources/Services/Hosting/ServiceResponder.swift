@@ -103,7 +103,7 @@ final class ServiceResponder: Sendable {
         let (port, trace): (HostSettings, TraceContext) = (settings.current, arrival.trace)
         guard !port.routeLimits.isEmpty else { return port.maxBodyBytes }
         let probe = ServiceContext(source: source, trace: trace, deadline: nil, maxUploadSize: 0)
-        // This lookup only records the matching route in `probe.endpointPath`, and runs no handler.
+        // Call the router only for its side effect: it stores the matching route's pattern in `probe.endpointPath`.
         _ = await table.methods(at: (try? spelling.respelled(request)) ?? request, context: probe)
         let route: String = RequestRules.key(request.method.rawValue, probe.endpointPath ?? Self.unmatched)
         let (maxBodyBytes, timeout): (Int?, Duration?) = port.routeLimits[route] ?? (nil, nil)
@@ -193,8 +193,8 @@ final class ServiceResponder: Sendable {
     private func handled(_ request: Request, _ context: ServiceContext, _ terms: Terms) async throws -> Response {
         let (control, deadline) = (terms.control, terms.deadline)
         if terms.isDirect {
-            // A direct request has a task of its own already. `beginHandler` registers that task with the connection,
-            // which cancels it at the deadline or when the client disconnects.
+            // The request has bypassed Hummingbird's request loop, and already runs in a task of its own. Register that
+            // task with the connection, which cancels it at the deadline or when the client disconnects.
             control.beginHandler(until: deadline)
             defer { control.endHandler() }
             return try await deadline.runInCurrentTask(on: time) {

@@ -46,7 +46,7 @@ extension ServiceClient {
         do {
             try await wait(for: call, timeout: nil) { try hasOwner(call) }
         } catch is Problem {
-            // The wait has timed out. Let the retry go ahead and fail, so that the caller gets the original error.
+            // Ignore this error. The retry then fails with the error of the previous attempt, which is more useful.
         }
     }
 
@@ -62,8 +62,8 @@ extension ServiceClient {
         }
     }
 
-    /// Sets `call.partition` if the service is partitioned. Returns false if the call must wait, because its partition
-    /// is unknown or has no instance.
+    /// Sets `call.partition` if the service is partitioned. Returns false if the call must wait, because the registry
+    /// does not yet show which partition owns its key, or because that partition has no instance.
     @inline(never)
     private func resolve(_ call: ClientCall) throws -> Bool {
         let own: PartitionAnnouncement? = settings.partition
@@ -84,17 +84,18 @@ extension ServiceClient {
 
     /// Returns the partition that owns a hash slot, or nil if that is unknown.
     ///
-    /// The local settings alone say which slots this process's own partition has. If the registry assigns it another
-    /// slot, the registry is stale, and the result is nil.
+    /// A process knows the slots of its own partition better than the registry does. So if the registry says that this
+    /// process's partition owns `slot`, but the local settings do not, the result is nil.
     private func partition(ofSlot slot: Int, in service: String) -> Int? {
         if let own = settings.partition, own.label.slots.contains(slot) { return own.number }
         let number: Int? = directory.partitions(of: service)?.partition(ofSlot: slot)
         return number == settings.partition?.number ? nil : number
     }
 
-    /// Returns whether any instance serves the call's partition.
-    /// - Throws: `Problem` 503 if this process owns that partition and is stopping it. Waiting for an instance would
-    ///   delay the shutdown.
+    /// Returns whether any instance serves the call's partition. If none does, the caller waits for one.
+    ///
+    /// - Throws: `Problem` 503 instead of returning false if this process is shutting that partition down, because the
+    ///   wait would delay the shutdown.
     private func hasOwner(_ call: ClientCall) throws -> Bool {
         guard instances(for: call).isEmpty else { return true }
         if let own = settings.partition, own.number == call.partition, case .stopped = own.host(of: call.service) {

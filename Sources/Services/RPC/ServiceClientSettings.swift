@@ -17,8 +17,8 @@ public struct ServiceClientSettings: Sendable {
     /// Whether a call to a service that runs in this same process is a function call instead of a network call. It
     /// applies only to `RPCWire.frames`.
     public var callsInProcess = true
-    /// Whether `RPCWire.frames` calls go to an instance in this process while it is healthy. It applies only with
-    /// `callsInProcess`, with `Balancing.leastRequest`, and while all instances of the service have the same weight.
+    /// Whether load balancing picks a healthy instance in this same process before any remote one. This requires
+    /// `RPCWire.frames`, `callsInProcess`, `Balancing.leastRequest`, and equal weights for all instances.
     public var prefersInProcess = true
     /// Whether calls made in a handler carry the bearer token of `Caller.current`, which the callee verifies again.
     /// Every service that this client calls can then act as that caller. `Caller.withToken` takes precedence.

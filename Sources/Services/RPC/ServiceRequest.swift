@@ -33,8 +33,8 @@ public struct ServiceRequest: Sendable {
         self.timeout = timeout
     }
 
-    /// Whether the request is safe to send again. It is if it has an idempotency key, or if its `effect` or its HTTP
-    /// method is idempotent (RFC 9110, section 9.2.2).
+    /// Whether the request is safe to send again. A request with an idempotency key always is. Otherwise `effect`
+    /// decides, and without an `effect` the HTTP method must be idempotent (RFC 9110, section 9.2.2).
     public var isRepeatable: Bool {
         if let effect { return effect != .other || idempotencyKey != nil }
         return idempotencyKey != nil || ["GET", "HEAD", "OPTIONS", "PUT", "DELETE", "TRACE"].contains(method)

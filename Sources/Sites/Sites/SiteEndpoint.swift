@@ -47,7 +47,8 @@ public final class SiteEndpoint: Service {
 
     /// - Parameters:
     ///   - index: Which of the local site's `Site.links` addresses to listen on, counted from 0.
-    ///   - store: The site's own store. The endpoint writes the mirrored settings, and keys under `apus/sites/`.
+    ///   - store: The site's own store. It receives the other sites' settings, and the endpoint's data under
+    ///     `apus/sites/`.
     ///   - report: The site's health check. It is called about twice a second.
     public init(
         _ network: SiteNetwork, index: Int = 0, store: any CoordinationStore, exposing: [SiteMethod],

@@ -28,7 +28,8 @@ extension SiteNetwork {
         }
     }
 
-    /// Returns the other sites as peers for a `CRDTStore`. Their endpoints must expose `CRDTStore.changesMethod(of:)`.
+    /// Returns the other sites as peers for a `CRDTStore`. Each site must list the RPC method
+    /// `CRDTStore.changesMethod(of:)` in the `exposing` argument of its `SiteEndpoint`.
     public func peers() -> [CRDTPeer] {
         otherSites.map { site in
             let lastHash: Locked<Int?> = Locked(nil)

@@ -18,8 +18,9 @@ public final class SiteNetwork: Service {
     struct State {
         var health: SiteHealth
         var drill: SiteDrill?
-        /// When the request that fetched the current `drill` was sent. Responses to earlier requests are ignored. It is
-        /// `.distantFuture` if this process is a site endpoint, which knows the drill without asking.
+        /// A process learns `drill` from the responses to its health probes. This is when the latest such probe was
+        /// sent, so that older responses can be ignored. A `SiteEndpoint` knows the drill itself, and uses
+        /// `.distantFuture`.
         var drillAsked = MonotonicTime(nanoseconds: .min)
         /// The error of each endpoint whose last probe failed.
         var failures: [DoorID: String] = [:]

@@ -7,18 +7,18 @@
 /// miss a saga whose transaction was slow to commit, so one search per second is unrestricted.
 struct DueWindow: Sendable {
     static let all: ClosedRange<Int64> = Int64.min...(SagaStore.never - 1)
-    /// The interval between unrestricted searches. A restricted search's range is also widened by this much at each
-    /// end.
-    private static let spanMilliseconds: Int64 = 1_000
+    /// The interval between unrestricted searches.
+    private static let intervalMilliseconds: Int64 = 1_000
+    private static let marginMilliseconds: Int64 = 1_000
 
     private var completeAt: Int64?
     private var oldestDue: Int64 = 0
 
-    /// Returns the due times for which to search sagas, in milliseconds since 1970. For speed, the range usually
-    /// reaches only from the oldest recently found saga to now. Every second, one search gets the full range instead.
+    /// Returns the range of due times that the next query should cover, in milliseconds since 1970. Once a second, it
+    /// covers all times. Otherwise it starts shortly before the oldest due time that the previous query found.
     func times(at now: Int64) -> ClosedRange<Int64> {
-        guard let completeAt, (0..<Self.spanMilliseconds).contains(now - completeAt) else { return Self.all }
-        return (min(oldestDue, now) - Self.spanMilliseconds)...(now + Self.spanMilliseconds)
+        guard let completeAt, (0..<Self.intervalMilliseconds).contains(now - completeAt) else { return Self.all }
+        return (min(oldestDue, now) - Self.marginMilliseconds)...(now + Self.marginMilliseconds)
     }
 
     mutating func record(_ times: ClosedRange<Int64>, oldestDue: Int64?, at now: Int64) {

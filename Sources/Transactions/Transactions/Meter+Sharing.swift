@@ -1,7 +1,8 @@
 import Metrics
 
 extension Meter {
-    /// Adds `change` to the gauge. Coordinators or workers may share a gauge, so `set` would erase the others' counts.
+    /// Adds `change` to the gauge. Use this instead of `Meter.set` for a gauge that several coordinators or workers
+    /// share.
     func add(_ change: Int) {
         if change < 0 { decrement(by: Double(-change)) } else { increment(by: Double(change)) }
     }

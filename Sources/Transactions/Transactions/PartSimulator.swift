@@ -17,7 +17,8 @@ package protocol PartSimulator: AnyObject, Sendable {
 package enum PartRole: Sendable {
     /// The handler of a call or an event. A simulation may lose or duplicate the delivery, but never fails the handler.
     case handler
-    /// Work that the simulation does not cancel: jobs, compensations, and the saga steps that cannot be cancelled.
+    /// Work during which the simulation injects no cancellation: jobs, compensations, and steps that are not
+    /// cancellable.
     case work
     /// A saga step before which the simulation may cancel the saga. A step that has a compensation can be undone, so
     /// the simulation may also cancel the saga while that step runs.

@@ -145,8 +145,8 @@ final class SagaAttempt: Sendable {
             switch outcome {
             case .waits, .unreadable, .failed(_, .retry), .notSent: return outcome
             case .succeeded, .aborted, .failed:
-                // The step has ended without a signal, which means that its wait has timed out. Make the store reject
-                // later signals. If one has arrived at the last moment, run the step again to receive it.
+                // The step was waiting for a signal and has ended without one, so the wait has timed out. Make the
+                // store reject later signals. If one has just arrived, run the step again to receive it.
                 let isClosed = try await coordinator.store.close(signal: step, for: context.sagaID)
                 return isClosed ? outcome : .waits(reason: "the signal has just come", pause: .zero)
             }

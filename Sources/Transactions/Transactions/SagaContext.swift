@@ -7,7 +7,7 @@ public enum SagaOperation: String, Hashable, Sendable, Codable, CaseIterable {
     case cancel
 }
 
-/// Identifies the current call of a step. It is passed to each action, compensation, try, confirm and cancel.
+/// Identifies the current call of a step. Each of the step's closures gets one.
 public struct SagaContext: Sendable, Hashable {
     /// The data with which a timer or signal step decides whether to keep waiting. Times are Unix milliseconds.
     struct Waiting: Sendable, Hashable {

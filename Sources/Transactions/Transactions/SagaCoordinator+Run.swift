@@ -17,8 +17,9 @@ extension SagaCoordinator {
         monitor.markStarted()
         defer { metrics.stopped() }
         await withGracefulShutdownHandler {
-            // An application can pause the coordinator by cancelling `run`, and resume it by calling `run` again. If it
-            // is resumed during a shutdown, run one more session, so that the remaining sagas can finish.
+            // During a shutdown, the loop below normally does not start. But an application may have paused the
+            // coordinator by cancelling `run`, and now call `run` again to finish the open sagas. So allow one
+            // iteration in that case.
             var wasPaused: Bool = active.withLock { $0.isStopping && $0.hasRun }
             while exchange(&wasPaused, with: false) || !isStopping, !Task.isCancelled {
                 do {

@@ -54,9 +54,9 @@ public final class SagaCoordinator: Service {
 
     /// An optional migration that stores progress compactly and needs fewer index entries. Apply it after `migrations`.
     ///
-    /// Programs that do not include this migration can neither migrate the database afterwards nor read the compact
-    /// sagas. So apply it only to a new database, or after every program that uses the database has been upgraded. It
-    /// rebuilds an index, and blocks writes while it does so.
+    /// Apply it only to a new database, or after all programs that use the database have been upgraded to include it in
+    /// their migrations. Other programs could no longer migrate the database, and older releases of Apus cannot read
+    /// the compact sagas. It rebuilds an index, and blocks writes while it does so.
     public static let compactMigration: SQLMigration = SagaStore.compactMigration
 
     public let owner: String

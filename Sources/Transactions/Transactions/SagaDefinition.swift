@@ -65,8 +65,8 @@ final class SagaDefinition: Sendable {
             let hasCompensation: Bool = step.compensation != nil
             simulator.declare(part)
             return Operation(step, of: saga.name) { attempt in
-                // The simulator may cancel the saga at this step only if the step can be undone or has not been tried
-                // yet.
+                // A fault simulation may cancel the saga here if the step can be undone, or if this is the step's first
+                // attempt, which has not begun yet.
                 let isCancellable: Bool = canCancel && (hasCompensation || attempt.work.attempt == 1)
                 let role: PartRole = isCancellable ? .cancellableStep(hasCompensation: hasCompensation) : .work
                 return try await simulator.run(part, as: role, for: attempt.context.sagaID) { try await coded(attempt) }
@@ -90,16 +90,15 @@ final class SagaDefinition: Sendable {
             try checkState(record.state)
             return nil
         } catch {
-            // This version cannot decode the state. Report that as an obstacle, so that another version gets the saga.
-            // But return nil if the state is not even JSON, since no version could decode it, or if no remaining step
-            // needs the state.
-            guard SagaState.isJSON(record.state), !record.neededSteps.isEmpty else { return nil }
+            let isNeeded: Bool = !record.neededSteps.isEmpty
+            // The state does not decode. If it is valid JSON, another version of the program may be able to read it.
+            guard isNeeded, SagaState.isJSON(record.state) else { return nil }
             return SagaState.unreadableState(record.state, of: name, error: error)
         }
     }
 
-    /// Returns whether a rollback can start at `step` even if the step never throws `SagaAbort`. That is possible if
-    /// the step has a deadline or an attempt limit, or if an operator can still cancel the saga at that step.
+    /// Returns whether something other than `SagaAbort` can make the saga roll back at `step`: a deadline, an attempt
+    /// limit, or an operator who cancels the saga.
     private static func canCompensate<State>(
         at step: SagaStep<State>, of saga: Saga<State>, plans: [String: SagaMachine.Plan]
     ) -> Bool {
@@ -121,9 +120,9 @@ final class SagaDefinition: Sendable {
     {
         { attempt in
             var state: State = try attempt.state()
-            // A parallel step or another program version may have written parts of the state. To save only this step's
-            // own changes, encode the state before and after the step, and compare. Do not compare with the stored
-            // JSON, which may list a `Set` in another order and so look changed.
+            // Save only what this step changes, so that the fields written by a parallel step or by another program
+            // version survive. To find those changes, encode the state before and after the step. The stored JSON
+            // cannot serve as "before", because a `Set` in another order would look like a change.
             let before = merges || !attempt.hasOwnState ? try SagaState.encode(state) : nil
             try await body(&state, attempt.context)
             let changed = try SagaState.encode(state)

@@ -51,10 +51,11 @@ final class SagaExecution {
     private var storedState: [UInt8]
     private var wakes = Set<Int64>()
     private var writing: Writing?
-    /// The result of an attempt that timed out. A timeout cancels the task that is running the saga. The saga then
-    /// continues in a new task, which picks up the result from here.
+    /// The result of an attempt that timed out. An attempt without parallel ones runs in the saga's own task, so its
+    /// timeout cancels that task. The saga continues in a new task, which picks up the result from here.
     private var pendingReport: Report?
-    /// Nil while this execution runs. Afterwards, true if the saga ended, and false if it is still unfinished.
+    /// Whether the saga had ended when this execution stopped, as opposed to waiting to go on later. Nil until it
+    /// stops.
     private var hasEnded: Bool?
 
     init(_ saga: ClaimedSaga, definition: SagaDefinition, coordinator: SagaCoordinator) {
@@ -178,7 +179,7 @@ final class SagaExecution {
         let now = checkTime()
         switch report {
         case .finished(let attempt, let outcome):
-            // The called service rejects a call that has crashed it several times, with a "parking reason" as the
+            // If this call has crashed the called service several times, the service now rejects it with a special
             // error. Retrying would not help, so mark the saga as stuck until an operator resumes it.
             if case .failed(let reason, _) = outcome, CrashLog.isParkingReason(reason) {
                 return try step(.parked(reason: reason), at: now, in: &group)

@@ -15,7 +15,7 @@ extension SagaMachine {
         /// Returns whether this plan can run the stored `step`. The saga's code may have changed since it was stored. A
         /// step must keep its role, with one exception: a plain step (no role) may become a `.try` or a `.confirm`.
         func fits(_ step: SagaStepRecord, of record: SagaRecord) -> Bool {
-            // If the current code confirms this step later, the stored saga must contain that confirming step too.
+            // A try step needs its matching confirm step, which a saga stored by an older version may lack.
             if let confirmStep, !record.steps.contains(where: { $0.name == confirmStep }) { return false }
             return step.role == role || step.role == nil && (role == .try || role == .confirm)
         }
@@ -56,7 +56,8 @@ extension SagaMachine {
         case finished(ticket: Int, Outcome)
         /// The coordinator is shutting down: begin no further attempt, and stop once the progress is saved.
         case stopRequested
-        /// Forces a save when the next attempt finishes, even if the saga would normally skip that save.
+        /// Forces a save when the next attempt finishes, because the step has database writes that must be committed
+        /// with it.
         case saveRequested
         /// Another coordinator has taken over the saga.
         case claimLost
@@ -87,12 +88,13 @@ extension SagaMachine {
         case claimLost
     }
 
-    /// Specifies which database saves may be skipped. Skipping requires `Saga.hasFixedState`, so that no data is lost.
+    /// Specifies which database saves may be skipped. None can be skipped if any step modifies the saga's data.
     enum Skipping: Sendable {
         case nothing
-        /// The machine saves once for a group of parallel steps, after the last one has finished.
+        /// Skips the saves within a group of parallel steps, until the last of them has finished.
         case branches
-        /// Like `branches`, and consecutive steps run without a save in between, provided that each can be compensated.
+        /// Also skips the saves between consecutive steps that can be undone. After a crash, nobody knows which of
+        /// these steps ran, so a rollback undoes them all.
         case steps
     }
 }

@@ -87,7 +87,8 @@ struct SagaMachine: Sendable {
         }
     }
 
-    /// Returns the steps whose retry is due, and those that await a signal, which may have arrived at any time.
+    /// Returns the steps to run now: those whose retry is due, and those that must check whether their signal has
+    /// arrived.
     func dueSteps(at now: Int64) -> [Int] {
         record.openSteps.filter { record.steps[$0].retryAt ?? .max <= now || record.steps[$0].awaitsSignal }
     }
@@ -149,8 +150,10 @@ struct SagaMachine: Sendable {
         return damage.map { markStuck($0) } ?? advance(maySkip: maySkip, at: now)
     }
 
-    /// Decides which steps run next, and saves the record before they begin.
-    /// - Parameter maySkip: allows skipping the save if the database already shows those steps as "may have run".
+    /// Decides which steps run next, and saves the record before they begin, so that a crash cannot hide that they ran.
+    ///
+    /// - Parameter maySkip: whether the save may be left out. It is then left out if the previous save has marked all
+    ///   of these upcoming steps as possibly started.
     private mutating func advance(retrying: [Int] = [], maySkip: Bool = false, at now: Int64) -> [Action] {
         for index in record.steps.indices where record.steps[index].role == .try && !isRunning(index) {
             if record.phase == .running, isTooLate(now, for: index) {
@@ -240,8 +243,9 @@ struct SagaMachine: Sendable {
         case .aborted(let reason, _) where record.steps[index].mustEnd:
             backOff(work, because: reason, decision: .retry, at: now, using: &random)
         case .aborted(let reason, let isFinal):
-            // A final abort means that the attempt certainly did nothing, so there is nothing to undo. If `isFinal` is
-            // nil, an abort is final except in a `.try` step, where a delayed request could still reserve something.
+            // Normally an abort proves that this attempt had no effect, so the attempt needs no undoing. That is not so
+            // for a `.try` step, where a delayed request could still reserve something. `isFinal` overrides this
+            // default.
             let isCertain: Bool = isFinal ?? (record.steps[index].role != .try)
             if !isCertain { record.steps[index].isUncertain = true }
             fail(index, because: reason, at: now)

@@ -94,13 +94,14 @@ extension SagaStepRecord.Intervention {
 }
 
 extension SagaStepRecord {
-    /// Whether the step is a compensation, or the confirm phase of try-confirm-cancel. Both are retried until they
-    /// succeed.
+    /// Whether the step is currently being compensated, or is in the confirm phase of try-confirm-cancel. Both are
+    /// retried until they succeed.
     var mustEnd: Bool { phase == .compensating || phase == .running && role == .confirm }
 
-    /// Whether the step is stored as "may have run". That mark is saved in advance for steps whose start is not saved.
+    /// Whether the step is stored as "may have run". To save database writes, several upcoming steps get this mark in
+    /// one save, and then run without further saves.
     ///
-    /// The mark is a failure with no attempts, because older releases also know how to retry or compensate that.
+    /// The mark is stored as a failure with no attempts, which older releases retry or compensate like any failure.
     var isMarked: Bool { phase == .failed && attempts == 0 && startedAt == nil }
 
     /// Whether this step waits for an external signal, which had not arrived when the step last checked.

@@ -50,9 +50,9 @@ extension SagaStep {
                 return try receive(&state, payload)
             }
             let end = timeout.map { waiting.since + $0.milliseconds } ?? .max
-            // Keep waiting only if the store has no entry for the signal. An entry with an empty payload means that an
-            // earlier attempt has already timed out.
-            if waiting.signal == nil, waiting.now < end { throw pause("waiting for the signal", until: end, waiting) }
+            // Once a wait has timed out, the store holds an empty payload in place of the signal.
+            let hasTimedOut: Bool = waiting.signal?.isEmpty == true || waiting.now >= end
+            guard hasTimedOut else { throw pause("waiting for the signal", until: end, waiting) }
             guard let onTimeout else { throw SagaAbort("the signal did not come in time") }
             try onTimeout(&state)
         }
@@ -66,12 +66,18 @@ extension SagaStep {
     {
         waiting(name, as: .timer) { state, waiting in
             let end = end(state, waiting)
-            // Sagas use a clock that runs `lead` ms ahead of the system clock after that was set back. If someone then
-            // corrects the system clock, a date can arrive up to `lead` ms sooner. So poll from that time on.
-            let earliestEnd: Int64 = end - waiting.lead
-            let next = min(end, max(earliestEnd, waiting.now + recheckMilliseconds))
-            if waiting.now < end { throw pause("waiting for the timer", until: next, waiting) }
+            if waiting.now < end {
+                throw pause("waiting for the timer", until: nextCheck(before: end, waiting), waiting)
+            }
         }
+    }
+
+    /// Returns when a timer that ends at `end` must wake up. Normally that is `end` itself.
+    ///
+    /// If the system clock was set back by `waiting.lead`, a timer for a calendar date ends that much later. But the
+    /// clock may be corrected at any time, which takes that delay away again. So the timer polls during the delay.
+    private static func nextCheck(before end: Int64, _ waiting: SagaContext.Waiting) -> Int64 {
+        min(end, max(end - waiting.lead, waiting.now + recheckMilliseconds))
     }
 
     private static var recheckMilliseconds: Int64 { 60_000 }

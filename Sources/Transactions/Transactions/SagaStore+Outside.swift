@@ -20,7 +20,7 @@ extension SagaStore {
     }
 
     /// Stores a signal, and wakes a saga that is waiting for it by setting its due time to `now`. A saga that a process
-    /// is running is left alone, because that process checks for signals when it releases the saga.
+    /// is running is left alone, because that process checks for signals before it lets the saga wait.
     ///
     /// - Returns: false if a signal of this name is already stored, in which case the new one is ignored. If the saga
     ///   is stuck because the stored payload cannot be decoded, the new one replaces it, and the result is true.
@@ -60,8 +60,8 @@ extension SagaStore {
         return true
     }
 
-    /// Returns the payload of a signal, or nil if the signal can still come. An empty payload means that the wait has
-    /// timed out.
+    /// Returns the payload of a signal, or nil if the store has no entry for it. An empty payload means that the wait
+    /// has timed out.
     func signal(_ name: String, for id: String) async throws -> [UInt8]? {
         try await database.read { try Self.signal(name, for: id, in: $0) }
     }

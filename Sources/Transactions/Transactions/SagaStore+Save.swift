@@ -59,10 +59,12 @@ extension SagaStore {
         }
     }
 
-    /// The form of a save's UPDATE statement. On PostgreSQL, saves of the same form are batched into one statement.
+    /// The variants of the UPDATE statement that saves a saga. Saves are sorted by variant, so that PostgreSQL can
+    /// batch them.
     ///
-    /// `kept` keeps the coordinator's claim on the saga, and `released` gives it up. Rare saves that need extra SQL,
-    /// because a step is overdue or awaits a signal, are `other` regardless of the claim.
+    /// - `kept`: the coordinator goes on running the saga.
+    /// - `released`: the coordinator gives the saga up.
+    /// - `other`: the rare saves that need extra SQL, because a step is overdue or awaits a signal.
     fileprivate enum Shape: CaseIterable {
         case kept, released, other
     }
@@ -71,7 +73,8 @@ extension SagaStore {
         NewRow(record, steps: try text(of: record.steps), isClaimed: isClaimed)
     }
 
-    /// Inserts new sagas. On PostgreSQL, a duplicate ID makes a later statement or the commit throw, not this call.
+    /// Inserts new sagas. PostgreSQL pipelines the inserts, so a duplicate ID may be reported only by a later statement
+    /// or by the commit.
     func insert(_ rows: [NewRow], claimedFor claimTTL: Duration, in connection: any SQLConnection) throws {
         let expiry = clock.now() + claimTTL.milliseconds
         try connection.execute(each: rows) { insertion(of: $0, due: $0.isClaimed ? expiry : $0.createdAt) }

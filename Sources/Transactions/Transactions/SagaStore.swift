@@ -119,15 +119,15 @@ final class SagaStore: Sendable {
         isCompact.withLock { $0 = isApplied }
     }
 
-    /// Claims up to `limit` due sagas of the types in `names`, oldest first, except those in `active`. Stuck sagas are
-    /// included if they got stuck only because another program version could not run them.
+    /// Claims up to `limit` due sagas of the types in `names`, oldest first, except those in `active`. It also retries
+    /// sagas that are stuck only because another program version could not run them.
     ///
     /// - Parameters:
-    ///   - definitions: the sagas that this program defines. A stored saga that does not match its definition is left
-    ///     for other processes.
+    ///   - definitions: the sagas that this program defines. A stored saga whose steps or state do not match its
+    ///     definition is left for another version.
     ///   - hasBacklog: whether more sagas were due than could be run. If so, a faster search is used, which can
     ///     overlook a saga for up to a second (see `DueWindow`).
-    ///   - room: is called with the number of due sagas, and returns how many of them to claim.
+    ///   - room: reserves execution slots. It gets the number of sagas found, and returns how many of them to claim.
     /// - Returns: the claimed sagas, and when the next one will be due (nil if none is waiting).
     func claim(
         _ names: [String], limit: Int, excluding active: Set<String>, at now: Int64, until expiry: Int64,

@@ -16,10 +16,11 @@ public struct SagaWrites<Input: Sendable>: Sendable {
         self.init(timer: nil, body)
     }
 
-    /// Creates writes that are isolated from the other sagas in the same transaction, provided that `timer` is not nil.
-    /// An error or a `SET LOCAL` statement in `body` then does not affect those sagas.
+    /// Creates writes that can be isolated from the other sagas in the same transaction. Errors and `SET LOCAL`
+    /// statements in an isolated `body` do not affect those sagas.
     ///
-    /// - Parameter timer: measures how long `body` takes, so that a slow body gets smaller batches.
+    /// - Parameter timer: nil for ordinary writes. Passing a timer does two things: it isolates `body`, and it measures
+    ///   `body`, so that a slow one gets smaller batches.
     package init(timer: SQLBodyTimer?, _ body: @escaping @Sendable ([Input], any SQLConnection) throws -> Void) {
         self.body = SagaWrite.Body(timer: timer) { erased, connection in
             var inputs: [Input] = []

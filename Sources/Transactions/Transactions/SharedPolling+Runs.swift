@@ -1,8 +1,10 @@
 import ApusPrimitives
 import ApusSQL
 
-/// Waits for work in a table of sagas or workflows. To check whether a row exists, the queries ask for the `MIN` of an
-/// indexed column. With `EXISTS`, PostgreSQL might scan the table.
+/// Waits for work in a table of sagas or workflows.
+///
+/// The queries test `MIN(column) IS NOT NULL` instead of `EXISTS`, because that makes PostgreSQL use the column's
+/// index.
 extension SharedPolling {
     /// Calls `wake` after each poll that finds a due saga or workflow run in `table`, until the task is cancelled.
     ///
@@ -30,8 +32,8 @@ extension SharedPolling {
 }
 
 extension SQLDatabase {
-    /// Returns how often a coordinator or worker must poll this database itself: every `interval`, or only once a day
-    /// if a shared poller wakes it when there is work.
+    /// Returns how often a coordinator or worker must poll this database itself. If a shared poller does that for it, a
+    /// daily poll is enough as a fallback.
     func ownPollInterval(_ interval: Duration) -> Duration { sharedPoll == nil ? interval : .seconds(86_400) }
 }
 

@@ -7,9 +7,9 @@ import ApusSQL
 /// The latest reading is stored in the database, so the clock also continues after a restart. All processes that share
 /// the database follow the clock that is furthest ahead.
 final class SteadyClock: Sendable {
-    /// The largest backward jump of the wall clock that is accepted as normal skew, without a correction. The time is
-    /// also written to the database at most once in this interval.
+    /// The largest backward jump of the wall clock that is accepted as normal skew, without a correction.
     private static let toleranceMilliseconds: Int64 = 1_000
+    private static let minWriteIntervalMilliseconds: Int64 = 1_000
 
     let wall: @Sendable () -> Int64
     private let table: String
@@ -59,7 +59,7 @@ final class SteadyClock: Sendable {
         let stored: Int64 = try connection.queryValue("SELECT time_ms FROM \(raw: table)") ?? 0
         state.withLock { $0.last = max($0.last, stored) }
         let now = now()
-        guard isNeeded, now - stored >= Self.toleranceMilliseconds else { return }
+        guard isNeeded, now - stored >= Self.minWriteIntervalMilliseconds else { return }
         try connection.execute(
             "INSERT INTO \(raw: table) (id, time_ms) VALUES (1, \(now)) ON CONFLICT (id) DO UPDATE SET time_ms = \(now)"
         )

@@ -3,18 +3,18 @@ import ApusResilience
 
 /// Counts the failed attempts of a saga or workflow step toward `RetryPolicy.maxAttempts`.
 ///
-/// An attempt does not count if a restart interrupted it, or if the called service was unreachable, within the limit of
-/// `maxFreeOutage`. All times are in milliseconds since 1970.
+/// An attempt does not count if a restart interrupted it. Nor does it count during a short outage: a period in which
+/// calls cannot be sent, because the service is unreachable or a local policy rejects them. All times are in
+/// milliseconds since 1970.
 struct StepFailures: Hashable, Sendable, Codable {
-    /// How long the called service may be unreachable before attempts count as failures again. For a step with a
-    /// deadline, such attempts never count.
+    /// How long an outage may last before its attempts count as failures. For a step with a deadline, they never count.
     private static let maxFreeOutage: Duration = .seconds(60)
     /// The minimum backoff, before jitter, while calls cannot be sent. Without it, a policy with no backoff would spin.
     private static let minOutageInterval: Duration = .milliseconds(500)
 
     /// The number of failures that count against `RetryPolicy.maxAttempts`.
     private(set) var count: Int = 0
-    /// When the called service became unreachable; nil if the latest call was sent.
+    /// When the first of the current series of attempts that could not be sent was made; nil if the latest was sent.
     private var outageStart: Int64?
 
     /// Records a failure, and returns whether it counts against `RetryPolicy.maxAttempts`.
@@ -25,8 +25,8 @@ struct StepFailures: Hashable, Sendable, Codable {
         return true
     }
 
-    /// Excludes a late retry's delay from the length of the outage. A retry is late if no coordinator was running, and
-    /// that time says nothing about the called service.
+    /// Starts a retry. If it starts later than `due`, for example because no coordinator was running, the time in
+    /// between is not counted as part of the called service's outage.
     mutating func beginRetry(due: Int64?, at now: Int64) {
         outageStart = outageStart.map { $0 + max(0, now - (due ?? now)) }
     }

@@ -34,7 +34,8 @@ struct WorkerEvidence: Sendable {
             || hasRow("due_at_ms > \(clock.now()) AND ended_at_ms IS NULL AND owner <> \(owner)", in: connection)
     }
 
-    /// Returns whether a worker may exist that just has nothing to do: one has run before, and no work is overdue.
+    /// Returns whether the workers might just be idle, rather than missing. That is plausible if some worker has used
+    /// this database before, and no work is overdue.
     private func mayBeIdle(in connection: any SQLConnection) throws -> Bool {
         try (clock.isMarkedAsUsed(in: connection) || hasRow("ended_at_ms IS NOT NULL", in: connection))
             && !hasRow("due_at_ms < \(clock.now() - claimTTL.milliseconds) AND ended_at_ms IS NULL", in: connection)

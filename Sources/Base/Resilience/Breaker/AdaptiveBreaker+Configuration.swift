@@ -1,5 +1,5 @@
 extension AdaptiveBreaker {
-    /// The throttling settings. The initializer clamps a value that is out of range, and decoding rejects it.
+    /// The throttling settings. An out-of-range value is clamped by the initializer, but rejected in decoding.
     public struct Configuration: Hashable, Sendable {
         /// The period over which calls, and the successes among them, are counted: 1 s to an hour.
         public let window: Duration

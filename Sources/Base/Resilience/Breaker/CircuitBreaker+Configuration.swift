@@ -31,7 +31,7 @@ extension CircuitBreaker {
         }
     }
 
-    /// The settings of a breaker. The initializer clamps a value that is out of range, and decoding rejects it.
+    /// The settings of a breaker. An out-of-range value is clamped by the initializer, but rejected in decoding.
     public struct Configuration: Hashable, Sendable {
         public let window: Window
         /// The number of calls that the window must hold before the breaker can open: 1 to 65,536, and at most the size

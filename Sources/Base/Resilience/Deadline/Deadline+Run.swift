@@ -91,7 +91,8 @@ extension Deadline {
         if hasPassed(at: now) { throw error(at: now, cause: cause) }
     }
 
-    /// Whether this deadline will cancel the current task. This is true in the task that runs the `body` of `run`.
+    /// Whether the current task is the one that this deadline's timer cancels directly. It is false in a task that has
+    /// only inherited the deadline from its parent.
     var isEnforcedHere: Bool { enforcer?.isCurrentTask ?? false }
 
     /// Runs `body` and cancels it when this deadline passes.

@@ -8,7 +8,7 @@ public import ApusPrimitives
 public struct Hedge: Sendable {
     /// When `latencies` holds this many samples, all of its counts are halved, so that old samples lose weight.
     private static let memory = 2_000
-    /// The number of samples after which the cached latency quantile is recomputed.
+    /// The cached latency quantile is recomputed every time that this many samples have been added.
     private static let lookup = 32
     private static let oneCall = 1_000_000
 

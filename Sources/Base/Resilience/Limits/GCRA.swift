@@ -41,7 +41,7 @@ struct GCRA: Sendable {
         arrival <= rate.units(in: now.nanoseconds)
     }
 
-    /// Returns how full the equivalent token bucket is at `now`. Divide by `rate.period` to get the number of permits.
+    /// Returns how full the equivalent token bucket is at `now`, in the fixed-point units of `LimitRate`.
     private func level(_ rate: LimitRate, at now: MonotonicTime) -> Int128 {
         let present = rate.units(in: now.nanoseconds)
         return rate.capacity - (max(arrival, present) - present)

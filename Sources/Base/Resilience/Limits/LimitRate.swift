@@ -38,8 +38,8 @@ struct LimitRate: Sendable {
         return Int64(clamping: rest > 0 ? whole + 1 : whole)
     }
 
-    /// Converts a token bucket's fill level after the rate has changed from `old` to this one. A level is a number of
-    /// permits multiplied by the rate's `period`. The result is clamped to the range that the new rate allows.
+    /// Converts a token bucket's fill level from the fixed-point units of the `old` rate to those of this rate. The
+    /// result is clamped to the range that this rate allows.
     func level(_ level: Int128, under old: LimitRate) -> Int128 {
         let (whole, rest) = level.quotientAndRemainder(dividingBy: Int128(old.period))
         let converted = whole * Int128(period) + rest * Int128(period) / Int128(old.period)

@@ -34,9 +34,10 @@ struct LimiterState: Sendable {
     /// Makes reserved permits available to later calls, after the call that waited for them was cancelled. `due` is the
     /// time for which the permits were reserved.
     mutating func giveBack(_ count: Int, _ rate: LimitRate, due: MonotonicTime, at now: MonotonicTime) {
-        // A valid reservation is never due later than the next free permit. Ignore one that is, because it dates from
-        // earlier settings or is invalid. With `limit: -1`, `take` only computes the wait for that permit.
-        guard now + .nanoseconds(take(1, rate, at: now, limit: -1)) >= due else { return }
+        // With a negative limit, `take` reserves nothing, and only returns how long a new call would have to wait.
+        let endOfQueue: MonotonicTime = now + .nanoseconds(take(1, rate, at: now, limit: -1))
+        // A reservation beyond the end of the queue is invalid, or is left over from earlier settings.
+        guard due <= endOfQueue else { return }
         cancelled.add(count, due: due, at: now)
     }
 

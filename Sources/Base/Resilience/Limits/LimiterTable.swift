@@ -30,7 +30,7 @@ struct LimiterTable: Sendable {
         others = LimiterState(limit.algorithm, rate)
     }
 
-    /// - Parameter slot: the index of the key's limiter; nil for a key without one, which uses the shared `others`.
+    /// - Parameter slot: the index of the key's own limiter. Keys without one pass nil, and all share one limiter.
     @usableFromInline
     mutating func acquire(
         _ permits: Int, slot: Int?, at now: MonotonicTime, until deadline: Deadline?

@@ -40,7 +40,8 @@ struct PermitPool: ~Copyable, Sendable {
         return false
     }
 
-    /// Returns whether the bulkhead has had spare capacity since the last call of this method.
+    /// Returns whether there was a lull since the last call of this method. A lull is a moment at which a permit came
+    /// back while another one was still free.
     ///
     /// The bulkhead measures how fast permits are released under full load, and discards a measurement after a lull.
     func takeLull() -> Bool {

@@ -36,11 +36,13 @@ public struct QuotaShares: Sendable {
         case raise(to: Int)
     }
 
-    /// The instance's relation to the shared store, which determines how much of the limit the instance may use.
+    /// The state of this instance's share of the limit. It depends on whether the store that records the shares
+    /// responds.
     public enum Standing: String, Hashable, Sendable {
         /// The instance has not started or has stopped, and the share is zero.
         case stopped
-        /// The share is zero until the store first responds. The next state is `granted`, or `alone` after an error.
+        /// The store has not responded yet, so the share is zero. The next state is `granted`, or `alone` if the store
+        /// fails.
         case starting
         /// The store has reserved the share for this instance. If the grant expires, the state becomes `cautious`.
         case granted
@@ -62,8 +64,8 @@ public struct QuotaShares: Sendable {
     public private(set) var instances = 0
 
     private let lifetime: Duration
-    /// This instance's part of the shared rate limit, in permits. It is valid until `expires`, and never exceeds the
-    /// share recorded in the store.
+    /// This instance's part of the shared rate limit, in thousandths of a permit per period. It is valid until
+    /// `expires`, and never exceeds the share recorded in the store.
     private var granted = 0
     /// Set if a write of this instance's share got no response, so that the write may still take effect later. The
     /// value is the store revision on which that write was conditional.

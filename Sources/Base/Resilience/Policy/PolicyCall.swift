@@ -70,7 +70,7 @@ struct PolicyCall: Sendable {
             // With hedging, `attemptTimeout` is applied later to each request. Only the deadline applies here.
             cutOff = CutOff(moment: expires, isOurs: false)
         } else {
-            cutOff = CutOff(after: attemptTimeout, within: expires, isEnforced: isEnforced, from: now)
+            cutOff = CutOff(after: attemptTimeout, within: expires, hasCallersTimer: isEnforced, from: now)
         }
         return Start(
             attempt: ResiliencePolicy.Attempt(number: attempts, hedge: 1), cutOff: cutOff.own, isHedged: isHedged)
@@ -85,9 +85,10 @@ struct PolicyCall: Sendable {
         @usableFromInline let isHedged: Bool
     }
 
-    /// Returns the time limit for one request of a hedged call, if that request starts at `now`.
+    /// Returns the time limit for one request of a hedged call, if that request starts at `now`. The request may run in
+    /// a child task, so it does not rely on the caller's timer.
     func hedgedCutOff(at now: MonotonicTime) -> CutOff {
-        CutOff(after: attemptTimeout, within: expires, isEnforced: false, from: now)
+        CutOff(after: attemptTimeout, within: expires, hasCallersTimer: false, from: now)
     }
 
     /// The time at which an attempt is cancelled, and who is responsible for cancelling it.
@@ -102,13 +103,13 @@ struct PolicyCall: Sendable {
         }
 
         /// Creates the time limit of an attempt, which is the earlier of `now + timeout` and `expires`. Pass true for
-        /// `isEnforced` if an existing timer already cancels the task at `expires`.
-        init(after timeout: Duration?, within expires: MonotonicTime?, isEnforced: Bool, from now: MonotonicTime) {
+        /// `hasCallersTimer` if an existing timer already cancels the task at `expires`.
+        init(after timeout: Duration?, within expires: MonotonicTime?, hasCallersTimer: Bool, from now: MonotonicTime) {
             let own = timeout.map { now + $0 }
             if let own, expires.map({ own < $0 }) ?? true {
                 self.init(moment: own, isOurs: true)
             } else {
-                self.init(moment: expires, isOurs: expires != nil && !isEnforced)
+                self.init(moment: expires, isOurs: expires != nil && !hasCallersTimer)
             }
         }
 
@@ -123,8 +124,8 @@ struct PolicyCall: Sendable {
         return expires.map { now >= $0 } ?? false ? .callTooLate : .attemptTooLate
     }
 
-    /// Returns whether an attempt timed out after the caller's deadline had given it less than `fairTime`. The callee
-    /// is not to blame for such a timeout, so the circuit breakers do not count it as a failure.
+    /// Returns whether an attempt missed the caller's deadline after starting with very little time left: less than
+    /// both `fairTime` and `attemptTimeout`. The callee is not to blame for that, so the circuit breakers ignore it.
     func isHurried(_ lateness: Lateness, since start: MonotonicTime) -> Bool {
         guard lateness == .callTooLate, isCallersDeadline, let expires else { return false }
         return expires - start < min(attemptTimeout ?? Self.fairTime, Self.fairTime)

@@ -1,8 +1,8 @@
 import ApusPrimitives
 
 extension ResiliencePolicy {
-    /// Runs one attempt with hedging: if `body` is slow, it is called again concurrently. Each of these calls needs its
-    /// own breaker permits and has its own timeout. If `safety` is `.never`, `body` is called only once.
+    /// Runs one attempt with hedging: if `body` is slow, it is called again concurrently. Each of these calls must pass
+    /// the circuit breakers, and has its own timeout. A call that is never safe to repeat is not hedged.
     @usableFromInline @inline(never)
     func hedged<Value: Sendable>(
         _ call: inout PolicyCall, _ safety: RetrySafety, _ outcome: @Sendable (any Error) -> CircuitBreaker.Outcome,

@@ -58,7 +58,7 @@ extension ResiliencePolicy {
 
     /// Handles a failed attempt: starts the next one after its backoff, or throws the call's final error.
     ///
-    /// - Parameter cause: the error that the attempt threw; nil if it returned a value, but after its time limit.
+    /// - Parameter cause: the error that the attempt threw, or nil if the attempt failed by returning too late.
     @usableFromInline
     func again(
         _ call: inout PolicyCall, _ cause: (any Error)?, _ safety: RetrySafety,

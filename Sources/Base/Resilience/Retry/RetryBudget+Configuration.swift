@@ -1,7 +1,7 @@
 import ApusPrimitives
 
 extension RetryBudget {
-    /// The size of a budget. The initializer clamps a value that is out of range, and decoding rejects it.
+    /// The size of a budget. An out-of-range value is clamped by the initializer, but rejected in decoding.
     public struct Configuration: Hashable, Sendable {
         /// The number of retries allowed per call: 0 to 10. For example, 0.2 allows one retry for every five calls.
         public let share: Double

@@ -66,8 +66,8 @@ extension ConcurrencyLimit {
         // If the limit has fallen to half of its peak, measure `baseline` again. The callee may simply have become
         // slower, and an outdated `baseline` would keep pushing the limit down.
         if estimate * 2 <= highest { return true }
-        // The limit is near its minimum, but the latency is still far above `baseline`, the latency without queueing.
-        // So few requests can hardly form a queue, which suggests that `baseline` is outdated.
+        // With the limit near its minimum, a queue is unlikely. If the latency is still far above `baseline`, then
+        // `baseline` is probably outdated.
         if limit < configuration.minimumLimit * 2, let latency, let baseline, exceeds(latency, baseline) { return true }
         let rest = (baseline ?? .zero) * Self.latenciesBetweenProbes
         return now - measured >= max(configuration.probeInterval, rest)
@@ -79,7 +79,8 @@ extension ConcurrencyLimit {
             number: probes, limit: max(Int(estimate / 2), configuration.minimumLimit), loaded: latency, last: latency)
     }
 
-    /// Evaluates a probe, which has halved the limit to drain the queue. `median` is the latency that it measured.
+    /// Takes the result of a probe: `median`, the latency that was measured while the limit was temporarily halved.
+    /// Normally that latency becomes the new `baseline`. If it is still changing, the probe may halve the limit again.
     private mutating func endProbe(_ probe: Probe, _ median: Duration?, at now: MonotonicTime) {
         guard window.dropShare < 0.5, let median, let loaded = probe.loaded, let last = probe.last else {
             // Keep the old `baseline` if at least half of the requests were dropped, or a latency was not measured.
@@ -87,11 +88,11 @@ extension ConcurrencyLimit {
             return settle(baseline, at: now)
         }
         let foundQueue: Bool = median.seconds < last.seconds * Self.improvement
-        // Requests were queueing at the full limit, so stop doubling that limit.
+        // Halving the limit has cut the latency, so the limit was already high enough. Stop the initial doubling.
         if targetLatency > .zero, foundQueue { isRising = false }
         let isUnsettled: Bool = foundQueue || exceeds(median, last)
         let isWellWithinTarget: Bool = median * configuration.tolerance < targetLatency
-        // A latency that is still changing means that the queue may not be empty yet, so halve the limit again.
+        // The latency changed with the last halving of the limit, so requests may still be queueing. Halve it again.
         if isUnsettled, !isWellWithinTarget, probe.limit > configuration.minimumLimit {
             probes += 1
             let next = max(probe.limit / 2, configuration.minimumLimit)

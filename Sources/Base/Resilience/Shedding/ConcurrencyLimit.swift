@@ -58,7 +58,7 @@ public struct ConcurrencyLimit: Sendable {
         var limit: Int
         /// The latency under the normal limit, before the probe began.
         let loaded: Duration?
-        /// The latency before the probe's most recent halving. If the new latency is lower, requests were queueing.
+        /// The latency measured before the probe last halved the limit. After the first halving, it equals `loaded`.
         let last: Duration?
     }
 

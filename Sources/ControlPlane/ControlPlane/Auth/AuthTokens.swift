@@ -73,8 +73,8 @@ final class AuthTokens: Sendable {
         Caller(user: user, authRevision: revision)
     }
 
-    /// Returns whether the token may come from a login that this member has not applied from the log yet. If so, the
-    /// member should catch up with a linearizable read before it checks the token.
+    /// Returns whether the token seems newer than this member's state, because the member lags behind the Raft log. If
+    /// so, the member should catch up with a linearizable read before it checks the token.
     func isAhead(_ token: String) -> Bool {
         if let signer {
             // The cluster may have just enabled auth, while this member lags behind and still has it disabled. The

@@ -12,7 +12,7 @@ struct KeyIntervals: Hashable, Sendable {
     /// The end of the interval that contains a given key; `nowhere` if the key is not in the set.
     enum Reach {
         case nowhere
-        /// The interval ends just before this key.
+        /// The interval has an upper bound, which is exclusive.
         case before(Bytes)
         case unbounded
     }

@@ -57,7 +57,7 @@ struct ClusterPlan: Hashable, Sendable {
             do {
                 plan = try await joining(settings, addresses, timeout, logger)
             } catch let error as ControlPlaneError {
-                // The join may have failed because of an unfinished migration from etcd. If so, report that instead.
+                // An interrupted migration from etcd leaves this member without its data. If so, report that instead.
                 try folder.checkIsCarriedOver(for: settings)
                 throw error
             }

@@ -27,7 +27,7 @@ struct Compactor: Sendable {
 }
 
 extension Result<ControlOutcome, EtcdError> {
-    /// Whether a step of a compaction reached its goal. The error "already compacted" counts as a success.
+    /// Whether a request to compact the history has succeeded. The error "already compacted" counts as a success.
     fileprivate var isStepComplete: Bool {
         guard case .success(let outcome) = self else { return false }
         if case .failure(let error) = outcome.result { return error == .compacted }

@@ -148,8 +148,8 @@ struct LeaseService: Sendable {
     }
 
     private func keepAlive(_ id: Int64, into outbox: StreamOutbox<ByteBuffer>) {
-        // The response claims that the lease was alive at the header's revision, so read that revision before renewing.
-        // A revision that is read afterwards could already include a revocation of the lease.
+        // Read the store's revision before renewing the lease. The client takes the response to mean that the lease was
+        // alive at that revision, and a later revision could already include a revocation.
         let header = member.wireHeader(member.view.revision)
         askLeader(.keepAlive(LeaseID(id))) { result in
             switch result {

@@ -119,7 +119,7 @@ public enum SnapshotArchive {
 }
 
 extension KVStore {
-    /// Whether the store has or had a key under `apus/`, where Apus keeps its own locks and settings. Deleted keys
-    /// count, because releasing a lock deletes its key.
+    /// Whether Apus applications have used this store, which shows in keys under `apus/`. Deleted keys count too,
+    /// because some of those keys, such as locks, exist only briefly.
     fileprivate var hasPlatformKeys: Bool { history.contains { $0.kv.key.hasPrefix("apus/") } }
 }

@@ -58,8 +58,8 @@ final class StreamOutbox<Element: Sendable>: Sendable {
     private let offer: (@Sendable ([Element]) -> Bool)?
 
     /// - Parameters:
-    ///   - offer: Sends all the given elements immediately and returns true, or sends none and returns false. With an
-    ///     `offer`, only one thread may call `add`.
+    ///   - offer: A fast path that `add` tries before queueing. It sends all the given elements and returns true, or
+    ///     sends none and returns false. With an `offer`, only one thread may call `add`.
     ///   - whenRoom: Called on any thread when there is room again after `room` reported none.
     init(
         limitBytes: Int, offer: (@Sendable ([Element]) -> Bool)? = nil, whenRoom: @escaping @Sendable () -> Void

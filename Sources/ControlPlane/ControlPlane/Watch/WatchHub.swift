@@ -345,8 +345,8 @@ final class WatchHub: @unchecked Sendable {
         return .now() + .nanoseconds(interval + .random(in: 0...interval / 10))
     }
 
-    /// Returns whether the watch has caught up with `revision`: it starts at or before that revision, and has sent all
-    /// events up to it. A watch that has ended counts as caught up.
+    /// Returns whether the watch has sent all events up to `revision`. A watch that has ended counts as caught up, and
+    /// one that was asked to start at a later revision does not.
     private func isSynced(_ watch: WatchStream.Watch, on stream: WatchStream, at revision: Revision) -> Bool {
         guard let watcher = watch.watcher else { return true }
         return watch.start <= revision && stream.unsent.isEmpty && set.progress(of: watcher) == revision

@@ -44,7 +44,8 @@ struct ProtoReader {
 }
 
 extension ByteBuffer {
-    /// Decodes a message by calling `read` with each field's number and wire type. Returns nil if `Unclear` is thrown.
+    /// Decodes a message by calling `read` with each field's number and wire type. Returns nil for input that this fast
+    /// reader cannot handle, so that the caller can fall back to the generated decoder.
     func readFields<Value>(
         into value: Value, _ read: (inout Value, inout ProtoReader, UInt64, UInt64) throws(ProtoReader.Unclear) -> Void
     ) -> Value? {

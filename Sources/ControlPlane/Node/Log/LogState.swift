@@ -73,8 +73,8 @@ struct LogState: Equatable {
             baseTerm = term
             return false
         }
-        // A node first installs a leader's snapshot and then discards its old log (Raft, figure 13, steps 6-7). A crash
-        // in between can leave a log that lacks the snapshot's last entry. Discard such a log now.
+        // A node first installs a leader's snapshot and then discards its old log (Raft paper, figure 13, steps 6-7). A
+        // crash in between can leave a log that lacks the snapshot's last entry. Discard such a log now.
         guard index <= lastIndex, entries[index - baseIndex - 1].term == term else {
             reset(index: index, term: term)
             return true

@@ -20,8 +20,8 @@ final class LogWorker {
     private var completions: [LogCompletion] = []
     private var buffer = RecordBuffer()
     private var nextRoomCheck = DispatchTime.now()
-    /// The maximum total size of the writes that are combined into one log record. A record must fit into an existing
-    /// segment file, because a full disk has no room for a larger one.
+    /// The maximum total size of the writes that are combined into one log record. A larger batch might need an
+    /// oversized segment file, which could not be created on a full disk.
     private let maximumBatchBytes: Int
 
     init(

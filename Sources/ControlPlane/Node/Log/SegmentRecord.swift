@@ -31,7 +31,8 @@ enum SegmentRecord {
             let content = UnsafeRawBufferPointer(rebasing: bytes[headerBytes...])
             // The header is filled in below. Set one byte now, so that its sector is not counted as all zeros.
             bytes[0] = UInt8.max
-            // After a torn write, the unwritten sectors read as zeros. Recovery detects that by comparing this count.
+            // Count the record's all-zero sectors, and store that number in the header. If recovery later finds more of
+            // them, it knows that the write was torn, because unwritten sectors read as zeros.
             let zeroSectors = DiskSectors.zeros(in: UnsafeRawBufferPointer(bytes), at: offset)
             bytes.store(UInt32(recordBytes), at: 0)
             bytes.store(UInt32(payloadBytes), at: 4)

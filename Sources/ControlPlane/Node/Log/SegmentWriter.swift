@@ -179,7 +179,9 @@ struct SegmentWriter {
     }
 
     /// Marks all earlier segments as obsolete, so that `drop` can remove them. Call it after writing a record that
-    /// resets the log to a snapshot. If that record also has new entries, `highestIndex` is the index of the last one.
+    /// resets the log to a snapshot.
+    ///
+    /// - Parameter highestIndex: the index of the last entry in that record, or zero if it has none.
     mutating func forgetOlder(keeping highestIndex: LogIndex) {
         for index in old.indices { old[index].highestIndex = .zero }
         current.highestIndex = highestIndex

@@ -32,8 +32,8 @@ struct Sessions: Hashable, Sendable {
     /// Opens the session `id` for a node. `applied` is how far that node had applied the log when it asked.
     mutating func open(_ id: UInt64, knowing applied: LogIndex, at index: LogIndex) {
         // A delayed duplicate of this request must not reopen an evicted session, or its commands could be applied
-        // twice. The IDs of evicted sessions are not kept. So reject every request that is old enough to be such a
-        // duplicate, which means that `applied` is below `forgottenThrough`.
+        // twice. We do not remember which sessions were evicted. So reject every request that is older than the last
+        // use of some evicted session (`forgottenThrough`).
         guard table[id] == nil, applied >= forgottenThrough else { return }
         if table.count >= Self.limit, let oldest = table.min(by: { Self.before($0, $1) }) {
             table[oldest.key] = nil

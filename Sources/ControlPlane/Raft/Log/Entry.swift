@@ -3,12 +3,12 @@ public import ApusPrimitives
 /// An entry of the replicated log.
 public struct Entry: Hashable, Sendable {
     public enum Payload: Hashable, Sendable {
-        /// The no-op that a new leader appends to learn the commit index (Raft, section 8).
+        /// The no-op that a new leader appends to learn the commit index (Raft paper, section 8).
         case empty
         /// A command for the state machine. `Raft` does not interpret it.
         case command(Bytes)
-        /// The new membership, effective as soon as the entry is in a node's log (dissertation, section 4.1). `context`
-        /// is application data, such as the addresses of new members.
+        /// The new membership, effective as soon as the entry is in a node's log (Ongaro's dissertation, section 4.1).
+        /// `context` is application data, such as the addresses of new members.
         ///
         /// Boxed so that this rare case does not enlarge every entry.
         indirect case configuration(Configuration, context: Bytes)

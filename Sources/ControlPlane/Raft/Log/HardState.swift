@@ -1,4 +1,4 @@
-/// The state that must survive a restart, apart from the log (Raft, figure 2, "persistent state").
+/// The state that must survive a restart, apart from the log (Raft paper, figure 2, "persistent state").
 public struct HardState: Hashable, Sendable {
     public var term: Term
     /// The node that this node voted for in `term`.

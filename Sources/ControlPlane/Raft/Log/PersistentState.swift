@@ -22,7 +22,7 @@ public struct PersistentState: Hashable, Sendable {
     /// its membership. Nodes that join later start from `PersistentState()` instead.
     ///
     /// The membership is held in the result's `snapshot`. When you restart a founding member that has no snapshot on
-    /// disk yet, pass that `snapshot` again, together with the stored entries.
+    /// disk yet, call this method again, and put that `snapshot` into the `PersistentState` that you load.
     public static func bootstrap(_ configuration: Configuration) -> PersistentState {
         PersistentState(snapshot: SnapshotMetadata(index: .zero, term: .zero, configuration: configuration))
     }

@@ -1,4 +1,4 @@
-// Membership changes (Raft, section 6; dissertation, sections 4.1 to 4.3).
+// Membership changes (Raft paper, section 6; Ongaro's dissertation, sections 4.1 to 4.3).
 extension Configuration {
     /// Returns the result of applying `change` to this non-joint configuration. The result is a joint configuration
     /// (old and new voters together) if more than one voter changes, or if `change.leaving` is `.explicit`.

@@ -1,4 +1,4 @@
-/// The membership of a cluster. In a joint configuration (Raft, section 6), a decision needs a majority of both
+/// The membership of a cluster. In a joint configuration (Raft paper, section 6), a decision needs a majority of both
 /// `voters` and `outgoingVoters`. Every list is sorted and has no duplicates.
 public struct Configuration: Hashable, Sendable {
     /// The nodes whose votes and acknowledgements count. In a joint configuration, these are the new voters.

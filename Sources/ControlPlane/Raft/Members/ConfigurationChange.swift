@@ -1,7 +1,7 @@
 public import ApusPrimitives
 
-/// A change of one or more members. Changing several voters goes through a joint configuration (Raft, section 6). With
-/// `leaving` set to `.explicit`, even a single change does.
+/// A change of one or more members. Changing several voters goes through a joint configuration (Raft paper, section 6).
+/// With `leaving` set to `.explicit`, even a single change does.
 public struct ConfigurationChange: Hashable, Sendable {
     public enum Step: Hashable, Sendable {
         /// Adds a voter, or promotes a learner to a voter.

@@ -1,9 +1,10 @@
 import DequeModule
 
-/// A leader's replication state for one member (Raft, figure 2, "volatile state on leaders").
+/// A leader's replication state for one member (Raft paper, figure 2, "volatile state on leaders").
 struct Progress: Sendable {
     enum State: Sendable {
-        /// Sends one append at a time until the logs match, then moves to `replicate` or `snapshot`.
+        /// Sends one append at a time to find where the logs match, and then moves to `replicate`. Moves to `snapshot`
+        /// if the entries that the follower needs have been compacted.
         case probe
         /// Pipelines appends. Moves to `probe` after a rejection or a lost connection, and to `snapshot` if the next
         /// entry is compacted.

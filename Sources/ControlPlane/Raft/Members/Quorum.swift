@@ -26,7 +26,7 @@ enum Quorum {
     }
 
     /// Returns the largest `value` that a majority of the voters has reached, such as a match index. In a joint
-    /// configuration, a majority of the outgoing voters must have reached it too (Raft, section 6).
+    /// configuration, a majority of the outgoing voters must have reached it too (Raft paper, section 6).
     static func agreed(_ peers: [Progress], _ value: (Progress) -> UInt64) -> UInt64 {
         withUnsafeTemporaryAllocation(of: UInt64.self, capacity: max(1, peers.count)) { buffer in
             func half(_ belongs: (Progress) -> Bool) -> UInt64 {

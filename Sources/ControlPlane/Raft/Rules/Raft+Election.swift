@@ -1,7 +1,8 @@
 import ApusPrimitives
 import DequeModule
 
-// Elections (Raft, section 5.2 and 5.4.1; pre-vote and check-quorum: dissertation, sections 9.6, 6.2 and 4.2.3).
+// Elections (Raft paper, section 5.2 and 5.4.1; pre-vote and check-quorum: Ongaro's dissertation, sections 9.6, 6.2 and
+// 4.2.3).
 extension Raft {
     /// Starts an election without waiting for the election timeout.
     ///
@@ -12,7 +13,8 @@ extension Raft {
         if options.preVote { startPreVote() } else { startElection(isTransfer: false) }
     }
 
-    /// Starts an election without a pre-vote, because the leader is handing over to this node (dissertation, 3.10).
+    /// Starts an election without a pre-vote, because the leader is handing over to this node (Ongaro's dissertation,
+    /// 3.10).
     mutating func campaignForTransfer() {
         guard role == .follower, isPromotable else { return }
         // If this election fails, this node should be free to vote for another candidate. It would refuse while it
@@ -25,19 +27,20 @@ extension Raft {
 
     /// Whether this node is a voter, or its removal as a voter is not committed yet. A node being removed must still
     /// campaign, because its log may be the only one that is up to date enough to win an election. It does not count
-    /// its own vote (dissertation, 4.2.2).
+    /// its own vote (Ongaro's dissertation, 4.2.2).
     private var isNeededAsVoter: Bool {
         let configurationIndex = log.configurationIndex
         return configuration.isVoter(id)
             || configurationIndex > commitIndex && log.configuration(at: configurationIndex.previous).isVoter(id)
     }
 
-    /// Whether this node denies votes because it leads or recently heard from a leader (dissertation, 4.2.3).
+    /// Whether this node denies votes because it leads or recently heard from a leader (Ongaro's dissertation, 4.2.3).
     var withholdsVote: Bool { options.checkQuorum && hasLiveLeader }
 
     var hasLiveLeader: Bool { role == .leader || ticksSinceLeader < options.electionTicks }
 
-    /// Restarts the election timer with a random timeout, so that nodes seldom campaign together (Raft, section 5.2).
+    /// Restarts the election timer with a random timeout, so that nodes seldom campaign together (Raft paper, section
+    /// 5.2).
     mutating func drawElectionTimeout() {
         electionElapsed = 0
         electionTimeout = options.electionTicks + Int.random(in: 0..<options.electionTicks, using: &random)
@@ -116,16 +119,16 @@ extension Raft {
         peers = []
         firstIndexOfTerm = log.lastIndex.next
         rebuildPeers()
-        // A new leader does not know which entries are committed until it commits one of its own (Raft, section 8). So
-        // it appends an empty entry. The very first entry of a log holds the configuration instead, so that nodes that
-        // join later can learn the members from the log.
+        // A new leader does not know which entries are committed until it commits one of its own (Raft paper, section
+        // 8). So it appends an empty entry. The very first entry of a log holds the configuration instead, so that
+        // nodes that join later can learn the members from the log.
         let isFirst = log.lastIndex == .zero
         appendAsLeader([isFirst ? .configuration(configuration, context: .empty) : .empty])
     }
 
     // MARK: Votes
 
-    /// Handles RequestVote (Raft, figure 2). A node votes for at most one candidate in each term, and only if the
+    /// Handles RequestVote (Raft paper, figure 2). A node votes for at most one candidate in each term, and only if the
     /// candidate's log is at least as up to date as its own.
     mutating func handleVoteRequest(from candidate: NodeID, lastIndex: LogIndex, lastTerm: Term, isTransfer: Bool) {
         let isFree = votedFor == nil && leader == nil || votedFor == candidate
@@ -141,7 +144,8 @@ extension Raft {
         send(.vote(granted: granted), to: candidate)
     }
 
-    /// Tells the sender whether this node would vote for it. Unlike a vote, this changes no state (dissertation, 9.6).
+    /// Tells the sender whether this node would vote for it. Unlike a vote, this changes no state (Ongaro's
+    /// dissertation, 9.6).
     mutating func handlePreVoteRequest(_ message: Message, lastIndex: LogIndex, lastTerm: Term) {
         let granted =
             message.term > term && lastTerm < message.term && !hasLiveLeader

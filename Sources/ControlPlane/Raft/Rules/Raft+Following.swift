@@ -1,4 +1,4 @@
-// Log replication on a follower (Raft, section 5.3).
+// Log replication on a follower (Raft paper, section 5.3).
 extension Raft {
     /// Accepts `sender` as the leader of this term, and resets the election timer. Returns false if another node leads.
     mutating func acceptLeader(from sender: NodeID) -> Bool {
@@ -9,7 +9,7 @@ extension Raft {
         return true
     }
 
-    /// Handles an AppendEntries request from the leader (Raft, figure 2).
+    /// Handles an AppendEntries request from the leader (Raft paper, figure 2).
     mutating func handleAppend(
         from sender: NodeID, previousIndex: LogIndex, previousTerm: Term, entries: [Entry], leaderCommit: LogIndex
     ) {
@@ -45,8 +45,8 @@ extension Raft {
 
     /// Whether this follower can accept more entries. If not, it ignores appends, and the leader retries them.
     private var hasRoom: Bool {
-        // A full log normally waits for compaction, which removes only committed entries. If all of those are already
-        // compacted, waiting would free nothing, so the log may exceed its limit.
+        // A follower whose log is full accepts nothing until compaction frees space. But compaction removes only
+        // committed entries. If there are none to remove, the follower must accept more, or it would be stuck.
         isWritable && (log.bytes < options.maximumLogBytes || commitIndex == log.compactedIndex)
     }
 

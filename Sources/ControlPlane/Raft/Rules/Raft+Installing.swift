@@ -1,6 +1,6 @@
 import ApusPrimitives
 
-// Receiving and installing a snapshot on a follower (Raft, section 7, figure 13).
+// Receiving and installing a snapshot on a follower (Raft paper, section 7, figure 13).
 extension Raft {
     mutating func handleChunk(_ chunk: SnapshotChunk, from sender: NodeID) {
         let index = chunk.snapshot.index

@@ -1,10 +1,10 @@
 import ApusPrimitives
 
-// Membership (Raft, section 6; dissertation, chapter 4).
+// Membership (Raft paper, section 6; Ongaro's dissertation, chapter 4).
 extension Raft {
     /// Proposes a membership change. Raft uses the new membership as soon as the entry is in the log. The change is
-    /// complete once the entry is applied. A joint change that ends automatically has a second entry, which must be
-    /// applied too.
+    /// complete once the entry is applied. If Raft leaves a joint configuration automatically, it appends a second
+    /// entry for that, which must be applied too.
     ///
     /// - Throws: `notLeader`; `transferring`; `storage`; `busy`; `changeUnderWay`; `invalid` if no voter would remain,
     ///   or there is no joint configuration to leave.
@@ -14,8 +14,8 @@ extension Raft {
         }
         try checkRoom(for: change.context.count)
         let isLeave = change.steps.isEmpty
-        // Only one membership change may be in progress (Raft, section 6). A new leader must also commit an entry of
-        // its own term first. Otherwise an earlier leader's uncommitted change could still take effect, and its
+        // Only one membership change may be in progress (Raft paper, section 6). A new leader must also commit an entry
+        // of its own term first. Otherwise an earlier leader's uncommitted change could still take effect, and its
         // configuration and the new one could have disjoint majorities (Ongaro's 2015 correction to dissertation,
         // section 4.1).
         guard hasCommittedInTerm, log.configurationIndex <= commitIndex, isLeave || !configuration.isJoint else {
@@ -66,8 +66,8 @@ extension Raft {
         }
     }
 
-    /// Steps down, because a committed configuration excludes this leader (Raft, section 6). The leader first sends the
-    /// commit index to the followers, and asks one of them to campaign.
+    /// Steps down, because a committed configuration excludes this leader (Raft paper, section 6). The leader first
+    /// sends the commit index to the followers, and asks one of them to campaign.
     private mutating func leaveLeadership() {
         isReplicationDue = true
         for position in peers.indices { peers[position].isProbeSent = false }

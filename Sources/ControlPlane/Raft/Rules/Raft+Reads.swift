@@ -1,4 +1,4 @@
-// Linearizable reads (Raft, section 8; dissertation, section 6.4).
+// Linearizable reads (Raft paper, section 8; Ongaro's dissertation, section 6.4).
 extension Raft {
     /// Requests a linearizable read. The result arrives in `Ready.reads` or `Ready.refusedReads`.
     ///
@@ -16,7 +16,8 @@ extension Raft {
         }
     }
 
-    /// Whether this leader has committed an entry in its term. Before that, its commit index may lag (Raft, section 8).
+    /// Whether this leader has committed an entry in its term. Before that, its commit index may lag (Raft paper,
+    /// section 8).
     var hasCommittedInTerm: Bool { role == .leader && commitIndex >= firstIndexOfTerm }
 
     /// Whether this leader may serve reads without contacting its followers.

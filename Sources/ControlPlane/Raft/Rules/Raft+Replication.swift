@@ -1,6 +1,6 @@
 public import ApusPrimitives
 
-// Log replication on the leader (Raft, sections 5.3 and 5.4.2).
+// Log replication on the leader (Raft paper, sections 5.3 and 5.4.2).
 extension Raft {
     /// Proposes commands. A leader appends them together, and a follower forwards them.
     ///
@@ -198,7 +198,7 @@ extension Raft {
     // MARK: Committing
 
     /// Commits the highest entry of this term that a majority has on disk, and with it all earlier ones. Entries of
-    /// earlier terms are never committed by counting replicas (Raft, section 5.4.2 and figure 8).
+    /// earlier terms are never committed by counting replicas (Raft paper, section 5.4.2 and figure 8).
     mutating func advanceCommit() {
         guard role == .leader else { return }
         let agreed = LogIndex(Quorum.agreed(peers) { $0.matchIndex.rawValue })

@@ -1,6 +1,6 @@
 public import ApusPrimitives
 
-// Compacting the log after a local snapshot, and sending snapshots to followers (Raft, section 7).
+// Compacting the log after a local snapshot, and sending snapshots to followers (Raft paper, section 7).
 extension Raft {
     /// Returns the metadata for a snapshot at `index`, or nil if that entry is unapplied or no longer in the log.
     public func snapshotMetadata(at index: LogIndex) -> SnapshotMetadata? {

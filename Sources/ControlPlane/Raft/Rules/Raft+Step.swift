@@ -1,6 +1,6 @@
 import ApusPrimitives
 
-// Message dispatch and term updates (Raft, section 5.1).
+// Message dispatch and term updates (Raft paper, section 5.1).
 extension Raft {
     /// Processes a message. Stale, duplicated, misaddressed and malformed messages are harmless.
     public mutating func step(_ message: Message) {
@@ -61,7 +61,7 @@ extension Raft {
         }
     }
 
-    /// Responds to a message from an older term, so that its sender learns the current term (Raft, figure 2).
+    /// Responds to a message from an older term, so that its sender learns the current term (Raft paper, figure 2).
     private mutating func rejectStale(_ message: Message) {
         switch message.body {
         case .append(let previousIndex, _, _, _):

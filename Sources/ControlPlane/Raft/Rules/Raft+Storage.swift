@@ -1,6 +1,6 @@
 import DequeModule
 
-// Durability (Raft, figure 2: "updated on stable storage before responding to RPCs").
+// Durability (Raft paper, figure 2: "updated on stable storage before responding to RPCs").
 extension Raft {
     /// An outgoing message that is held back until the disk write numbered `sequence` has stored the term and vote.
     struct HeldMessage: Sendable {
@@ -85,7 +85,7 @@ extension Raft {
         guard isVoteUnwritten || writtenCommit < durableCommit else { return nil }
         if isVoteUnwritten { voteSequence = sequence }
         isVoteUnwritten = false
-        // Wait for the next tick before starting another write only to store a newer commit index.
+        // This write includes the commit index. A newer one needs no write of its own until the next tick.
         isCommitWriteDue = false
         writtenCommit = max(writtenCommit, durableCommit)
         return HardState(term: term, votedFor: votedFor, commitIndex: writtenCommit)

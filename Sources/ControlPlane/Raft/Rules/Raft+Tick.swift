@@ -33,7 +33,8 @@ extension Raft {
         }
     }
 
-    /// Returns whether a majority responded since the last check, and clears `isRecentlyActive` (dissertation, 6.2).
+    /// Returns whether a majority responded since the last check, and clears `isRecentlyActive` (Ongaro's dissertation,
+    /// 6.2).
     private mutating func hasActiveQuorum() -> Bool {
         let active = Quorum.agreed(peers) { $0.id == id || $0.isRecentlyActive ? 1 : 0 }
         for position in peers.indices {

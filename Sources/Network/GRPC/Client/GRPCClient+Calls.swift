@@ -115,8 +115,8 @@ extension GRPCClient {
 }
 
 extension GRPCError {
-    /// Converts any error that ended a call to a `GRPCError`. An error from the application's own streaming closure
-    /// (`StreamBodyFailure`) becomes `.cancelled`, because it made the client abandon the call.
+    /// Converts any error that ended a call to a `GRPCError`. A non-gRPC error from the application's own streaming
+    /// closure (`StreamBodyFailure`) becomes `.cancelled`, because it made the client abandon the call.
     init(failed error: any Error) {
         if let body = error as? StreamBodyFailure {
             self.init(.cancelled, "the caller cancelled the call", reach: .unknown, cause: body.error)

@@ -68,8 +68,8 @@ public struct GRPCMessageWriter<Element: Sendable>: Sendable {
         self.init(put, all: { for message in $0 { try await put(message) } }, tryPut: { _ in false })
     }
 
-    /// Sends a message, and waits while the peer is not reading. The stream's send queue holds at most 64 KiB plus one
-    /// message, and so does the connection's buffer for the stream.
+    /// Sends a message, and waits while the peer is not reading. At most 64 KiB plus one message wait in the stream's
+    /// send queue, and the same amount can wait in the connection's buffer.
     ///
     /// - Throws: the `GRPCError` that ended the stream; `CancellationError` if the task or the call was cancelled.
     public func send(_ message: Element) async throws {

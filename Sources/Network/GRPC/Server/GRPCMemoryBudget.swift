@@ -30,7 +30,7 @@ public final class GRPCMemoryBudget: Sendable {
             "the requests and responses held by this server exceed its memory limit; try again later")
     }
 
-    /// Throws `exceeded` if the budget is used up and `bytes` is at least `step`. Smaller amounts always pass.
+    /// Throws `exceeded` if the budget is used up, unless `bytes` is small (below `step`, 1 MiB).
     public func check(_ bytes: Int) throws(GRPCError) {
         if bytes >= Self.step, isFull { throw Self.exceeded }
     }

@@ -43,7 +43,7 @@ extension MessagePipe {
     ///
     /// - Parameters:
     ///   - heldBytes: the flow-control credit to grant when a queued message is read.
-    ///   - count: the number of bytes that arrived in the same chunk as the end of the message.
+    ///   - count: the size of the read that completed the message. It is used to decide whether to copy the message.
     private func received(_ message: ByteBuffer, heldBytes: Int, cameWith count: Int) -> Bool {
         let reader = state.withLock { state -> CheckedContinuation<ByteBuffer?, any Error>? in
             if let reader = state.reader {

@@ -65,9 +65,10 @@ struct AdmissionQueue<Request: AnyObject> {
         var evicted: Request?
         if waiting >= maxWaiting {
             // The queue is full. Evict a request of the client with the longest queue, but only if that queue is longer
-            // than this client's by two or more. The guard's first clause skips the search if no queue can be that
-            // long.
-            guard waiting - own - (clients.count - min(own, 1)) > own,
+            // than this client's by two or more.
+            let otherClients: Int = clients.count - min(own, 1)
+            let longestPossible: Int = waiting - own - (otherClients - 1)
+            guard longestPossible > own + 1,
                 let longest = rotation.max(by: { clients[$0]?.count ?? 0 < clients[$1]?.count ?? 0 }),
                 let count = clients[longest]?.count, count > own + 1
             else { return nil }

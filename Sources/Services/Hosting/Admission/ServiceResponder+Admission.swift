@@ -6,18 +6,19 @@ import HummingbirdCore
 import NIOCore
 
 extension ServiceResponder {
-    /// A request whose body is longer than this counts as an upload.
+    /// A request with a longer body counts as an upload, which has a separate concurrency limit.
     private static let maxSmallBodyBytes: Int = 16 << 10
 
     /// Whether `policy` has a rate limit, a bulkhead or load shedding.
     ///
-    /// If so, RPC requests go through Hummingbird's request loop, which applies these limits before admission control.
+    /// These must be checked before a request is queued. `HostSettings.servesMethodsDirectly` would reverse that order,
+    /// so it is ignored if this is true.
     var policyLimitsRequests: Bool {
         let parts: ResiliencePolicy.Configuration = policy.configuration
         return parts.rateLimit != nil || parts.bulkhead != nil || parts.loadShedding != nil
     }
 
-    /// Waits until the request is admitted, and then routes it. This variant is for ordinary Hummingbird requests.
+    /// Waits until the request is admitted, and then routes it.
     @inline(never)
     func whenAdmitted(_ request: Request, _ context: ServiceContext, on control: ConnectionControl, isHurried: Bool)
         async throws -> Response
@@ -27,7 +28,7 @@ extension ServiceResponder {
         var isUpload: Bool = false
         if let length, length > 0 {
             // Read a small body before queuing, so that a slow sender does not hold a concurrency permit. A body that
-            // is large or has no read timeout may take long to arrive, so it is queued unread, as an upload.
+            // may take long to arrive is left unread, and goes to the separate queue for uploads.
             isUpload = length > min(Self.maxSmallBodyBytes, context.maxUploadSize) || control.skipsReadTimeout
             if !isUpload { _ = try await request.collectBody(upTo: length) }
         } else if length == nil {

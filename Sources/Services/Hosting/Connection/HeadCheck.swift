@@ -27,9 +27,9 @@ enum HeadCheck {
                         }
                         count += 1
                     } else if let name = HTTPField.Name(bytes[field.name].text) {
-                        // `fields` is reused from the previous request, and stops matching at this index. So drop the
-                        // rest. Assigning to `fields[count]` would not do: `HTTPFields` ignores the assignment if only
-                        // the name's case differs.
+                        // `fields` is reused from the previous request to save allocations, but its next name is a
+                        // different one. Remove the rest instead of overwriting it: `HTTPFields` would keep an old name
+                        // that differs only in case.
                         if count < fields.count { fields.removeSubrange(count..<fields.count) }
                         fields.append(HTTPField(name: name, value: value.text))
                         count += 1

@@ -46,7 +46,8 @@ extension RequestGate {
     func close(context: ChannelHandlerContext, mode: CloseMode, promise: EventLoopPromise<Void>?) {
         // When Hummingbird closes the output side after its last response, end the connection gracefully.
         if mode == .output, exchange == nil { finish(context) }
-        // If the connection is not already finishing, the response was aborted or cancelled. Close immediately.
+        // A graceful close has set `isFinishing` by now. Any other close means that the response was aborted or
+        // cancelled.
         guard isFinishing else { return abort(context, promise: promise) }
         if mode != .output, lingeringSince == nil { expire(in: limits.lingerTimeout, context) }
         promise?.succeed()

@@ -79,7 +79,8 @@ package struct HostMesh: Sendable {
     /// Authorizes a call synchronously, or returns nil if the asynchronous `decide` is needed.
     let check: @Sendable (Call) -> Verdict?
     let decide: @Sendable (Call) async -> Verdict
-    /// Authorizes a call under every HTTP path of its RPC method, so that no path can be used to bypass a rule.
+    /// Authorizes an RPC call. A method is reachable at several HTTP paths. All of them are checked, so that a caller
+    /// cannot avoid a rule by using another path.
     package var checkPaths: @Sendable (Call, [CallPath]) async throws -> Void = { _, _ in }
 
     package init(

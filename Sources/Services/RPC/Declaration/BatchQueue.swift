@@ -125,7 +125,8 @@ package final class BatchQueue<Input: Sendable, Output: Sendable>: BatchHolding 
         let trace = calls.count == 1 ? calls[0].trace : nil
         return try await Deadline.$current.withValue(latest) {
             try await RequestPriority.$current.withValue(calls.map(\.priority).max() ?? .normal) {
-                // Attribute logs and spans to the first call's service, even if the batch runs without a trace.
+                // Several services can share this process. Label the batch's logs with the service that received the
+                // first call.
                 try await SharedOrigin.$current.withValue(calls[0].trace?.origin) {
                     try await TraceContext.$current.withValue(trace) { try await handler(calls) }
                 }

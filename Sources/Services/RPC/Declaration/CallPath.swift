@@ -11,7 +11,7 @@ package struct CallPath: Sendable {
 
     @TaskLocal private static var binding: Binding?
 
-    /// The access check for the current call, if the call came through a gateway or the service mesh.
+    /// The check that the current call must pass before its handler runs, if it came through a gateway or the mesh.
     package static var check: Check? { binding?.check }
 
     package let method: String
@@ -42,7 +42,7 @@ extension RPCSignature {
     ///
     /// - Parameter input: supplies the parameters of the REST path; nil if the path has none.
     func paths(for input: (any Encodable)?) -> [CallPath] {
-        // `target` is nil if `input` is nil or is not a valid REST request. The path template is used in that case.
+        // Fill in the REST path from `input`, as in "/users/42". If that fails, use the template, "/users/{id}".
         let target = input.flatMap { try? RESTCall.request(self, $0).path.prefix { $0 != "?" } }.map(String.init)
         let (rest, name) = (target ?? route.path, "/\(service)/\(method)")
         var paths = [CallPath(method: route.method, path: rest, isREST: true)]
@@ -52,11 +52,11 @@ extension RPCSignature {
 }
 
 extension RPCService {
-    /// A copy of this service that cannot be called through a gateway that hides the path `/internal`.
+    /// A copy of this service that cannot be called through a gateway that hides `/internal`.
     ///
-    /// Each call is checked against the gateway's rules as if its path were "/internal/Service/Method".
-    /// `GatewaySettings` hides `/internal` by default, and `apus gateway` does so with the option `hide`. An explicit
-    /// gateway route to a method's REST path still exposes the method.
+    /// A gateway sends its hidden paths with each request, and this copy rejects a call if "/internal/Service/Method"
+    /// is among them. `GatewaySettings` hides `/internal` by default, whereas `apus gateway` needs `hide: /internal`.
+    /// An explicit gateway route to a method's REST path still exposes that method.
     package var internalOnly: RPCService {
         replacingBodies { method, body in
             let paths = [CallPath(method: "POST", path: "/internal/\(method.service)/\(method.method)", isREST: false)]

@@ -14,12 +14,13 @@ package struct GatewayRules: Sendable {
     /// The gateway rules for the current call; nil if there are none.
     @TaskLocal static var current: GatewayRules?
 
-    /// True unless the gateway route that matched the request names a specific path. A regex route counts as a
-    /// catch-all.
+    /// False if the request's gateway route is known to lead to a specific path of this service, such as `/orders`.
+    /// True for broader routes, such as the prefix `/` or a regular expression.
     package let isCatchAll: Bool
     private var lists: [[(rule: Rule, regex: LinearRegex?)]] = []
 
-    /// Parses the header's values. Returns nil if there are none, as for a request that did not come through a gateway.
+    /// Parses the values of the `apus-gateway-rules` header. Returns nil if there are none, as for a request that did
+    /// not come through a gateway.
     package init?(_ values: [String]) {
         guard !values.isEmpty else { return nil }
         let isShort = values.reduce(0) { $0 + $1.utf8.count } <= GatewayRulesHeader.maxBytes
@@ -69,9 +70,8 @@ package struct GatewayRules: Sendable {
         let first = list.first { rule, regex in
             guard rule.methods.isEmpty || rule.methods.contains(call.method) else { return false }
             if let regex { return path.withUnsafeBytes(regex.matches) }
-            // A call must be allowed under both of its paths: the REST path, and "/Service/Method". A rule for "/"
-            // applies only to the REST path. Otherwise "allow /cart, deny /" would block the method behind /cart,
-            // because its second path matches only "deny /".
+            // Each method is checked under its REST path, such as "/cart", and under its RPC path, such as "/Cart/Add".
+            // A rule for "/" applies only to the first, or "allow /cart, deny /" would deny "/Cart/Add".
             guard call.isREST || rule.path.count > 1 else { return false }
             let foldsCase = call.isREST && !rule.isAllowed
             guard path.starts(with: rule.path, by: { $0 == $1 || foldsCase && $0 | 0x20 == $1 | 0x20 }) else {

@@ -1,4 +1,4 @@
-/// The name, streaming mode and retry safety of a method, which all protocols share.
+/// The name, streaming mode and retry safety of a method. They are the same over every wire protocol.
 public struct RPCSignature: Hashable, Sendable {
     /// The effect of making a call twice.
     public enum Effect: Hashable, Sendable {

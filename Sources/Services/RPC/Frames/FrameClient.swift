@@ -104,7 +104,8 @@ public final class FrameClient: Sendable {
 
     /// Makes a streaming call.
     ///
-    /// - Throws: `WireFailure` if the stream cannot be opened. In that case, `sending` and `receiving` are not called.
+    /// - Throws: the server's `Problem`, or `WireFailure` if the server could not be reached or did not respond. After
+    ///   a `WireFailure`, neither `sending` nor `receiving` has been called.
     func stream<Input: Encodable, Output: Decodable, Result: Sendable>(
         _ head: FrameCallHead, _ sending: @escaping @Sendable (RPCSender<Input>) async throws -> Void,
         _ receiving: (RPCValues<Output>) async throws -> Result

@@ -58,8 +58,9 @@ final class FrameStream: RPCStreamPayload {
             let left = credit.withLock { credit -> Int? in
                 guard credit.ours > 0 else { return nil }
                 credit.ours -= Self.cost(of: bytes)
-                // Post under the lock, so that values are sent in the order in which their credit was taken. If they
-                // were reordered, the peer could count a valid value as sent without credit, and reject it.
+                // Post under the lock, so that values are sent in the order in which they were charged. Otherwise the
+                // value that used up the credit could overtake another, which the peer would then reject as over the
+                // limit.
                 post(Frame(.value, call, bytes))
                 return credit.ours
             }

@@ -14,8 +14,8 @@ struct GobScanner {
         case pairs(key: Int, value: Int, left: UInt64)
         /// Reads the ID of the concrete type inside an interface value. A definition of that type may precede the ID.
         case concrete
-        /// Gob can insert a type definition in the middle of a value, and then writes a new byte count. This step skips
-        /// that count, so that scanning of the value can go on.
+        /// Skips the length prefix of a further chunk of the same value. Gob splits a value into length-prefixed chunks
+        /// when it has to send a type definition in the middle of it.
         case continued
     }
 

@@ -9,7 +9,7 @@ enum GobType: Sendable {
     case structure(GobStructure)
 }
 
-/// The fields of a structure, under their Swift names.
+/// The fields of a Go struct, with their names converted to Swift's spelling.
 final class GobStructure: Sendable {
     struct Field: Sendable {
         let name: String

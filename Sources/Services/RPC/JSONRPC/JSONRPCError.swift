@@ -8,8 +8,8 @@
 /// | -32603, -32099 to -32000 | 500 |
 /// | 400 to 599 | the same number |
 ///
-/// For a handler's error, 422 and 500 become standard codes, and other statuses are used as they are. `data` holds the
-/// full problem, so that the client can restore it.
+/// In the other direction, the server sends a handler's status 422 as -32602, its 500 as -32603, and any other status
+/// as the same number. `data` holds the full problem, so that the client can restore it.
 struct JSONRPCError: Error {
     static let parseError = JSONRPCError(-32700, "Parse error")
     static let invalidRequest = JSONRPCError(-32600, "Invalid Request")

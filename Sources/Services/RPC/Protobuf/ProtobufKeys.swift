@@ -30,7 +30,8 @@ final class ProtobufKeys: Sendable {
         return table.pointee.type == ObjectIdentifier(type) ? table.pointee.fieldIndices : nil
     }
 
-    /// Builds and publishes the table. Returns its address, or that of a table that another thread published first.
+    /// Builds the table from coding keys to field indices, and returns its address. If another thread has stored a
+    /// table first, returns the address of that one.
     @inline(never)
     private func keep<Key: CodingKey>(_ type: Key.Type, _ fields: UnsafeBufferPointer<ProtobufField>) -> UInt {
         let indices = UnsafeMutablePointer<Int16>.allocate(capacity: 256)

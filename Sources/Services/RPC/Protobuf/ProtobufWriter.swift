@@ -5,7 +5,7 @@ final class ProtobufWriter {
         var start: UnsafeMutableRawPointer
         var count = 0
         var capacity: Int
-        /// Set if the nested message that is being written encoded itself as nil. `close` then discards its field.
+        /// Whether the nested value has called `encodeNil`, as an empty `Optional` does. Its field is then left out.
         var sawNil = false
         var depth = 0
     }

@@ -20,8 +20,10 @@ package struct MultipartParser {
     private let maxParts: Int
     private var state: State = .preamble
     private var parts: Int = 0
-    /// The unparsed input. While a boundary is being searched for, it has two extra bytes in front, initially a CRLF.
-    /// That lets `delimiter`, which begins with a CRLF, also match a boundary at the very start of the body.
+    /// The unparsed input. Outside of a part's headers, the parser keeps two already handled bytes at the front.
+    ///
+    /// The reason is that `delimiter` begins with a CRLF. At the very start of the body there is no CRLF before the
+    /// boundary, so the buffer starts out with one.
     private var buffer: ByteBuffer = ByteBuffer(string: "\r\n")
     /// The number of leading bytes in `buffer` that have been searched without a match.
     private var searched: Int = 0

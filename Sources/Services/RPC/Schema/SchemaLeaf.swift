@@ -1,6 +1,6 @@
 import Foundation
 
-/// A primitive type, whose schema is fixed instead of inferred from its decoding.
+/// A primitive type with a fixed schema. The schemas of other types are found by observing their `init(from:)`.
 protocol SchemaLeaf: Decodable {
     static var leafSchema: TypeSchema { get }
     static var empty: Self { get }

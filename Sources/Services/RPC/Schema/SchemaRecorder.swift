@@ -23,8 +23,8 @@ final class SchemaRecorder {
     }
 
     @TaskLocal private static var hasMetClass: Locked<Bool>?
-    /// Whether schemas list the cases of enums that are not `CaseIterable`. It must be false for protobuf, because
-    /// listing the cases would change the field's type in the published `.proto` file from an integer to an enum.
+    /// Whether schemas list the cases of enums that are not `CaseIterable`. It must stay false for protobuf: existing
+    /// `.proto` files declare such fields as integers, and listing the cases would turn them into enums.
     @TaskLocal static var findsAllCases: Bool = false
 
     /// Returns whether `type` and everything that it decodes are value types; false if that cannot be determined.
@@ -51,8 +51,8 @@ final class SchemaRecorder {
         } catch let error as TypeSchema.Unknown {
             throw TypeSchema.Unknown(place: "\(recorder.name).\(error.place)", reason: error.reason)
         } catch {
-            // In-process calls share a value without copying it, but only if it contains no class. Decoding stopped
-            // early, so an unexamined field might be a class. To be safe, assume that it is.
+            // `hasOnlyValues` also uses this recorder, to find out whether the type contains a class. Decoding has
+            // stopped before all fields were seen, so assume that it does.
             Self.hasMetClass?.withLock { $0 = true }
             let example = (type as? any SchemaExample.Type)?.schemaExample
             guard example != nil || recorder.schema == .array(.json) && !needsValue else {

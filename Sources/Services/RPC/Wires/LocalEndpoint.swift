@@ -120,8 +120,8 @@ private final class LocalMethods: Sendable {
         return values
     }
 
-    /// Runs a call as if it came over the network. The handler does not inherit the caller's identity or routing key,
-    /// which are task-local values. It does get the bearer token that a network call would carry.
+    /// Runs a call as if it came over the network. The handler does not inherit the caller's identity or
+    /// `PartitionRoute`, which are task-local values. It does get the bearer token that a network call would carry.
     @inline(never)
     func runIsolated<Output>(
         _ name: String, _ input: some Encodable, returning output: Output.Type

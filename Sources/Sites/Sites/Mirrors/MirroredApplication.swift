@@ -41,10 +41,8 @@ struct MirroredApplication: Sendable {
         stored = StorePrefixCache("apus/sites/settings/" + name)
     }
 
-    /// The settings to offer to other sites, by full key.
-    ///
-    /// A setting whose digest differs from the recorded one was just edited at this site. It is left out until `next`
-    /// has given the edit a version.
+    /// The settings to offer to other sites. A setting that was just edited at this site is left out until it has a new
+    /// version, so that a new value is never offered under an old version.
     var settings: [Bytes: SharedSetting] {
         records.reduce(into: [:]) { settings, pair in
             guard pair.value.digest == digests[pair.key] else { return }
@@ -66,11 +64,13 @@ struct MirroredApplication: Sendable {
         return true
     }
 
-    /// Returns the next transaction to run, or nil if there is nothing to do. If settings were changed at this site,
-    /// the transaction assigns new versions to them. Otherwise it stores the newer settings from other sites.
+    /// Returns the next transaction to run, or nil if there is nothing to do.
+    ///
+    /// Local edits come first: if there are any, the transaction gives them new versions. If there are none, it stores
+    /// the settings that are newer at other sites.
     ///
     /// - Parameters:
-    ///   - others: the other sites' latest settings, by full key.
+    ///   - others: the other sites' latest settings.
     ///   - wasWatched: whether the store was polled without interruption, so that any change in it is recent.
     func next(
         site: String, others: [Bytes: SharedSetting], at now: SharedClock.Reading, wasWatched: Bool
@@ -90,10 +90,12 @@ struct MirroredApplication: Sendable {
         return steps.isEmpty ? nil : try transaction(steps, at: now)
     }
 
-    /// Returns the timestamp for a change made at this site. Between sites, the change with the later timestamp wins.
+    /// Returns the timestamp for a setting whose value has changed in this site's store. Between sites, the change with
+    /// the later timestamp wins.
     ///
     /// Normally the setting was stored together with its write time, and that time is used. Otherwise:
-    /// - If `wasWatched` is true, the change must have just happened, so it gets the current time.
+    /// - If the store has been polled without interruption (`wasWatched`), the change is new, so it gets the current
+    ///   time.
     /// - If not, the "change" may be an old value that was restored from a backup. It gets the earliest possible
     ///   timestamp, so that it does not overwrite newer values at other sites.
     private func stamp(ofChangeTo entry: Bytes, at now: SharedClock.Reading, wasWatched: Bool) -> Int64 {
@@ -143,8 +145,9 @@ struct MirroredApplication: Sendable {
 
     /// Returns the value to store locally for a setting from another site. Only config files need adjusting.
     ///
-    /// An incoming file is renumbered to be newer than the local file that it replaces. Otherwise this site's services
-    /// would conclude that the store has lost data, and would overwrite the file with their cached copy.
+    /// Each config file has a serial number. A service that sees this number go down concludes that the store has lost
+    /// data, and writes its cached copy back. To prevent that, an incoming file gets a higher serial number than the
+    /// local one. Its version number is raised likewise.
     private func localized(_ setting: SharedSetting, at entry: Bytes, _ now: SharedClock.Reading) throws -> Bytes? {
         guard var incoming = release(setting.value, at: entry) else { return setting.value }
         let old = release(values.entries[entry]?.value, at: entry)

@@ -103,8 +103,8 @@ struct SettingsMirror: Sendable {
         _ application: inout MirroredApplication, others: [Bytes: SharedSetting], lead: Int64, wasWatched: Bool
     ) async throws {
         for _ in 0..<Self.maxTransactions {
-            // `next` uses this time as the version of local edits. Read it in each iteration, since new edits may
-            // appear.
+            // Read the clock in each iteration. It is used to timestamp edits, and new edits may appear during this
+            // loop.
             let now = SharedClock.Reading(lead: lead)
             guard let request = try application.next(site: site, others: others, at: now, wasWatched: wasWatched) else {
                 return

@@ -6,7 +6,8 @@ import ApusResilience
 /// Caches the store's keys under one prefix. It polls, because a watch would miss a restore of the store from a backup.
 struct StorePrefixCache: Sendable {
     static let timeout = Duration.seconds(5)
-    /// The maximum number of keys in one transaction. A key takes up to two operations, and etcd allows 128.
+    /// The maximum number of keys in one transaction. etcd allows 128 operations, and we need two per key plus one, so
+    /// this must stay below 64.
     static let batchKeys = 48
     /// The maximum total size of the values in one transaction. A single larger value gets a transaction of its own.
     static let batchBytes = 512 * 1024

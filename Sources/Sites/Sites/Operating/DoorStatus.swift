@@ -24,10 +24,11 @@ public struct DoorStatus: Sendable, Codable {
     var legacyHandshake: LegacyHandshakeStatus?
 }
 
-/// An endpoint's copy of one site's service registry.
+/// The copy of one site's service registry that a `SiteEndpoint` holds.
 public struct SiteInstances: Sendable, Codable {
     public var site: String
-    /// The age of the copy; 0 for the endpoint's own site. Nil until the endpoint first reaches the site after starting.
+    /// The age of the copy; 0 for the local site's own registry. It is nil if the site has not been reached since the
+    /// `SiteEndpoint` started. `instances` may then be from before that start.
     public var ageMilliseconds: Int64?
     public var instances: [ServiceInstance]
 }

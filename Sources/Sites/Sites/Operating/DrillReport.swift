@@ -13,12 +13,12 @@ public struct DrillReport: Sendable, Codable {
     public var site: String
     /// The drill that the command started; nil if the command ended a drill.
     public var drill: SiteDrill?
-    /// How long the previous drill had lasted.
+    /// How long a drill had already been in progress when this command was issued; nil if there was none.
     public var previousDrillMilliseconds: Int64?
     /// The time until all other responding sites saw the site's new `SiteCondition`; nil on timeout.
     public var agreedMilliseconds: Int64?
-    /// The time from the drill command until the site had replicated all its changes. If the command ended a drill,
-    /// this also includes receiving the other sites' changes. It is nil on timeout, and for a `.fail` drill.
+    /// How long the site took to replicate all its changes after the operator's command. When a drill is ended, this
+    /// includes catching up with the other sites. It is nil on timeout, and for a simulated outage (`.fail`).
     public var copiedMilliseconds: Int64?
     /// The data keys whose replication the drill has delayed. For a `.fail` drill, these are the keys that the site
     /// holds back while it simulates the outage. Otherwise they are the keys that were unreplicated when the command

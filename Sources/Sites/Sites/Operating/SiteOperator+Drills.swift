@@ -46,12 +46,12 @@ extension DrillReport {
     /// Updates the report with the state of the sites in `survey`.
     ///
     /// - Parameters:
-    ///   - sinceOrder: the time from the site's acceptance of the drill command to the start of the survey.
-    ///   - elapsed: the time from sending the command to the end of the survey.
+    ///   - sinceOrder: the time since the site confirmed the command. Older reports of the site are ignored.
+    ///   - elapsed: the time since the command was sent, which the report shows to the user.
     fileprivate mutating func take(_ survey: SiteSurvey, sinceOrder: Duration, elapsed: Duration) {
         guard let status = survey[site]?.status else {
-            // The site is unreachable, so its unreplicated keys count as lost. Another site may still hold its last
-            // report, which lists those keys. Use that report only if it was made after the drill began.
+            // The drilled site is unreachable, so its unreplicated keys count as lost. To list them, use the last
+            // report that it sent to another site, provided that this report is from after the start of the drill.
             let kept = survey[site]?.lastReport.flatMap { $0.ageMilliseconds < sinceOrder.milliseconds ? $0 : nil }
             lost = kept?.report.uncopied ?? uncopied
             return waitingFor = ["\(site) no longer responds"]
@@ -71,8 +71,8 @@ extension DrillReport {
             // still send writes to this site.
             if copying.isEmpty, !disagreeing.isEmpty { return waitingFor = disagreeing }
         case nil:
-            // The drill is being ended, so wait until `site` has fetched the changes that it missed. That is impossible
-            // if no other site is alive.
+            // The operator is ending the drill, so also wait until `site` has fetched the changes that it missed. Skip
+            // this if no other site is alive to fetch them from.
             guard survey.alive.contains(where: { $0.name != site }) else { return waitingFor = disagreeing + copying }
             copying = survey.lagging(around: site, by: sinceOrder)
         }

@@ -34,7 +34,7 @@ public struct LocalSite: Sendable {
     /// Whether an operator is draining this site.
     public var isDraining: Bool { network.drill == .drain }
 
-    /// The 503 response to send while this site's data may be out of date after a start.
+    /// The 503 response to send while a site that has just started is still catching up with the other sites.
     public var notCaughtUp: Problem { unavailable("has not caught up with a majority of the sites since it started") }
 
     /// Returns a 503 response that sends the client to another site.

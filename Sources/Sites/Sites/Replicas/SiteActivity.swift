@@ -34,7 +34,7 @@ public final class SiteActivity: Sendable {
     private struct State {
         /// When this process last changed replicated data.
         var recorded: MonotonicTime
-        /// When another process last announced, in a health probe, that it had changed replicated data.
+        /// When this process last received a health probe with the "data changed" flag set.
         var relayed: MonotonicTime
         var woken: MonotonicTime
         /// The most recent idle period that has ended.
@@ -46,8 +46,7 @@ public final class SiteActivity: Sendable {
     /// The longest time that `wait` pauses a background loop. The loop then runs anyway, in case a change was missed.
     public static let resyncInterval: Duration = .seconds(60)
 
-    /// How long a data change counts as recent. For this long, background loops keep running, and the health probes
-    /// between sites carry a "data changed" flag.
+    /// How long a data change counts as recent. Replication between sites pauses when there is no recent change.
     private let linger: Duration
     private let time: TimeSource = .continuous
     private let state: Locked<State>

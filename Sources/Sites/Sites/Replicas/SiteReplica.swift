@@ -91,8 +91,8 @@ public final class SiteReplica: Service {
     /// Returns a background service that replicates the `CRDTStore`, and that pauses while no site changes any data.
     /// Use it instead of `CRDTStore.run`.
     ///
-    /// The service notices updates that this process makes. To make it notice updates from other processes too, include
-    /// this replica's `State.progress` in the site's `SiteReport`.
+    /// Replication resumes when this process updates the store. Updates by other processes go unnoticed, unless the
+    /// site's health check lists this replica's `State.progress` in `SiteReport.copies`.
     public func replication() -> any Service {
         sleepsWhenIdle.withLock { $0 = true }
         return ClosureService(replicate)

@@ -13,7 +13,8 @@ struct AccessState: Sendable {
 
     init(time: TimeSource = .continuous) { self.time = time }
 
-    /// Returns a route's access filters, which run before its other filters; empty if the gateway has no access rules.
+    /// Returns the filters that check a request's access to a route. They run before the route's other filters.
+    ///
     /// - Parameter listenerFilters: the filters that enforce Istio authorization policies (see `ListenerPolicies`).
     func filters(for policy: AccessPolicy?, on worker: Worker, listenerFilters: [any RequestFilter] = [])
         -> [any RequestFilter]

@@ -18,7 +18,8 @@ struct Principal: Sendable {
 
     init(_ key: CredentialRules.APIKey) { (name, issuer, scopes, claims) = (key.name, "api-key", key.scopes, nil) }
 
-    /// Returns the headers that identify the caller to a service, or nil if a header cannot carry a value unchanged.
+    /// Returns the headers that identify the caller to a service. Returns nil if the caller's name or a claim cannot be
+    /// sent in a header, for example because it has a line break or ends in a space.
     func fields(claimHeaders: [String: String]) -> [(name: String, value: String)]? {
         let values = [name, issuer, scopes.joined(separator: " ")]
         var fields = zip(Self.headers, values).map { (name: $0, value: $1) }

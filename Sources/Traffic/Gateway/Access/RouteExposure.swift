@@ -10,12 +10,13 @@ import ApusTraffic
 /// over gRPC. Only the service knows which method has which path, so the service uses this header to apply the
 /// restrictions to direct calls.
 final class RouteExposure {
+    /// One item of the header, such as "deny the prefix /admin". Its parts come from one of the gateway's routes.
     private struct Entry {
         let rule: GatewayRulesHeader.Rule
         let (allowed, denied): (String, String)
-        /// If set, the path is allowed only for requests that pass these access checks, whatever `rule.isAllowed` says.
+        /// The route's access checks. If set, the item says "allow" for requests that pass them, and "deny" otherwise.
         let check: RouteGuard?
-        /// If set, the entry is sent only for requests that meet these conditions, for example on a header.
+        /// The route's conditions on headers or the query. The item is left out for requests that do not meet them.
         let conditions: RequestMatch?
 
         init(_ rule: GatewayRulesHeader.Rule, check: RouteGuard? = nil, conditions: RequestMatch? = nil) {
@@ -31,9 +32,9 @@ final class RouteExposure {
     private let own: RouteGuard
     private let isCatchAll: Bool
     private var entries: [Entry] = []
-    /// The precomputed value of the `GatewayRulesHeader`; nil if the value depends on the request.
+    /// The finished list of `entries` to send to the service, if it is the same for every request.
     private var fixed: String?
-    /// Whether the path rules for the service are too long for their header. The header then denies all RPC calls.
+    /// Whether `entries` do not fit in a header. The gateway then tells the service to deny all RPC calls.
     private(set) var isTooLong = false
 
     init(rule index: Int, of table: RouteTable, _ policy: GatewayPolicy) {
@@ -42,7 +43,7 @@ final class RouteExposure {
         let target = traffic.pathAtService(rule.match.path)
         own = table.guards[rule.route]
         isCatchAll = target?.isSpecific != true
-        /// Converts `path` to a `GatewayRulesHeader` rule. A rewritten path gives two rules: the old and the new path.
+        /// Returns the rule that denies `path`. If our route rewrites that path, a second rule denies the result.
         func spellings(_ path: TextMatch) -> [GatewayRulesHeader.Rule] {
             var spellings = [GatewayRulesHeader.Rule(path)]
             if traffic.pathRewrite != nil, let target, path.bytes.count > rule.match.path.bytes.count,
@@ -60,11 +61,7 @@ final class RouteExposure {
             let (route, isOpen) = (policy.routes[other.route].traffic, own.covers(table.guards[other.route]))
             let path = route.pathAtService(other.match.path) ?? other.match.path
             let isRewritten = route.pathRewrite != nil
-            let isSameService: Bool = route.clusters.contains(where: traffic.clusters.contains)
-            let isAboutOtherService: Bool = isRewritten && !isSameService
-            let protectsSpecificPath: Bool = !isOpen && path.isSpecific
-            // Two service names may lead to the same server, so keep a specific restriction even for another service.
-            if isAboutOtherService, !protectsSpecificPath { continue }
+            guard Self.isRelevant(route, path: path, isRestricted: !isOpen, to: traffic) else { continue }
             var conditions = RequestMatch(path: .any)
             conditions.conditions = other.match.conditions.filter { $0.subject != .method && $0.subject != .path }
             let methods = other.match.possibleMethods
@@ -90,10 +87,22 @@ final class RouteExposure {
         }
     }
 
-    /// Returns the header that tells the service which REST paths this client may use.
+    /// Returns whether to tell the service behind the route `own` about the restrictions of the route `other`.
     ///
-    /// The header is needed only for a request that could be an RPC call: a POST, or any request on a catch-all route.
-    /// For other requests, the result is nil.
+    /// If `other` rewrites paths for a different service, it is normally left out. But two service names may lead to
+    /// the same server. So a restriction of a specific path, such as `/admin`, is passed on anyway.
+    private static func isRelevant(_ other: TrafficRoute, path: TextMatch, isRestricted: Bool, to own: TrafficRoute)
+        -> Bool
+    {
+        other.pathRewrite == nil || other.clusters.contains(where: own.clusters.contains)
+            || isRestricted && path.isSpecific
+    }
+
+    /// Returns the header to send to the service, which lists the REST paths that are allowed or denied for this
+    /// client. With it, the service can stop a client that tries to reach a restricted method by RPC instead of by
+    /// REST.
+    ///
+    /// Only a POST or a request on a catch-all route can be an RPC call. For other requests, the result is nil.
     func header(for request: Request) -> String? {
         guard isCatchAll || request.head.method == .post else { return nil }
         return fixed
@@ -124,7 +133,7 @@ extension GatewayRulesHeader.Rule {
 }
 
 extension TextMatch {
-    /// Whether this is an exact path or a prefix longer than `/`. It is false for a regular expression.
+    /// Whether this is an exact path or a prefix longer than `/`. A regular expression never counts as specific.
     fileprivate var isSpecific: Bool { kind == .exact || bytes.count > 1 }
 }
 

@@ -16,7 +16,7 @@ struct RouteGuard: Sendable {
     /// Returns whether every request that passes this guard would pass `other` too.
     func covers(_ other: RouteGuard) -> Bool {
         let addresses = other.access.addresses
-        return isComparable(to: other)
+        return isAtLeastAsStrict(as: other)
             && (addresses == access.addresses || addresses.allow == nil && addresses.deny.isEmpty)
             && other.scopes.allSatisfy(scopes.contains)
     }
@@ -24,7 +24,7 @@ struct RouteGuard: Sendable {
     /// Returns whether a request that has passed this guard would pass `other` too.
     func admits(_ request: Request, through other: RouteGuard) -> Bool {
         let addresses = other.access.addresses
-        return isComparable(to: other) && other.scopes.allSatisfy(request.scopes.contains)
+        return isAtLeastAsStrict(as: other) && other.scopes.allSatisfy(request.scopes.contains)
             && addresses.admits(addresses.client(of: request), of: request)
     }
 
@@ -32,7 +32,7 @@ struct RouteGuard: Sendable {
 
     /// Returns whether this guard is at least as strict as `other` in rate limits, external checks and credentials.
     /// Scopes and address rules are not compared here.
-    private func isComparable(to other: RouteGuard) -> Bool {
+    private func isAtLeastAsStrict(as other: RouteGuard) -> Bool {
         if rejectsAll || other.rejectsAll { return rejectsAll }
         guard other.access.rateLimits.allSatisfy(access.rateLimits.contains) else { return false }
         guard other.access.external.allSatisfy(access.external.contains) else { return false }

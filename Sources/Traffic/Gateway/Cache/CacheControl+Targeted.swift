@@ -27,8 +27,8 @@ extension CacheControl {
             guard name.first?.isLetter == true, name.utf8.allSatisfy(ASCII.isToken),
                 isString || !argument.contains(" "), !member.hasSuffix("=")
             else { return nil }
-            // `?0` means false, so drop that directive. Quotes are kept on purpose: `max-age="60"` is invalid in this
-            // header, and must not be read as a number.
+            // In this header's syntax, `?0` means false. Other arguments keep their quotes, so that the invalid
+            // `max-age="60"` later fails to parse as a number.
             control.directives[String(name)] = argument == "?0" ? nil : String(argument)
         }
         return control.directives.isEmpty ? nil : control

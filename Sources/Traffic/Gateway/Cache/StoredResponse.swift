@@ -15,8 +15,8 @@ struct StoredResponse: Sendable {
         "vary",
     ]
 
-    /// The wall clock is assumed to have been set back if it shows a response as this many seconds younger than the
-    /// monotonic clock does.
+    /// A response's age is measured by both the wall clock and the monotonic clock. If the wall-clock age is more than
+    /// this many seconds below the monotonic age, the wall clock must have been set back, and is ignored.
     private static let clockToleranceSeconds: Int64 = 30
 
     let status: Int
@@ -71,7 +71,7 @@ struct StoredResponse: Sendable {
     }
 
     /// Whether the response may be cached (RFC 9111, section 3). It must state a lifetime, and must not set a cookie.
-    /// A response that is stale from the start is stored only if it can be revalidated or served stale.
+    /// If that lifetime is zero, the response is stored only if it can be revalidated or served stale.
     var isStorable: Bool {
         guard let lifetime, Self.statuses.contains(status), !control.forbidsStoring else { return false }
         return self["set-cookie"] == nil && !varies.contains(where: Self.unseen.contains)

@@ -10,11 +10,12 @@ final class HTTP2ClientStream: Downstream {
     private var unconsumed = 0
     /// The latest chunk of the response. It is held until the next flush, so that a final chunk can carry END_STREAM.
     private var pending: ByteBuffer?
-    /// Once the whole response is queued, the stream is reset at this time unless the client is still reading.
+    /// The time at which to give up on a client that has stopped reading, after the whole response has been queued for
+    /// it.
     private var drainDeadline = NIODeadline.distantFuture
     /// How long the client may pause reading, once the whole response has been queued. It is copied from the request.
     private var drainTimeout: TimeAmount?
-    /// A timeout is put off until this time, because the client was still reading when the timer last fired.
+    /// The earliest time for the stream's timer. It is pushed back whenever the timer finds the client still reading.
     private var nextCheck: NIODeadline = .distantPast
     private var unsentWatch: UnsentWatch = UnsentWatch()
     private(set) var isWritable = true
@@ -75,8 +76,8 @@ final class HTTP2ClientStream: Downstream {
     private func outputMoves(at now: NIODeadline) -> Bool {
         guard request == nil || !isWritable else { return false }
         let limit = request?.stallTimeout ?? drainTimeout ?? connection.worker.timeouts.stall
-        // Check whether any output was sent recently. A stream with a used-up flow-control window must make progress
-        // itself. Any other stream is just queued behind others, so progress anywhere on the connection counts.
+        // `position` changes whenever the client makes progress. For a stream that is blocked by flow control, it
+        // counts that stream's bytes. Other streams only wait for the socket, so it counts the whole connection's.
         let position = connection.http2.bytesAwaitingWindow(of: id) ?? connection.http2.dequeuedBytes
         return unsentWatch.hasMoved(to: position, at: now, within: limit)
     }

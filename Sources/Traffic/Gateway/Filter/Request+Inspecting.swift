@@ -46,8 +46,8 @@ extension Request {
         }
     }
 
-    /// Whether the `X-Forwarded-*` headers in `head` can be trusted. That is the case if a trusted proxy sent them. It
-    /// is also the case after an edit (`received != nil`), because editing drops such headers from untrusted peers.
+    /// Whether the `X-Forwarded-*` headers in `head` can be trusted. They can if a trusted proxy sent them, or if the
+    /// gateway has already rebuilt `head`, which removes untrusted ones. `received` is non-nil after such a rebuild.
     var trustsForwarded: Bool { received != nil || isFromTrustedProxy }
 
     private func rewritten(by edits: HeadEdits) -> ByteBuffer {

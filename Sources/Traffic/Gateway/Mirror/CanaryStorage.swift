@@ -73,8 +73,8 @@ final class CanaryStorage: Sendable {
                 if own.supersedes(stored) { try await write(JSONCoding.encode(own)) }
             } catch {
                 failure = "\(canary.id): \(error)"
-                // Remember that the saved progress is still unknown. "Permission denied" does not count, because a
-                // gateway that may not use the store simply works without it.
+                // If reading has failed, a copy with newer progress may exist, so clear `isRead`. A gateway that is
+                // denied access to the store simply works without it.
                 if !hasRead, (error as? CoordinationError)?.code.rawValue != "permission denied" { isRead = false }
             }
         }

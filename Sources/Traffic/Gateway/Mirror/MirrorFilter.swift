@@ -47,8 +47,8 @@ final class MirrorFilter: RequestFilter {
 private final class MirroredExchange: ExchangeObserver {
     private let filter: MirrorFilter
     private let request: Request
-    /// Copies of the request's head, with and without the edits of earlier filters. They are taken before later filters
-    /// can add credentials for the real service, which the mirror must not see.
+    /// The request's head as earlier filters have left it, and as it was received (nil if that is the same). They are
+    /// copied now, because later filters may add credentials that the mirror must not see.
     private let heads: (current: RequestHead, received: RequestHead?)
     private let title: String
     private var body: ByteBuffer? = ByteBuffer()

@@ -31,8 +31,8 @@ final class PartitionPools {
 
     /// Returns the pool of the request's partition, or nil while no instance owns that partition.
     ///
-    /// - Parameter source: where to find the request's partition key. If `source` is nil, partition 1 is used. If the
-    ///   request has no key, any partition is used.
+    /// - Parameter source: where the route finds a request's partition key. Routes without one are served by the first
+    ///   partition. If the route has one but the request lacks the key, any partition can serve it.
     func pool(for request: Request, by source: PartitionKeySource?) -> UpstreamPool? {
         guard let source else { return map?.owners[1] == nil ? nil : pools[1] }
         guard let key = source.key(of: request) else { return anyPool() }
@@ -56,9 +56,9 @@ final class PartitionPools {
     /// Returns the pool of any partition, preferring healthy partitions, and among them those that this process owns.
     private func anyPool() -> UpstreamPool? {
         let now: NIODeadline = .now()
-        let owned: [UpstreamPool] = pools.values.filter { !$0.set.endpoints.isEmpty }
-        let healthy: [UpstreamPool] = owned.filter { $0.set.hasAlternative(to: [], at: now) }
+        let withInstances: [UpstreamPool] = pools.values.filter { !$0.set.endpoints.isEmpty }
+        let healthy: [UpstreamPool] = withInstances.filter { $0.set.hasAlternative(to: [], at: now) }
         let local: [UpstreamPool] = healthy.filter { $0.set.endpoints[0].instance.isInLocalPartition }
-        return [local, healthy, owned].first { !$0.isEmpty }?.randomElement(using: &worker.random)
+        return [local, healthy, withInstances].first { !$0.isEmpty }?.randomElement(using: &worker.random)
     }
 }

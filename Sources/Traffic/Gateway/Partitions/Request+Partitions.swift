@@ -40,8 +40,8 @@ extension Request {
 }
 
 extension Exchange {
-    /// Schedules the next attempt for later, when the request's partition may have a new owner. Returns false if the
-    /// request is not for a partition or cannot wait any longer.
+    /// Delays the next attempt, to give the request's partition time to get a new owner. Returns false if the request
+    /// is not for a partition or cannot wait any longer.
     func waitsForOwner(at now: NIODeadline) -> Bool {
         guard pool !== forwarding.pool, let next = request.nextOwnerPoll(after: now) else { return false }
         forwarding.pool?.partitions?.refresh(at: now)

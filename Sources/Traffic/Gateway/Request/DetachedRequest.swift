@@ -81,7 +81,7 @@ extension Worker {
 }
 
 extension Request {
-    /// Sends a request that has no client. Only `observer` sees the response.
+    /// Sends a request that the gateway makes by itself, such as a mirrored copy. Only `observer` sees the response.
     func send(_ body: ByteBuffer, by forwarding: Forwarding, observer: any ExchangeObserver) {
         observe(observer)
         start(by: forwarding)

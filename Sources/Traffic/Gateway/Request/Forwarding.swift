@@ -16,8 +16,8 @@ final class Forwarding {
     var timeout: TimeAmount?
     var limits: RouteLimits.Resolved
     var retries = RetryPlan()
-    /// Whether the route names a service that the configuration shows not to exist. If no endpoint is found, the client
-    /// then gets 500 (a configuration error) instead of 503.
+    /// Whether the route's service is probably a typo: the configuration has other services in the same Kubernetes
+    /// namespace, but not this one. A lack of endpoints is then a configuration error (500), not an outage (503).
     var isUndefined: Bool = false
     var cors: CORSPolicy?
     var partitionKey: PartitionKeySource?

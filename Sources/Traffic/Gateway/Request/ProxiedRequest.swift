@@ -13,7 +13,8 @@ final class Request {
     var head = RequestHead()
     /// The head as it was received; nil until `head` is edited.
     var received: RequestHead?
-    /// The names of headers that filters have set or removed. Trailers with these names are not forwarded.
+    /// The names of headers that filters have set or removed. Trailers with these names are dropped, so that a client
+    /// cannot use a trailer to undo the edit.
     var editedNames: [String] = []
     /// Whether the peer may send `X-Forwarded-*` and the other headers of a proxy.
     var isFromTrustedProxy = true
@@ -21,7 +22,8 @@ final class Request {
     var forwarded: ForwardedClient?
     /// The request ID. It is generated lazily, when a configured header first needs it.
     var id: String?
-    /// Filters to run before the route's own filters, such as the access checks from `RouteTable.Resolution.ambiguous`.
+    /// Filters to run before the route's next filter. For example, a request for `/ADMIN` gets the access checks of the
+    /// route `/admin` here, in case the service ignores case. A filter that awaits the body is also put here.
     var extraFilters: [any RequestFilter] = []
     /// Builds the `apus-gateway-rules` header, which tells the service which paths are restricted; nil in a sidecar.
     var exposure: RouteExposure?
@@ -43,7 +45,8 @@ final class Request {
     var downstream: (any Downstream)?
     var exchange: Exchange?
     var observers: [any ExchangeObserver] = []
-    /// How many `observers` at the end of the array no longer receive the response. See `responseBegan`.
+    /// How many `observers` at the end of the array are skipped when passing on the response. These have already seen
+    /// an earlier response that was replaced, or the connection has become a tunnel.
     var mutedObservers = 0
     var replacement: LocalReply?
     /// The status of the response; 0 until the response has begun.
@@ -135,8 +138,9 @@ final class Request {
         if let editFault { return reject(editFault) }
         switch verdict {
         case .reply(let response):
-            // The access checks of another route can apply too, as those of `/admin` do to `/ADMIN`. If one asks for
-            // credentials (401), send 403 instead, because the client did not request that route.
+            // A request for `/ADMIN` must first pass the access checks of the route `/admin`, in case the service
+            // ignores case. Turn a 401 from such a check into a 403, so that the client is not asked to log in to the
+            // wrong route.
             let isFromOtherRoute: Bool = nextFilter == 0
             respond(response.status == 401 && isFromOtherRoute ? .forbiddenReading : response)
         case .later: downstream.dueChanged(due)

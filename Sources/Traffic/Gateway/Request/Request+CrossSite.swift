@@ -4,7 +4,8 @@ import ApusJSON
 extension Request {
     /// Guards against requests from malicious web pages. Returns a 403 reply, or nil if the request may pass.
     ///
-    /// Services have the same check, but they skip it for requests that a proxy has forwarded, and rely on the gateway.
+    /// Services have the same check, but skip it if a `Via` header shows that a proxy is in front of them. The gateway
+    /// adds that header, so it must do the check itself.
     func crossSiteRejection(_ decision: Router.Decision?) -> LocalReply? {
         // Check only requests that a web page could send. A page cannot use a mesh certificate, gRPC or CONNECT.
         guard peer.mutual?.identity == nil, !isGRPC, head.method != .connect else { return nil }

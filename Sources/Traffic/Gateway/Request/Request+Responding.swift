@@ -17,7 +17,8 @@ extension Request {
             observers[index].responseBegan(&response)
             guard response.replacement == nil else {
                 replacement = response.replacement
-                // The replacement is sent only to the observers that have not seen the original response.
+                // This observer wants a different response to be sent. Do not show that second response to the
+                // observers that have seen the first one, which are those from `index` on.
                 mutedObservers = observers.count - index
                 return false
             }

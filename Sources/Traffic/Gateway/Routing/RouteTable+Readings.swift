@@ -8,8 +8,8 @@ extension RouteTable {
     /// may treat `/a//b` as `/a/b`, or honor `X-HTTP-Method-Override`. Each such "reading" must be allowed too.
     ///
     /// - Parameters:
-    ///   - readings: the common readings of the path. The request is rejected if one of them has no route.
-    ///   - further: rare readings, from normalizing the path in an unusual order. They need no route.
+    ///   - readings: the common readings of the path.
+    ///   - further: rare readings, from normalizing the path in an unusual order.
     func checked(
         _ resolution: Resolution, _ head: RequestHead, _ view: RequestView, _ readings: PathReadings?,
         routed: RoutingPath? = nil, further: [[UInt8]] = []
@@ -28,11 +28,13 @@ extension RouteTable {
                 others.append(route)
             }
         }
+        // If a service could read the path as one that has no route, the client might reach something private.
         func checkStrictly(_ view: RequestView, needsRoute: Bool = true) {
             if case .rule(let other) = rules.match(view) { addChecks(other) } else if needsRoute { isUnrouted = true }
         }
-        // Adds the checks of `/admin` to a request for `/ADMIN`. Only rules before the matched one count, because later
-        // ones are fallbacks, such as a catch-all.
+        // A service may ignore case, and so treat `/ADMIN` as `/admin`. This function therefore adds the access checks
+        // of the rule that matches when case is ignored. It skips rules that come after the request's own rule, because
+        // those are fallbacks, such as a catch-all.
         func checkLeniently(_ view: RequestView) {
             if case .rule(let other)? = guardedRules?.match(view), other < index { addChecks(other) }
             guard guardedRules != nil, view.path.contains(where: { ASCII.lowercase($0) != $0 }) else { return }
@@ -72,7 +74,7 @@ extension RouteTable {
                 checkRewrites($0)
             }
         }
-        // A rule that is written for `/a;v=1` should work even though the reading `/a` has no route.
+        // A service may read `/a;v=1` as `/a`. Normally both forms need a route, but not if the rule itself has a `;`.
         if isUnrouted, own.match.path.bytes.contains(UInt8(ascii: ";")), overrides.isEmpty { isUnrouted = false }
         guard !isUnrouted, !others.contains(where: { guards[$0].rejectsAll }) else {
             return .reply(.forbiddenReading, route: own.route)

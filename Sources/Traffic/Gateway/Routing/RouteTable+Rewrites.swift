@@ -5,8 +5,8 @@ import ApusTraffic
 /// Keeps a rewrite from bypassing access checks. If one route rewrites `/public/*` to `/api/*`, then a request for
 /// `/public/admin` must also pass the checks of the route for `/api/admin`.
 extension RouteTable {
-    /// Returns the ways in which a service might read the request's path after `own` has rewritten it. The result is
-    /// empty if there is no rewrite, or if no route restricts access.
+    /// Returns the request's path after the rule `own` has rewritten it, in every form to which a service might
+    /// normalize it. The result is empty if there is no rewrite, or if no route restricts access.
     func rewrittenPaths(of head: RequestHead, by own: RuleTable.Rule) -> [[UInt8]] {
         guard guardedRules != nil else { return [] }
         let paths: [[UInt8]] = traffic[own.route].pathRewrites.flatMap { rewrite -> [[UInt8]] in
@@ -19,14 +19,17 @@ extension RouteTable {
         return paths + paths.map { $0.map(ASCII.lowercase) }.filter { !paths.contains($0) }
     }
 
-    /// Returns the index of the rule that a client would have to pass to send the rewritten request, `view`, directly.
+    /// Returns the index of the rule whose access checks apply to `view`, the request after its rewrite.
+    ///
+    /// For a request that was rewritten to `/api/admin`, this is the rule that would handle a direct request for
+    /// `/api/admin`. It counts only if it leads to the same service, and does not rewrite the path itself.
     func rule(protecting view: RequestView, rewrittenBy own: RuleTable.Rule) -> Int? {
         guard case .rule(let index)? = guardedRules?.match(view) else { return nil }
         let (other, ownRoute): (RuleTable.Rule, TrafficRoute) = (rules.rules[index], traffic[own.route])
         let isSameService: Bool = traffic[other.route].clusters.contains(where: ownRoute.clusters.contains)
         guard isSameService, traffic[other.route].pathRewrite == nil else { return nil }
-        // An operator who writes a rewrite to `/api` has chosen to expose `/api` there. So only rules for deeper paths
-        // apply, not a rule for `/api` itself or for one of its parents.
+        // A rewrite of `/public` to `/api` deliberately publishes `/api`, so the checks of a rule that matches `/api`
+        // itself do not apply. Those of a rule for `/api/admin` do. The target of a regex rewrite counts as `/`.
         let target: [UInt8] = ownRoute.pathAtService(own.match.path)?.bytes ?? []
         let isExposedOnPurpose: Bool = [target, Array("/".utf8)].contains {
             $0.withUnsafeBytes(other.match.path.matches)

@@ -9,8 +9,8 @@ final class RouteTable: Sendable {
 
     enum Resolution {
         case rule(Int)
-        /// The request matches `rule`, but a service could interpret its path or method as matching one of `routes`. It
-        /// must therefore pass the access rules of those routes too.
+        /// The request matches `rule`, but must also pass the access checks of `routes`. For example, a request for
+        /// `/ADMIN` must pass those of `/admin`, because the service might ignore case.
         case ambiguous(rule: Int, routes: [Int])
         /// The gateway sends this reply itself. `route` is the index of the route whose CORS policy applies.
         indirect case reply(LocalReply, route: Int?)
@@ -44,10 +44,10 @@ final class RouteTable: Sendable {
         defaultCORS = settings.cors
     }
 
-    /// Returns what a routing rule on `header` tests instead if the client could have forged that header.
+    /// Returns a safe substitute for a routing condition on `header`, for requests from peers that could forge headers.
     ///
-    /// For example, a rule on `X-Forwarded-Proto` tests the connection's real scheme. A forgeable header without such a
-    /// substitute becomes `.untrustedHeader`, which is treated as absent.
+    /// For example, the connection's real scheme replaces `X-Forwarded-Proto`. A forgeable header without such a
+    /// substitute becomes `.untrustedHeader`, which is treated as absent. Ordinary headers stay as they are.
     private static func asForwarded(_ header: String) -> RequestCondition.Subject {
         switch FieldKind(header) {
         case .forwardedProto: .scheme
@@ -91,7 +91,8 @@ final class RouteTable: Sendable {
     }
 
     /// Returns the spelling of the path to route by. An irregular path such as `/a//b` can be routed in its normalized
-    /// form, `/a/b`, or as it was sent. The form that matches the earlier rule wins, and the normalized one wins a tie.
+    /// form, `/a/b`, or with its repeated slashes kept. The form that matches the earlier rule wins, and the normalized
+    /// one wins a tie.
     func spelling(of path: RoutingPath, in view: RequestView) -> [UInt8] {
         guard path.isIrregular else { return path.bytes }
         func rank(_ spelling: [UInt8]) -> Int {

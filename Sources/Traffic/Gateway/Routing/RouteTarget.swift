@@ -51,10 +51,11 @@ final class RouteTarget {
         return destinations[route.traffic.destination(for: request.worker.random.next()) ?? 0].choose()
     }
 
-    /// Returns the route's filters in the order in which requests pass them. Responses pass them in reverse.
-    /// - Parameter cacheScope: the prefix of the cache keys. A route can split its traffic between destinations, and
-    ///   each needs its own prefix. With a shared prefix, the destinations would share cached responses and distort the
-    ///   split.
+    /// Returns the route's filters for one destination, in the order in which requests pass them. Responses pass them
+    /// in reverse.
+    ///
+    /// - Parameter cacheScope: the destination's prefix for cache keys, so that it does not get another one's
+    ///   responses.
     private func filters(_ worker: Worker, cacheScope: String) -> [any RequestFilter] {
         let (traffic, fault) = (route.traffic, route.traffic.fault)
         var filters: [any RequestFilter] = []

@@ -4,7 +4,8 @@ import ApusTraffic
 
 /// A request path, normalized for route matching. The service still receives the path as the client sent it.
 struct RoutingPath {
-    /// The placeholder for a `%2F` that is treated as part of a segment. It is NUL, which no valid path contains.
+    /// Stands for an escaped slash (`%2F`) that must not separate path segments. It is NUL, which no valid path
+    /// contains.
     static let escapedSlash: UInt8 = 0
     /// The byte that replaces a decoded line feed. In a regex, `.` does not match a line feed, so a client could
     /// otherwise put `%0A` in a path to evade a route such as `/admin/.*`.
@@ -12,8 +13,8 @@ struct RoutingPath {
 
     /// The path as nginx matches it: decoded, with slashes merged and dot segments resolved.
     let bytes: [UInt8]
-    /// The decoded path with repeated slashes kept, in two forms: with `%2F` decoded to `/`, and with `%2F` replaced by
-    /// the placeholder `escapedSlash`. The array is empty if the path has a `.` or `..` segment.
+    /// Two other spellings to try when routing, both with repeated slashes kept. For `/a//b%2Fc`, they are `/a//b/c`,
+    /// and the same with `escapedSlash` between `b` and `c`. A path with a `.` or `..` segment has none.
     let literal: [[UInt8]]
     /// Whether servers may split the path differently, because it has `%2F`, `//`, `..`, a backslash or the like.
     let isIrregular: Bool

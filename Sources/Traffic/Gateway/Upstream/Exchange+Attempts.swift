@@ -65,7 +65,8 @@ extension Exchange {
         request.truncate(code)
     }
 
-    /// Handles a timeout of the whole exchange, of the request body, or of the current attempt.
+    /// Handles a timeout of the whole exchange, of the request body, or of the current attempt. It is also called when
+    /// the wait between two attempts is over, and then starts the next one.
     func timerFired(at now: NIODeadline) {
         if state.phase == .responding { return act(on: state.stalled()) }
         if excusesWaitingSide(at: now) { return }

@@ -125,8 +125,8 @@ struct ExchangeState: Hashable {
             phase = .finished
             return .truncate
         case (.connecting, _):
-            // A failed attempt to reopen a connection does not count toward `maxAttempts`, so take it back. With
-            // `resendsForFree`, it was never counted.
+            // Failing to reopen a dropped keep-alive connection should not use up one of `maxAttempts`. So decrement
+            // `attempts`, unless `resendsForFree` has kept it from being incremented.
             if isReconnecting, !resendsForFree, attempts > 1 { attempts -= 1 }
             isReconnecting = false
             guard attempts < maxAttempts, retriesConnects else { return noInstanceAvailable() }

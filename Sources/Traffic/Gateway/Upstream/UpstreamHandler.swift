@@ -224,7 +224,8 @@ final class UpstreamHandler: ChannelDuplexHandler, UpstreamLink, BatchWriter, Ba
             }
         guard length ?? inbound.readableBytes <= worker.settings.maxResponseHeaderBytes else { return failExchange() }
         guard let length, let bytes = inbound.readSlice(length: length) else { return false }
-        let isStrict = !repair.hasBareLineFeed && parseHead(bytes)
+        let hasBareLineFeed: Bool = repair.hasScannedHead
+        let isStrict = !hasBareLineFeed && parseHead(bytes)
         guard isStrict || repair.rewrite(bytes).map(parseHead) == true else { return failExchange() }
         scanner = HeadScanner()
         // Status 101 switches the connection to another protocol, such as WebSocket. Accept it only if the whole

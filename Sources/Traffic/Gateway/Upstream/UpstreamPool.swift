@@ -32,9 +32,9 @@ final class UpstreamPool {
     convenience init(_ plan: UpstreamCluster, worker: Worker, seed: UInt64) {
         self.init(plan, worker: worker, seed: seed, partitions: PartitionPools(plan, worker: worker)) {
             [registered = worker.core.instances] _ in
-            // This pool is for a service without partitions. If the service becomes partitioned, the gateway takes a
-            // moment to switch to per-partition pools. Until then, keep the instances that have a partition out of this
-            // pool.
+            // Keep instances that have a partition out of this pool; `partitions` has a separate pool for each. When a
+            // service becomes partitioned, requests still use this pool for a moment, and could otherwise reach the
+            // wrong partition.
             plan.instances { registered($0).filter { $0.partition == nil } }
         }
     }

@@ -35,7 +35,8 @@ extension Field {
     /// The span of the whole line, including its CR LF.
     var line: Span { Span(Int(name.start), Int(end)) }
 
-    /// Returns whether a field that is normally forwarded was marked as hop-by-hop, as by the `Connection` header.
+    /// Returns whether a field that is normally forwarded was marked as hop-by-hop, for example because `Connection`
+    /// lists it.
     func isNominated(in bytes: UnsafeRawBufferPointer) -> Bool {
         kind == .hopByHop && FieldKind(bytes[name]) != .hopByHop
     }

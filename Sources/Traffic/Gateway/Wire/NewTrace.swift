@@ -1,10 +1,10 @@
 import ApusObservability
 import ApusPrimitives
 
-/// The trace and span IDs that the gateway generates for a request.
+/// The IDs of the tracing span that the gateway creates for a request.
 ///
-/// With telemetry on, the IDs are sent to the service. With telemetry off, they only identify the request in logs and
-/// error responses, and are generated only if the client has not sent IDs in a `traceparent` header.
+/// With telemetry on, they are sent to the service in the `traceparent` header. With telemetry off, a span is created
+/// only if the client has not sent that header, so that logs and error responses still have an ID to show.
 struct NewTrace {
     private let high, low, span: UInt64
     /// The parent span's ID; 0 for none.

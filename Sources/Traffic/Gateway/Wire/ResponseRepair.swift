@@ -12,8 +12,7 @@ struct ResponseRepair {
     /// The number of bytes that `headLength` has already searched for the blank line that ends the current head.
     private var scanned: Int = 0
 
-    /// Whether `headLength` was needed for the current head, which happens only if a line ends in LF without CR.
-    var hasBareLineFeed: Bool { scanned > 0 }
+    var hasScannedHead: Bool { scanned > 0 }
 
     /// Returns the length of the head in `input`, whose lines may end with LF or CR LF; nil if it is incomplete.
     mutating func headLength(in input: ByteBuffer) -> Int? {

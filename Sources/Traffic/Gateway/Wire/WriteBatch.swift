@@ -13,8 +13,8 @@ final class WriteBatch {
     /// If at least this many sockets have pending output, the event loop counts as busy. After writing, a busy loop
     /// checks the sockets for new input directly, which is cheaper than returning to NIO's selector.
     static let busyWriters: Int = 4
-    /// The most socket reads that a busy loop makes directly before it returns to NIO's selector, which runs the
-    /// timers.
+    /// A busy loop reads sockets directly. After this many reads, it returns to NIO's selector, so that timers and the
+    /// other sockets get their turn.
     static let maxReads: Int = 256
 
     let reads: ReadBatch? = ReadBatch()

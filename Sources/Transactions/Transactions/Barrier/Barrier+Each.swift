@@ -32,9 +32,8 @@ extension SQLConnection {
         try barrier(each: calls, prepare: { _ in }, accept: accept)
     }
 
-    /// - Parameter prepare: runs once before `accept`, for example to load data in bulk. It gets the indices of the
-    ///   calls that are expected to reach `accept`. If the batch has two calls for the same step, the second one
-    ///   depends on the first, so the list may wrongly include or omit it.
+    /// - Parameter prepare: runs first, for example to load data in bulk. It gets the indices of the calls that would
+    ///   reach `accept` if each call were alone in the batch.
     package func barrier(
         each calls: [BranchCall], prepare: ([Int]) throws -> Void, accept: (Int) throws -> Bool
     ) throws -> [BarrierOutcome] {

@@ -19,8 +19,8 @@ public enum Barrier {
             ])
     ]
 
-    /// Deletes the records of calls that are at least `age` old. The record of a try-confirm-cancel's first phase is
-    /// kept until its confirm or cancel has arrived.
+    /// Deletes the records of calls that are at least `age` old. The record of a `try` call is kept until the matching
+    /// `confirm` or `cancel` call has arrived.
     ///
     /// - Parameter age: must exceed the longest life of a saga, including stuck ones. If a live saga lost its records,
     ///   a duplicate action would run again, and a compensation would be skipped.

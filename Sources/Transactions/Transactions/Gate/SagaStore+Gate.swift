@@ -4,12 +4,14 @@ import ApusSQL
 extension SagaStore {
     struct Gating: Sendable {
         var gate: (any SagaGate)?
-        /// A cache of partition keys by saga ID, for the sagas that `gate` has recently rejected.
+        /// The sagas that `gate` has recently rejected, each with its partition key (nil if it has none). They keep
+        /// coming up as due, and this cache saves decoding their state each time to find the key.
         var skipped: [String: String?] = [:]
     }
 
     /// The minimum wait between searches for due sagas during a resharding. Sagas that are being copied into this
-    /// database look due, but must not run yet. Without the wait, the coordinator would keep finding them.
+    /// database look due, but must not run yet. Without the wait, the coordinator would find them over and over in a
+    /// busy loop.
     static let movingIntervalMilliseconds: Int64 = 50
 
     var gate: (any SagaGate)? { gating.withLock { $0.gate } }

@@ -27,7 +27,7 @@ package enum RunAPI {
     package static let actionPath: String = "/internal/apus/runs/action"
     /// The header for the operator's token. It is not `Authorization`, because the host expects a user's token there.
     package static let tokenHeader: String = "apus-operator-token"
-    /// An operator token is stored in the control plane under this prefix plus the name of the app component.
+    /// The control plane stores each component's operator token under this prefix, as in `apus/runs/components/orders`.
     package static let componentPrefix: String = "apus/runs/components/"
 }
 

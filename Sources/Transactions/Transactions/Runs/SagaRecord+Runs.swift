@@ -14,8 +14,8 @@ extension SagaRecord {
         case .retry where phase == .stuck:
             try requireResumption()
         case .retry where isSkipped:
-            // The saga was set aside because a process could not run it. Saving the record makes it eligible again, so
-            // this retry succeeds even if no step is waiting to be retried.
+            // The saga was skipped because some process could not run it. Retrying it just means clearing that mark,
+            // which happens when the record is saved. So ignore the error if there is no failed step to retry.
             try? retryWaitingSteps(.init(kind: .retried, by: request.by, reason: request.reason, at: request.at))
         case .retry:
             try retryWaitingSteps(.init(kind: .retried, by: request.by, reason: request.reason, at: request.at))
@@ -53,7 +53,8 @@ extension SagaRecord {
         guard phase != .stuck else { throw SagaError(.wrongPhase, "the row of the saga \(id) is damaged") }
     }
 
-    /// Cancels the saga, and starts to undo it. The current steps may already have taken effect, so they are undone too.
+    /// Cancels the saga, and starts to undo it. The current steps may already have taken effect, so those that have a
+    /// compensation are undone too.
     private mutating func cancel(plans: [String: SagaMachine.Plan], at now: Int64) throws(SagaError) {
         let wasStuck: Bool = phase == .stuck || isSkipped
         try requireResumption()
@@ -75,12 +76,14 @@ extension SagaRecord {
             }
         }
         for index in open where steps[index].phase == .running || steps[index].hasCompensation {
-            // A step that is stored as pending may in fact be running, because not every start is saved.
+            // A step that is stored as pending may in fact be running, because not every start is saved. So it is
+            // compensated too, provided that this version of the program defines the step (`plans`).
             let mayHaveRun: Bool = steps[index].phase != .pending || plans[steps[index].name] != nil
             steps[index].isUncertain = mayHaveRun
             steps[index].end(.failed, at: now)
-            // Keep the error that explains why the saga was stuck. `SagaExecution.readCrashes` needs it.
-            if !wasStuck || steps[index].error == nil { steps[index].error = Self.cancellation }
+            let explainsWhyStuck: Bool = wasStuck && steps[index].error != nil
+            // Do not overwrite the reason why the saga was stuck, because `SagaExecution.readCrashes` looks for it.
+            if !explainsWhyStuck { steps[index].error = Self.cancellation }
         }
         phase = .compensating
         error = "\(open.first.map { steps[$0].name } ?? name): \(Self.cancellation)"

@@ -124,8 +124,8 @@ extension TwoPhaseCoordinator {
                     if isLive { return true }
                     self.giveUp(run)
                     // The log no longer accepts this coordinator's writes, but an earlier try may have stored the
-                    // decision. Finding it proves the commit. Not finding it proves nothing, because recovery deletes a
-                    // decision after carrying it out. So the caller then gets `outcomeUnknown`.
+                    // decision. If the decision is there, the transaction is committed. If it is not, the outcome is
+                    // unknown, because recovery may have carried it out and deleted it.
                     return try await !self.log.view(of: decisions.map(\.branch)).decided.isEmpty
                 }
                 try await self.time.sleep(for: Self.decisionRetryInterval)

@@ -107,8 +107,8 @@ extension TwoPhaseCoordinator {
         let (own, active) = state.withLock { ($0.run, $0.active) }
         let now = time.now()
         var doubtful: [(name: String, run: TwoPhaseRun)] = []
-        // `watched` collects the branches that recovery only reports. It starts with those that were prepared in a
-        // different database, to which this participant's name used to point. Recovery cannot reach them.
+        // `watched` collects the branches that recovery reports but leaves alone. At first, these are the branches in a
+        // former database of this participant (one with another `identity`), which recovery cannot reach.
         var watched = ((try? decided.get()) ?? []).filter { $0.identity != found.identity }.map(\.branch)
         for name in found.branches {
             guard let id = TwoPhaseID(branch: name, besides: run) else { continue }

@@ -39,12 +39,12 @@ struct TwoPhaseDoubts {
 
     mutating func ended(_ branch: String) { doubts[branch] = nil }
 
-    /// Returns what recovery must do next with a prepared branch that has not been committed or rolled back.
+    /// Returns what recovery must do next with a branch: one database's part of a transaction, prepared but not ended.
     ///
     /// - Parameters:
-    ///   - run: the number under which the branch's coordinator is registered in the log.
-    ///   - isOwn: whether the branch is from one of this coordinator's own transactions. Pass true only if this
-    ///     coordinator had finished with it before `view` was read, so that `view` shows its final decision.
+    ///   - run: identifies the coordinator that prepared the branch.
+    ///   - isOwn: whether that is this coordinator, and it had stopped working on the transaction before `view` was
+    ///     read.
     ///   - view: a snapshot of the decision log.
     mutating func step(
         for branch: String, of run: Int64, isOwn: Bool, view: TwoPhaseLog.View, takeOverAfter: Duration,

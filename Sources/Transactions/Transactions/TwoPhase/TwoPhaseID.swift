@@ -1,7 +1,7 @@
 /// A coordinator's registration in the decision log. It entitles the coordinator to write commit decisions, until
 /// another coordinator presumes this one dead and revokes the registration.
 struct TwoPhaseRun: Hashable, Sendable {
-    /// A random ID that is created with the log's tables.
+    /// The random ID of the decision log, generated when its tables were created.
     let logID: String
     /// The number of this registration, which is unique within the log and never reused.
     let number: Int64

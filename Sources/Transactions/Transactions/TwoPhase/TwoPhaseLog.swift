@@ -15,7 +15,8 @@ struct TwoPhaseLog: Sendable {
         let identity: String
     }
 
-    /// A consistent snapshot of the log: which coordinators may still commit, and which branches are to be committed.
+    /// A consistent snapshot of the log: the registered coordinators (`liveRuns`), and the branches to commit
+    /// (`decided`).
     struct View: Sendable {
         var liveRuns: Set<Int64> = []
         var decided: Set<String> = []
@@ -24,10 +25,10 @@ struct TwoPhaseLog: Sendable {
     /// The maximum number of decisions or branches that one recovery pass handles.
     static let batch = 1_000
 
-    // The foreign key and the UNIQUE constraint exist for their locks. Recovery evicts a coordinator by clearing
-    // `apus_two_phase_runs.run`. That update has to wait for any decision that is still being inserted, or recovery
-    // would miss it. In PostgreSQL, the insert locks the referenced row `FOR KEY SHARE`, which blocks updates of that
-    // row's UNIQUE columns.
+    // The foreign key and the UNIQUE constraint exist only for locking. Recovery evicts a coordinator by clearing its
+    // `run` column, and must not miss a decision that this coordinator is just inserting. In PostgreSQL, the foreign
+    // key makes that insert lock the coordinator's row (`FOR KEY SHARE`). The lock blocks changes to UNIQUE columns,
+    // and thus the eviction.
     static let migrations = [
         SQLMigration("1 log", group: "apus.two-phase") { connection in
             let statements: [SQLQuery] = [
@@ -104,8 +105,8 @@ struct TwoPhaseLog: Sendable {
             let (named, identity): (SQLQuery, String) = (
                 "database_name = \(name) AND database_identity", identity ?? ""
             )
-            // `others` are decisions for an earlier database with the same name. The query has a row limit, so sort
-            // them, to make recovery report the same ones each time.
+            // `others` are decisions for an earlier database with the same name. Only the first `batch` rows are
+            // returned, and `ORDER BY` makes sure that they are the same rows each time.
             let others = try Self.decisions(where: "\(named) <> \(identity) ORDER BY branch", in: connection)
             return try Self.decisions(where: "\(named) = \(identity)", in: connection) + others
         }

@@ -52,7 +52,7 @@ public struct WorkflowChild<Output: Sendable>: Sendable {
     /// has started with that name. An ID of more than 1,000 bytes is truncated, and gets a hash appended.
     public let id: String
     let coding: WorkflowCoding<Output>
-    /// The child's name in the parent's history.
+    /// The name under which the parent's history records this child's start and result.
     let label: String
 }
 

@@ -6,7 +6,8 @@ extension WorkflowExecution {
     private var crashes: CrashLog { CrashLog(database: worker.store.database) }
     private var crashName: String { "workflow \(claim.id)" }
 
-    /// Replays the run and continues it. A run that keeps crashing its process is marked as stuck ("parked") instead.
+    /// Replays the run and continues it. If the run keeps crashing its process, it is "parked" instead: marked as stuck
+    /// until an operator resumes it.
     func playUnlessParked(_ definition: WorkflowDefinition) async throws -> WorkflowDefinition.Pass {
         let past: CrashLog.History = claim.fencingToken > 1 ? await crashes.history(of: crashName) : .init()
         let history: WorkflowHistory = try await worker.history(of: claim.id)

@@ -22,14 +22,16 @@ struct WorkflowAdmission: Sendable {
         var isHeldBack: Bool = false
     }
 
-    /// The time that a worker waits before it tries to claim runs again, after `gate` has rejected a due run.
+    /// The time that a worker waits before its next claim, after a due run was held back (`isHeldBack`).
     static let retryMilliseconds: Int64 = 250
 
     let gate: any WorkflowGate
     /// The maximum number of concurrent runs of each workflow, across all workers of the database.
     var limits: [String: Int] = [:]
 
-    /// Selects up to `limit` runs that are due, and gets the gate's permission to execute each of them.
+    /// Selects up to `limit` runs that are due. Runs that `gate` gives no permit for are skipped, such as those that a
+    /// resharding is moving to another database.
+    ///
     /// - Parameters:
     ///   - isRunning: the SQL condition for the runs that count toward `limits`.
     ///   - due: builds the query for the IDs of due runs, given workflow names and a maximum count.

@@ -6,7 +6,7 @@ struct WorkflowClaim: Sendable {
     let workflow: String
     let fencingToken: Int64
     var wasStuck: Bool = false
-    /// Lists the workers that have skipped this run because their code does not match its history.
+    /// The workers that have skipped this run, because their version of the workflow's code cannot replay it.
     var mark: SkipMark?
     var pass: (any SagaPass)?
 }
@@ -26,7 +26,8 @@ struct WorkflowStore: Sendable {
 
     var database: any SQLDatabase
     let owner: String
-    /// The clock for due times. It never runs backwards, and is kept in step with other workers through the database.
+    /// The clock for due times. It is protected against a system clock that is set back, and is kept in step with the
+    /// other workers through the database.
     var clock: SteadyClock?
     /// A random ID for this process. When the worker's code cannot continue a run, it marks the run with this ID and
     /// skips it. A restart may bring new code. It also brings a new ID, so the worker then tries those runs again.

@@ -14,6 +14,6 @@ enum LegacyMessage {
     }
 
     /// The method that starts a connection. The two sides exchange greetings, from which they derive the encryption
-    /// keys. The server's reply also carries its `Identity`, encrypted with nonce 0.
+    /// keys. The server's reply also carries its `Identity`, as the first encrypted message.
     static let open = RPCMethod<[UInt8], [UInt8]>("apus.link.Open")
 }
