@@ -5,7 +5,7 @@
 /// it emits a vote or an acknowledgement, or counts its own copy of an entry towards a majority. A leader can therefore
 /// replicate entries while it is still writing them (Ongaro's dissertation, section 10.2.1).
 public struct Ready: Hashable, Sendable {
-    /// The messages to send. Losing or reordering them is safe, but those to the same node should be sent in order.
+    /// The messages to send. Raft tolerates lost and reordered messages, but is faster if each node gets them in order.
     public var messages: [Message] = []
     /// A write to persist and then acknowledge with `Raft.persisted(through:)`. Several may be in flight.
     public var write: Write?

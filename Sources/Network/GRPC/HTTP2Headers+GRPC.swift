@@ -52,7 +52,7 @@ extension HTTP2Headers {
         return error
     }
 
-    /// Returns `metadata[name]` without converting the other fields.
+    /// Returns the text value of one metadata header. This is cheaper than building the whole `GRPCMetadata`.
     func metadataText(_ name: StaticString) -> String? {
         for index in 0..<count {
             switch known(at: index) {

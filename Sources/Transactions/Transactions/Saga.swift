@@ -86,7 +86,7 @@ public struct SagaStep<State: Codable & Sendable>: Sendable {
     public let classify: @Sendable (any Error) -> RetryDecision
     let action: Body
     let compensation: Body?
-    /// Whether the step is known never to change the state.
+    /// Whether the step is known never to modify the saga's `State` value. It may still have effects elsewhere.
     package var onlyReadsState: Bool = false
     var role: SagaStepRole?
     /// The name and closure of the confirm operation; nil unless this is a try-confirm-cancel step.

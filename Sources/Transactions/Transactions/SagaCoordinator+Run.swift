@@ -95,7 +95,7 @@ extension SagaCoordinator {
         }
     }
 
-    /// Claims and starts the due sagas for which there are free slots. Returns the time of the next query.
+    /// Claims and starts the due sagas for which there are free slots. Returns when to poll for due sagas next.
     private func startDue(in group: inout ThrowingDiscardingTaskGroup<any Error>) async -> MonotonicTime {
         let now = clock.now()
         let later = time.now() + store.database.ownPollInterval(settings.pollInterval)

@@ -10,7 +10,7 @@ public import ServiceLifecycle
 /// Runs sagas to completion, and resumes them after a crash.
 ///
 /// A saga is a row in the service's own database, inserted in the same transaction as the writes that trigger it. By
-/// default each change is committed before the next side effect begins, so after a crash the interrupted step is known,
+/// default the saga's progress is committed before each step begins, so after a crash the interrupted step is known,
 /// and runs again with the same idempotency key.
 ///
 /// Several coordinators, in one or several processes, can share a database. One of them at a time holds the claim (a

@@ -135,8 +135,8 @@ extension Driver {
 
     /// Ends the requests that were sent to `peer`, which has been removed from the cluster and will not respond.
     ///
-    /// A leader may have removed itself, so a request to remove members succeeds if they are now gone. All other
-    /// requests fail.
+    /// One of them may be the very request that removed `peer`. So a request to remove members succeeds if those
+    /// members are now gone. All other requests fail.
     func targetWasRemoved(_ peer: NodeID) {
         for waiter in sentRequests.values.sorted(by: { $0.number < $1.number }) {
             guard waiter.target == peer, waiter.kind == .change, let changes = try? MemberChange.decode(waiter.request),

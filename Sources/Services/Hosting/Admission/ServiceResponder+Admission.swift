@@ -11,8 +11,8 @@ extension ServiceResponder {
 
     /// Whether `policy` has a rate limit, a bulkhead or load shedding.
     ///
-    /// These must be checked before a request is queued. `HostSettings.servesMethodsDirectly` would reverse that order,
-    /// so it is ignored if this is true.
+    /// Such limits must be checked before a request waits in the admission queue. Only Hummingbird's request loop does
+    /// things in that order, so `HostSettings.servesMethodsDirectly` then has no effect.
     var policyLimitsRequests: Bool {
         let parts: ResiliencePolicy.Configuration = policy.configuration
         return parts.rateLimit != nil || parts.bulkhead != nil || parts.loadShedding != nil

@@ -17,7 +17,7 @@ package struct CallPath: Sendable {
     package let method: String
     /// The percent-encoded path.
     package let path: String
-    /// True for the method's REST path, and false for a path derived from the method's name.
+    /// True for the REST path of the RPC method, such as "/cart". False for its RPC path, such as "/Cart/Add".
     package let isREST: Bool
 
     /// Runs a handler with the incoming call's access rules cleared, so that they do not apply to its outgoing calls.

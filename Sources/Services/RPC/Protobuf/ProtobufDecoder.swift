@@ -134,8 +134,8 @@ private struct ProtobufSingleReader: SingleValueDecodingContainer {
     func decodeNil() -> Bool { slot.count == 0 }
 
     func decode<Value: Decodable>(_ type: Value.Type) throws -> Value {
-        // A type that decodes through a single-value container has the same bytes as the value that it wraps. If those
-        // bytes are a message, `decoder` has already scanned its fields, so reuse `decoder` for the wrapped value.
+        // A wrapper type that uses a single-value container is encoded exactly like the value that it wraps. If that
+        // value is a message, `decoder` has already scanned the message's fields, so reuse it.
         if decoder.field.pointee.form == .message { return try Value(from: decoder) }
         return try decoder.reader.value(type, decoder.field, slot)
     }

@@ -30,7 +30,7 @@ final class ProtobufKeys: Sendable {
         return table.pointee.type == ObjectIdentifier(type) ? table.pointee.fieldIndices : nil
     }
 
-    /// Builds the table from coding keys to field indices, and returns its address. If another thread has stored a
+    /// Builds the table that maps coding keys to field indices, and returns its address. If another thread has stored a
     /// table first, returns the address of that one.
     @inline(never)
     private func keep<Key: CodingKey>(_ type: Key.Type, _ fields: UnsafeBufferPointer<ProtobufField>) -> UInt {

@@ -25,7 +25,7 @@ extension Problem {
         return problem.markedAsNotSent
     }
 
-    /// A copy that is marked as never sent. Sagas and workflows treat such a failure as an outage of the service.
+    /// A copy that says that the request was never sent. Sagas and workflows treat this as an outage of the service.
     var markedAsNotSent: Problem {
         var problem = self
         problem.wasNotSent = true

@@ -9,7 +9,7 @@ struct GatewayRanking: Sendable {
 
     private struct Entry: Sendable {
         var samples: [Duration] = []
-        /// The number of successful probes that a failed gateway still needs to count as healthy again.
+        /// How many more probes must succeed before a failed gateway is considered healthy again.
         var penalty = 0
         var isDegraded = false
 

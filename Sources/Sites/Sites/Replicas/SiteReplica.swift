@@ -15,7 +15,7 @@ public import ServiceLifecycle
 /// changes from a majority of the sites, which recovers any of its own writes that a restore has lost. Run this class
 /// as a service, next to the store.
 public final class SiteReplica: Service {
-    /// Names a replica, and provides the RPC methods by which other services of the same site call it.
+    /// Names a replica, and declares the RPC methods with which other services of the same site can call that replica.
     public struct ID: Sendable {
         fileprivate let component: String
         fileprivate let service: String

@@ -32,7 +32,7 @@ final class RouteExposure {
     private let own: RouteGuard
     private let isCatchAll: Bool
     private var entries: [Entry] = []
-    /// The finished list of `entries` to send to the service, if it is the same for every request.
+    /// The text of the header, computed once; nil if it depends on the request's credentials or headers.
     private var fixed: String?
     /// Whether `entries` do not fit in a header. The gateway then tells the service to deny all RPC calls.
     private(set) var isTooLong = false

@@ -24,7 +24,7 @@ final class Peer {
     /// Whether the gateway is waiting for the TLS ClientHello, whose server name decides between HTTP and a TCP route.
     var awaitsServerName: Bool = false
     var isTCP: Bool = false
-    /// The target of the connection's TCP route. It is reset to nil once the gateway has chosen a destination.
+    /// The backends of the connection's TCP route. It is reset to nil once the gateway has picked one of them.
     var tcpTarget: RouteTarget?
 
     /// The listener's role in a sidecar; nil in an ordinary gateway. The properties below apply only to sidecars.

@@ -73,8 +73,8 @@ final class CanaryStorage: Sendable {
                 if own.supersedes(stored) { try await write(JSONCoding.encode(own)) }
             } catch {
                 failure = "\(canary.id): \(error)"
-                // If reading has failed, a copy with newer progress may exist, so clear `isRead`. A gateway that is
-                // denied access to the store simply works without it.
+                // After a failed read, the canary gets no traffic, because the unread copy might say that it was
+                // stopped. "Permission denied" is an exception: such a gateway simply does not use the store.
                 if !hasRead, (error as? CoordinationError)?.code.rawValue != "permission denied" { isRead = false }
             }
         }

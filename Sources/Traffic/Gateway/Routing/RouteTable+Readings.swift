@@ -28,7 +28,8 @@ extension RouteTable {
                 others.append(route)
             }
         }
-        // If a service could read the path as one that has no route, the client might reach something private.
+        // Adds the access checks of the rule that matches `view`. If there is no such rule, the operator has not
+        // published that path, so the request is marked for rejection.
         func checkStrictly(_ view: RequestView, needsRoute: Bool = true) {
             if case .rule(let other) = rules.match(view) { addChecks(other) } else if needsRoute { isUnrouted = true }
         }

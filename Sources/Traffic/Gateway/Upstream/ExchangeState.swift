@@ -207,7 +207,7 @@ struct ExchangeState: Hashable {
         return .truncate
     }
 
-    /// Called when the response is complete, the client is gone, or the rest of the body was rejected.
+    /// Called when the response is complete, the client is gone, or the rest of the request's body was rejected.
     mutating func finish() { phase = .finished }
 
     private mutating func fail(_ failure: Failure) -> Verdict {

@@ -107,8 +107,8 @@ extension TwoPhaseCoordinator {
         let (own, active) = state.withLock { ($0.run, $0.active) }
         let now = time.now()
         var doubtful: [(name: String, run: TwoPhaseRun)] = []
-        // `watched` collects the branches that recovery reports but leaves alone. At first, these are the branches in a
-        // former database of this participant (one with another `identity`), which recovery cannot reach.
+        // `watched` lists the branches that recovery only reports. It begins with the committed branches that the log
+        // records for another database of the same name, such as the one that this database has replaced.
         var watched = ((try? decided.get()) ?? []).filter { $0.identity != found.identity }.map(\.branch)
         for name in found.branches {
             guard let id = TwoPhaseID(branch: name, besides: run) else { continue }

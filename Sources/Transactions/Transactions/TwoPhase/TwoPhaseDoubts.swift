@@ -39,12 +39,11 @@ struct TwoPhaseDoubts {
 
     mutating func ended(_ branch: String) { doubts[branch] = nil }
 
-    /// Returns what recovery must do next with a branch: one database's part of a transaction, prepared but not ended.
+    /// Returns recovery's next step for a prepared branch. A branch is one database's part of a transaction.
     ///
     /// - Parameters:
     ///   - run: identifies the coordinator that prepared the branch.
-    ///   - isOwn: whether that is this coordinator, and it had stopped working on the transaction before `view` was
-    ///     read.
+    ///   - isOwn: true if this coordinator prepared the branch and stopped working on it before `view` was read.
     ///   - view: a snapshot of the decision log.
     mutating func step(
         for branch: String, of run: Int64, isOwn: Bool, view: TwoPhaseLog.View, takeOverAfter: Duration,

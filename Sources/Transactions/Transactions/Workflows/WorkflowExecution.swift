@@ -140,8 +140,8 @@ struct WorkflowExecution: Sendable {
         case .stuck(let reason):
             try await markStuck(pass, reason, until: retry)
         case .runaway:
-            // The workflow's code keeps catching the error that is thrown to suspend it. The worker may already have
-            // given up its claim for that suspension. So use `markStuck` of the store, which works without the claim.
+            // The workflow's code keeps catching the error that should suspend it. The worker may have released the run
+            // already, so call the store's `markStuck`, which works even after `claim` was released.
             logger.error("the workflow is stuck", metadata: ["error": "\(Self.runaway)"])
             try await worker.store.markStuck(claim, because: Self.runaway)
         case .abandoned(let error):

@@ -32,7 +32,8 @@ extension WorkflowWorker {
 
     package func isRegistered(_ name: String) -> Bool { state.withLock { $0.definitions[name] != nil } }
 
-    /// Creates a run that begins after `delay`. An existing run with this ID is restarted, and any claim on it ends.
+    /// Creates a run that begins after `delay`. If a run with this ID exists, it is restarted, and a worker that is
+    /// executing it loses its claim.
     package func replace(
         _ id: String, with name: String, input: some Codable & Sendable, delay: Duration,
         in connection: any SQLConnection
