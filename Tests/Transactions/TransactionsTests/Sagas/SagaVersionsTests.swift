@@ -196,6 +196,21 @@ struct SagaVersionsTests {
         #expect(SagaState.preserving(texts[0], before: texts[1], after: texts[2], as: Renamed.self) == texts[2])
     }
 
+    @Test func `an unknown member survives a change of a state that holds sets`() {
+        struct Tagged: Codable {
+            var tags: Set<Set<Int>>
+            var count: Int
+        }
+        let tags = (0..<20).map { [$0, $0 + 100, $0 + 200] }
+        let texts = [
+            #"{"count":1,"later":true,"tags":\#(tags)}"#, #"{"count":1,"tags":\#(tags)}"#,
+            #"{"count":2,"tags":\#(tags)}"#,
+        ]
+        .map { Array($0.filter { $0 != " " }.utf8) }
+        let result = SagaState.preserving(texts[0], before: texts[1], after: texts[2], as: Tagged.self)
+        #expect(String(decoding: result, as: UTF8.self).hasPrefix(#"{"count":2,"later":true,"#))
+    }
+
     private struct Booking: Codable {
         struct Guest: Codable { var name: String }
 
