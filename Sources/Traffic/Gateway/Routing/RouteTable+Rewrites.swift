@@ -16,7 +16,10 @@ extension RouteTable {
             let further: [[UInt8]]? = raw.withUnsafeBytes { try? RoutingPath.allReadings(of: $0) }
             return readings.strict + readings.lenient + (further ?? [])
         }
-        return paths + paths.map { $0.map(ASCII.lowercase) }.filter { !paths.contains($0) }
+        return paths.flatMap { path -> [[UInt8]] in
+            let lowercased: [UInt8] = path.map(ASCII.lowercase)
+            return lowercased == path ? [path] : [path, lowercased]
+        }
     }
 
     /// Returns the index of the rule whose access checks apply to `view`, the request after its rewrite.
