@@ -46,6 +46,10 @@ struct RabbitCluster {
     /// Kills each node in turn.
     func loseNode() async throws {
         try await recover()
-        try await nodes[losses.withLock { exchange(&$0, with: $0 + 1) } % nodes.count].kill()
+        let victim = nodes[losses.withLock { exchange(&$0, with: $0 + 1) } % nodes.count]
+        // RabbitMQ saves the names of new Raft members only after 500 ms. A node that is killed sooner never restarts
+        // its member of the stream coordinator, and the next loss then leaves the catalog's stream without a majority.
+        try await victim.control("eval '[dets:sync(Table) || Table <- dets:all()].'")
+        try await victim.kill()
     }
 }
