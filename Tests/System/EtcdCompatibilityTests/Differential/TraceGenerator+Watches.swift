@@ -35,6 +35,8 @@ extension TraceGenerator {
         // Etcd 3.5.1 accepts a negative revision. Apus rejects it, as etcd does since 3.5.24.
         default: request.startRevision = 1
         }
+        // Etcd 3.5.1 omits a deletion at the compacted revision. Apus sends it, as etcd does since 3.5.19.
+        if view.compacted > 0, request.startRevision == view.compacted { request.startRevision += 1 }
         if chance(20) { request.filters.append(pick([.noput, .nodelete])) }
         if chance(3) { request.filters.append(pick([.noput, .nodelete])) }
         request.prevKv = chance(50)
