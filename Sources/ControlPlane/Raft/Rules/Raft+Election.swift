@@ -144,7 +144,7 @@ extension Raft {
         send(.vote(granted: granted), to: candidate)
     }
 
-    /// Tells the sender whether this node would vote for it. Unlike a vote, this changes no state (Ongaro's
+    /// Responds whether this node would vote for the sender. Unlike a vote, this changes no state (Ongaro's
     /// dissertation, 9.6).
     mutating func handlePreVoteRequest(_ message: Message, lastIndex: LogIndex, lastTerm: Term) {
         let granted =

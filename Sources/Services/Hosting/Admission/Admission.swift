@@ -68,7 +68,7 @@ final class Admission: Sendable {
     /// - Parameters:
     ///   - client: returns a key that identifies the request's client.
     ///   - connection: the HTTP connection; nil for an RPC call. Under heavy overload, HTTP clients are slowed down by
-    ///     delaying their 503. An RPC call gets its 503 at once, so that it can try another instance.
+    ///     delaying their 503. An RPC call gets its 503 immediately, so that it can try another instance.
     ///   - hasFailed: returns whether a result represents an error.
     /// - Throws: `Problem` 503 without running `body`; `CancellationError`; the error of `body`.
     @inline(__always)

@@ -34,7 +34,7 @@ final class RouteExposure {
     private var entries: [Entry] = []
     /// The text of the header, computed once; nil if it depends on the request's credentials or headers.
     private var fixed: String?
-    /// Whether `entries` do not fit in a header. The gateway then tells the service to deny all RPC calls.
+    /// Whether `entries` do not fit in a header. The gateway then sends a rule that denies all RPC calls.
     private(set) var isTooLong = false
 
     init(rule index: Int, of table: RouteTable, _ policy: GatewayPolicy) {
@@ -87,7 +87,7 @@ final class RouteExposure {
         }
     }
 
-    /// Returns whether to tell the service behind the route `own` about the restrictions of the route `other`.
+    /// Returns whether to send the restrictions of the route `other` to the service behind the route `own`.
     ///
     /// If `other` rewrites paths for a different service, it is normally left out. But two service names may lead to
     /// the same server. So a restriction of a specific path, such as `/admin`, is passed on anyway.

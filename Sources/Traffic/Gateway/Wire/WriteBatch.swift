@@ -14,7 +14,7 @@ final class WriteBatch {
     /// checks the sockets for new input directly, which is cheaper than returning to NIO's selector.
     static let busyWriters: Int = 4
     /// A busy loop reads sockets directly. After this many reads, it returns to NIO's selector, so that timers and the
-    /// other sockets get their turn.
+    /// other sockets are served.
     static let maxReads: Int = 256
 
     let reads: ReadBatch? = ReadBatch()
