@@ -42,37 +42,31 @@ extension RouteTable {
             let folded = view.withPath(view.path.map(ASCII.lowercase), rules.match)
             if case .rule(let other) = folded, other < index { addChecks(other) }
         }
-        func paths(_ view: RequestView) {
-            checkLeniently(view)
-            guard let readings else { return }
-            for path in readings.strict {
-                view.withPath(path) { checkStrictly($0, needsRoute: routed?.isEquivalent(to: path) != true) }
-            }
-            for path in further { view.withPath(path) { checkStrictly($0, needsRoute: false) } }
-            for path in readings.strict + readings.lenient + further { view.withPath(path, checkLeniently) }
-        }
+        let otherPaths: [[UInt8]] = (readings.map { $0.strict + $0.lenient } ?? []) + further
         let rewritten: [[UInt8]] = rewrittenPaths(of: head, by: own)
-        func checkRewrites(_ view: RequestView) {
+        func checkAllPaths(_ view: RequestView, strictly: Bool) {
+            checkLeniently(view)
+            if strictly, let readings {
+                for path in readings.strict {
+                    view.withPath(path) { checkStrictly($0, needsRoute: routed?.isEquivalent(to: path) != true) }
+                }
+                for path in further { view.withPath(path) { checkStrictly($0, needsRoute: false) } }
+            }
+            for path in otherPaths { view.withPath(path, checkLeniently) }
             for path in rewritten {
                 if let other = view.withPath(path, { rule(protecting: $0, rewrittenBy: own) }) { addChecks(other) }
             }
         }
-        paths(view)
-        checkRewrites(view)
+        checkAllPaths(view, strictly: true)
+        // A service may handle HEAD as GET, and an unknown method such as `delete` as DELETE.
         if head.method == .head || head.method == .other {
             let method = head.method == .head ? "GET" : head.text(head.methodSpan).uppercased()
-            view.withMethod(method) { other in
-                checkLeniently(other)
-                for path in readings.map({ $0.strict + $0.lenient }) ?? [] { other.withPath(path, checkLeniently) }
-                for path in further { other.withPath(path, checkLeniently) }
-                checkRewrites(other)
-            }
+            view.withMethod(method) { checkAllPaths($0, strictly: false) }
         }
         for method in overrides {
             view.withMethod(method) {
                 checkStrictly($0)
-                paths($0)
-                checkRewrites($0)
+                checkAllPaths($0, strictly: true)
             }
         }
         // A service may read `/a;v=1` as `/a`. Normally both forms need a route, but not if the rule itself has a `;`.
