@@ -16,12 +16,20 @@ extension SagaState {
     {
         if stored == before { return after }
         let merged: [UInt8] = applying(after, from: before, to: stored)
-        func value(of json: [UInt8]) -> ArraySlice<UInt8>? {
-            try? JSONFragment(accepted: encode(decode(json) as State)[...]).withSortedArrays.bytes
-        }
         // `merged` keeps the stored fields that this version does not encode. A custom decoder might still read one,
         // such as the old key of a renamed property, and so undo the change. In that case, use `after` alone.
-        return merged == after || value(of: merged) == value(of: after) ? merged : after
+        guard merged != after, let wanted = try? decode(after) as State else { return merged }
+        return (try? isSame(decode(merged), as: wanted)) == true ? merged : after
+    }
+
+    private static func isSame<State: Encodable>(_ state: State, as other: State) throws -> Bool {
+        let json = (try JSONFragment(accepted: encode(state)[...]), try JSONFragment(accepted: encode(other)[...]))
+        if json.0.bytes == json.1.bytes { return true }
+        guard json.0.withSortedArrays.bytes == json.1.withSortedArrays.bytes else { return false }
+        // Only the order of some elements differs. That matters for an array but not for a set, and JSON writes both
+        // alike, so use `==` if the state has it.
+        func equalsOther<Value: Equatable>(_ value: Value) -> Bool { value == other as? Value }
+        return (state as? any Equatable).map { equalsOther($0) } ?? true
     }
 
     /// Applies the differences between `before` and `after` to `stored`, at every depth. All three are valid JSON.

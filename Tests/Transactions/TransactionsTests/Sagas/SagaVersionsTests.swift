@@ -196,8 +196,22 @@ struct SagaVersionsTests {
         #expect(SagaState.preserving(texts[0], before: texts[1], after: texts[2], as: Renamed.self) == texts[2])
     }
 
+    @Test func `a member under a former name does not undo a change that only reorders an array`() {
+        struct Renamed: Codable, Equatable {
+            enum Keys: CodingKey { case new, old }
+            var new: [Int]
+
+            init(from decoder: any Decoder) throws {
+                let members = try decoder.container(keyedBy: Keys.self)
+                new = try members.decodeIfPresent([Int].self, forKey: .old) ?? members.decode([Int].self, forKey: .new)
+            }
+        }
+        let texts = [#"{"old":[1,2]}"#, #"{"new":[1,2]}"#, #"{"new":[2,1]}"#].map { Array($0.utf8) }
+        #expect(SagaState.preserving(texts[0], before: texts[1], after: texts[2], as: Renamed.self) == texts[2])
+    }
+
     @Test func `an unknown member survives a change of a state that holds sets`() {
-        struct Tagged: Codable {
+        struct Tagged: Codable, Equatable {
             var tags: Set<Set<Int>>
             var count: Int
         }
