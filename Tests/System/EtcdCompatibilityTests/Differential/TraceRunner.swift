@@ -36,9 +36,7 @@ struct TraceRunner {
         /// The number of the observer's items that have been counted for this watch.
         var counted = 0
 
-        func sees(_ event: EtcdEvent, compacted: Int64) -> Bool {
-            // A compaction removes a deletion at its own revision, but keeps a put.
-            guard event.kv.modRevision > compacted || event.type == .put else { return false }
+        func sees(_ event: EtcdEvent) -> Bool {
             guard event.kv.modRevision >= start, !filters.contains(event.type == .put ? .noput : .nodelete) else {
                 return false
             }
@@ -267,11 +265,10 @@ struct TraceRunner {
         }
         let history = observer.state.items[0] ?? []
         for index in streams.indices {
-            let compacted = view.compacted
             for id in streams[index].watches.keys.sorted() {
                 guard let watch = streams[index].watches[id] else { continue }
                 let new = history[watch.counted...].count { item in
-                    if case .event(let event) = item { watch.sees(event, compacted: compacted) } else { false }
+                    if case .event(let event) = item { watch.sees(event) } else { false }
                 }
                 streams[index].watches[id]?.counted = history.count
                 if new > 0 {
