@@ -19,7 +19,8 @@ public struct NodeError: Error, Sendable {
         public static let timeout = Code(rawValue: "timeout")
         /// Too many requests are waiting.
         public static let overloaded = Code(rawValue: "overloaded")
-        /// The request is inconsistent or exceeds a limit.
+        /// The request is malformed, too large or not applicable, such as the promotion of a node that is not a
+        /// learner.
         public static let invalidRequest = Code(rawValue: "invalid request")
         /// Another membership change, or a leadership transfer, is in progress.
         public static let changeUnderWay = Code(rawValue: "change under way")

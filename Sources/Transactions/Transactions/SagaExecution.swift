@@ -51,11 +51,10 @@ final class SagaExecution {
     private var storedState: [UInt8]
     private var wakes = Set<Int64>()
     private var writing: Writing?
-    /// The result of an attempt that timed out. An attempt without parallel ones runs in the saga's own task, so its
-    /// timeout cancels that task. The saga continues in a new task, which picks up the result from here.
+    /// The outcome of a step that timed out, not yet passed to the state machine. A timeout can cancel the task that
+    /// runs the whole saga. A new task then takes over, and begins by handling this outcome.
     private var pendingReport: Report?
-    /// Whether the saga had ended when this execution stopped, as opposed to waiting to go on later. Nil until it
-    /// stops.
+    /// Nil while this execution runs. It becomes true if the saga ends, and false if the saga will be continued later.
     private var hasEnded: Bool?
 
     init(_ saga: ClaimedSaga, definition: SagaDefinition, coordinator: SagaCoordinator) {

@@ -243,9 +243,9 @@ struct SagaMachine: Sendable {
         case .aborted(let reason, _) where record.steps[index].mustEnd:
             backOff(work, because: reason, decision: .retry, at: now, using: &random)
         case .aborted(let reason, let isFinal):
-            // Normally an abort proves that this attempt had no effect, so the attempt needs no undoing. That is not so
-            // for a `.try` step, where a delayed request could still reserve something. `isFinal` overrides this
-            // default.
+            // An aborted attempt normally had no effect, so it needs no undoing. A `.try` step is the exception,
+            // because a delayed request could still reserve something. The abort can override either default with
+            // `isFinal`.
             let isCertain: Bool = isFinal ?? (record.steps[index].role != .try)
             if !isCertain { record.steps[index].isUncertain = true }
             fail(index, because: reason, at: now)

@@ -26,8 +26,9 @@ extension SagaState {
         let json = (try JSONFragment(accepted: encode(state)[...]), try JSONFragment(accepted: encode(other)[...]))
         if json.0.bytes == json.1.bytes { return true }
         guard json.0.withSortedArrays.bytes == json.1.withSortedArrays.bytes else { return false }
-        // Only the order of some elements differs. That matters for an array but not for a set, and JSON writes both
-        // alike, so use `==` if the state has it.
+        // The two encodings differ only in the order of array elements. That is a real difference for an `Array`, but
+        // not for a `Set`. The JSON does not show which it was, so compare the states with `==` if they are
+        // `Equatable`.
         func equalsOther<Value: Equatable>(_ value: Value) -> Bool { value == other as? Value }
         return (state as? any Equatable).map { equalsOther($0) } ?? true
     }

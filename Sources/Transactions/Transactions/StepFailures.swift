@@ -14,7 +14,7 @@ struct StepFailures: Hashable, Sendable, Codable {
 
     /// The number of failures that count against `RetryPolicy.maxAttempts`.
     private(set) var count: Int = 0
-    /// When the first of the current series of attempts that could not be sent was made; nil if the latest was sent.
+    /// Since when the step has been unable to send its calls; nil if its latest attempt was sent.
     private var outageStart: Int64?
 
     /// Records a failure, and returns whether it counts against `RetryPolicy.maxAttempts`.

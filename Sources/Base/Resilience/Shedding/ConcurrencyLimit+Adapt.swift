@@ -92,7 +92,7 @@ extension ConcurrencyLimit {
         if targetLatency > .zero, foundQueue { isRising = false }
         let isUnsettled: Bool = foundQueue || exceeds(median, last)
         let isWellWithinTarget: Bool = median * configuration.tolerance < targetLatency
-        // The latency changed with the last halving of the limit, so requests may still be queueing. Halve it again.
+        // A probe halves the limit until the latency stops changing, which shows that no requests are queueing.
         if isUnsettled, !isWellWithinTarget, probe.limit > configuration.minimumLimit {
             probes += 1
             let next = max(probe.limit / 2, configuration.minimumLimit)

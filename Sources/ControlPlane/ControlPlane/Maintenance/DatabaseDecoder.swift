@@ -70,9 +70,9 @@ struct DatabaseDecoder {
             // Drop the tombstones that remain from before the compaction.
             history: history.filter { !$0.isDeletion || $0.kv.modRevision.rawValue >= compacted }, leases: leases,
             compacted: Revision(finished), minimumLeaseTTLSeconds: Self.minimumLeaseTTLSeconds)
-        // Complete a compaction that etcd had scheduled but not finished. That compaction may already have removed the
-        // newest record, which would make the store's revision too low. So advance the store to at least the
-        // compaction's revision.
+        // Complete a compaction that etcd had scheduled but not finished. The store takes its revision from its newest
+        // record. If that record was a tombstone, the compaction may already have removed it, so also advance the store
+        // to at least the compaction's revision.
         if scheduled > finished { try machine.store.compact(advancingTo: Revision(scheduled)) }
         machine.auth = auth
         machine.alarms = alarms

@@ -10,9 +10,9 @@ extension Raft {
 
     /// Reports that a local snapshot is on disk, and drops the log entries that it covers.
     ///
-    /// Slow followers may still need some of those entries, so the last `trailingEntries` are kept. So are the entries
-    /// that follow a snapshot that is still being sent. Neither exception applies if the log exceeds half of
-    /// `maximumLogBytes`.
+    /// Unless the log exceeds half of `maximumLogBytes`, some of those entries are kept for slow followers:
+    /// - the last `trailingEntries`;
+    /// - those that a follower will need next, if it is still receiving an older snapshot.
     public mutating func snapshotTaken(_ taken: SnapshotMetadata) {
         guard taken.index > snapshot?.index ?? .zero, taken.index <= appliedIndex,
             taken.index < log.compactedIndex || log.term(at: taken.index) == taken.term

@@ -56,9 +56,9 @@ struct ProtobufField {
     let schema: TypeSchema
     /// The layout of a nested message. It is also set for a map, because protobuf encodes each map entry as a message.
     let message: ProtobufShape.Pointer?
-    /// How to encode a list's elements as separate fields, each with its own tag.
+    /// For a list, describes its elements in the unpacked encoding, in which each has its own tag. Otherwise nil.
     let element: Pointer?
-    // How to encode a list's elements packed into one field, without tags.
+    /// For a list of numbers, describes its elements in the packed encoding, which has no tags. Otherwise nil.
     let packed: Pointer?
 
     var wire: UInt8 { Self.wire(of: form) }

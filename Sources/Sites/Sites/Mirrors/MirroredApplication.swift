@@ -18,7 +18,7 @@ struct MirroredApplication: Sendable {
 
     /// The name of the store entry that records when each setting was written. It must match the name in
     /// `ConfigLayout`.
-    private static let stamps: Bytes = ".written"
+    private static let writeTimesKey: Bytes = ".written"
     /// The key prefix of config files. It must match the name in `ConfigLayout`.
     private static let files: Bytes = ".files/"
 
@@ -56,8 +56,8 @@ struct MirroredApplication: Sendable {
         let hasNewValues = try await values.refresh(from: store)
         if hasNewValues {
             digests = values.entries.mapValues { Self.digest($0.value) }
-            digests[Self.stamps] = nil
-            written = values.entries[Self.stamps].flatMap { ConfigLayout.decode($0.value) } ?? [:]
+            digests[Self.writeTimesKey] = nil
+            written = values.entries[Self.writeTimesKey].flatMap { ConfigLayout.decode($0.value) } ?? [:]
         }
         guard try await stored.refresh(from: store) else { return hasNewValues }
         records = stored.entries.compactMapValues { try? SettingRecord(decoding: $0.value) }
@@ -71,7 +71,8 @@ struct MirroredApplication: Sendable {
     ///
     /// - Parameters:
     ///   - others: the other sites' latest settings.
-    ///   - wasWatched: whether the store was polled without interruption, so that any change in it is recent.
+    ///   - wasWatched: whether the previous poll of the store succeeded. If so, any local edit is newer than that poll,
+    ///     so `now` is a good estimate of its time.
     func next(
         site: String, others: [Bytes: SharedSetting], at now: SharedClock.Reading, wasWatched: Bool
     ) throws -> TxnRequest? {
@@ -99,10 +100,11 @@ struct MirroredApplication: Sendable {
     /// - If not, the "change" may be an old value that was restored from a backup. It gets the earliest possible
     ///   timestamp, so that it does not overwrite newer values at other sites.
     private func stamp(ofChangeTo entry: Bytes, at now: SharedClock.Reading, wasWatched: Bool) -> Int64 {
-        let own = release(values.entries[entry]?.value, at: entry).map { $0.serial &* 1000 } ?? written[entry.text] ?? 0
+        let file: ConfigRelease? = configFile(values.entries[entry]?.value, at: entry)
+        let writeTime: Int64 = file.map { $0.serial &* 1000 } ?? written[entry.text] ?? 0
         let time =
-            if own > records[entry]?.written ?? 0 {
-                now.shared &- max(0, now.machine &- own)
+            if writeTime > records[entry]?.written ?? 0 {
+                now.shared &- max(0, now.machine &- writeTime)
             } else {
                 wasWatched ? now.shared : 0
             }
@@ -120,7 +122,7 @@ struct MirroredApplication: Sendable {
     }
 
     private func transaction(_ steps: [Step], at now: SharedClock.Reading) throws -> TxnRequest {
-        var (request, written) = (TxnRequest(compares: [values.unchanged(Self.stamps)]), written)
+        var (request, written) = (TxnRequest(compares: [values.unchanged(Self.writeTimesKey)]), written)
         for var step in steps {
             if let incoming = step.incoming {
                 let value = try localized(incoming, at: step.entry, now)
@@ -138,7 +140,7 @@ struct MirroredApplication: Sendable {
         }
         if written != self.written {
             // Update the table of write times first, so that a watcher never sees a new value with an old write time.
-            request.success.insert(values.write(Self.stamps, try ConfigLayout.encode(written)), at: 0)
+            request.success.insert(values.write(Self.writeTimesKey, try ConfigLayout.encode(written)), at: 0)
         }
         return request
     }
@@ -149,15 +151,15 @@ struct MirroredApplication: Sendable {
     /// data, and writes its cached copy back. To prevent that, an incoming file gets a higher serial number than the
     /// local one. Its version number is raised likewise.
     private func localized(_ setting: SharedSetting, at entry: Bytes, _ now: SharedClock.Reading) throws -> Bytes? {
-        guard var incoming = release(setting.value, at: entry) else { return setting.value }
-        let old = release(values.entries[entry]?.value, at: entry)
+        guard var incoming = configFile(setting.value, at: entry) else { return setting.value }
+        let old = configFile(values.entries[entry]?.value, at: entry)
         incoming.serial = max(
             (old?.serial ?? 0) &+ 1, (now.machine &- max(0, now.shared &- setting.version.stamp)) / 1000)
         incoming.version = max((old?.version ?? 0) &+ 1, incoming.version)
         return try ConfigLayout.encode(incoming)
     }
 
-    private func release(_ value: Bytes?, at entry: Bytes) -> ConfigRelease? {
+    private func configFile(_ value: Bytes?, at entry: Bytes) -> ConfigRelease? {
         entry.hasPrefix(Self.files) ? value.flatMap { ConfigLayout.decode($0) } : nil
     }
 

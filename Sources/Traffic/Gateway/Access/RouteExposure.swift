@@ -3,20 +3,20 @@ import ApusHTTP
 import ApusPatterns
 import ApusTraffic
 
-/// Builds the header that passes the gateway's path restrictions on to a service. Each routing rule has its own
-/// builder.
+/// Builds the `apus-gateway-rules` header, which tells a service which paths the gateway restricts. Each routing rule
+/// has its own builder.
 ///
-/// The gateway restricts access by REST path. But the RPC method behind a path can also be called directly, for example
-/// over gRPC. Only the service knows which method has which path, so the service uses this header to apply the
-/// restrictions to direct calls.
+/// For example, the gateway may restrict `/admin/users`. A client could still call the method behind that path directly
+/// over gRPC, as `/Admin/Users`. Only the service knows that both are the same method, so the service must reject that
+/// call.
 final class RouteExposure {
-    /// One item of the header, such as "deny the prefix /admin". Its parts come from one of the gateway's routes.
+    /// One rule in the `apus-gateway-rules` header, such as "deny the prefix /admin".
     private struct Entry {
         let rule: GatewayRulesHeader.Rule
         let (allowed, denied): (String, String)
-        /// The route's access checks. If set, the item says "allow" for requests that pass them, and "deny" otherwise.
+        /// The access checks of the path. If set, the header allows the path only to a client that passes them.
         let check: RouteGuard?
-        /// The route's conditions on headers or the query. The item is left out for requests that do not meet them.
+        /// Conditions on the request's headers or query. The rule is sent only with requests that meet them.
         let conditions: RequestMatch?
 
         init(_ rule: GatewayRulesHeader.Rule, check: RouteGuard? = nil, conditions: RequestMatch? = nil) {
@@ -32,9 +32,9 @@ final class RouteExposure {
     private let own: RouteGuard
     private let isCatchAll: Bool
     private var entries: [Entry] = []
-    /// The text of the header, computed once; nil if it depends on the request's credentials or headers.
-    private var fixed: String?
-    /// Whether `entries` do not fit in a header. The gateway then sends a rule that denies all RPC calls.
+    /// The value of the `apus-gateway-rules` header if it is the same for all requests, and otherwise nil.
+    private var constantValue: String?
+    /// Whether there are too many rules for one header. To be safe, the service is then asked to deny all RPC calls.
     private(set) var isTooLong = false
 
     init(rule index: Int, of table: RouteTable, _ policy: GatewayPolicy) {
@@ -43,18 +43,19 @@ final class RouteExposure {
         let target = traffic.pathAtService(rule.match.path)
         own = table.guards[rule.route]
         isCatchAll = target?.isSpecific != true
-        /// Returns the rule that denies `path`. If our route rewrites that path, a second rule denies the result.
-        func spellings(_ path: TextMatch) -> [GatewayRulesHeader.Rule] {
-            var spellings = [GatewayRulesHeader.Rule(path)]
+        /// Builds "deny" rules for `path`, both before and after this route's rewrite. For example, if the route
+        /// rewrites `/v1` to `/api`, then `/v1/admin` gives rules for `/v1/admin` and `/api/admin`.
+        func denyRules(for path: TextMatch) -> [GatewayRulesHeader.Rule] {
+            var rules = [GatewayRulesHeader.Rule(path)]
             if traffic.pathRewrite != nil, let target, path.bytes.count > rule.match.path.bytes.count,
                 path.bytes.starts(with: rule.match.path.bytes)
             {
-                spellings.append(spellings[0])
-                spellings[1].path = target.bytes + path.bytes.dropFirst(rule.match.path.bytes.count)
+                rules.append(rules[0])
+                rules[1].path = target.bytes + path.bytes.dropFirst(rule.match.path.bytes.count)
             }
-            return spellings
+            return rules
         }
-        entries = table.hidden.prefixes.flatMap(spellings).map { Entry($0) }
+        entries = table.hidden.prefixes.flatMap(denyRules).map { Entry($0) }
         var general: [Entry] = []
         let neighbours = table.rules.hosts.first { $0.rules.contains(index) }?.rules ?? 0..<0
         for other in table.rules.rules[neighbours] where !other.match.isTunnel && table.guardedRules != nil {
@@ -66,7 +67,7 @@ final class RouteExposure {
             conditions.conditions = other.match.conditions.filter { $0.subject != .method && $0.subject != .path }
             let methods = other.match.possibleMethods
             if isOpen, other.match.conditions.contains(where: { $0.subject == .path }) { continue }
-            for var entry in isRewritten ? [GatewayRulesHeader.Rule(path)] : spellings(path) where methods != [] {
+            for var entry in isRewritten ? [GatewayRulesHeader.Rule(path)] : denyRules(for: path) where methods != [] {
                 (entry.isAllowed, entry.methods) = (isOpen, methods ?? [])
                 let made = Entry(
                     entry, check: isOpen ? nil : table.guards[other.route],
@@ -81,16 +82,16 @@ final class RouteExposure {
             longest.utf8.count > GatewayRulesHeader.maxBytes
             || entries.count { $0.rule.kind == .regex } > GatewayRulesHeader.maxRegexes
         if isTooLong {
-            fixed = GatewayRulesHeader.denyAll
+            constantValue = GatewayRulesHeader.denyAll
         } else if entries.allSatisfy({ $0.check == nil && $0.conditions == nil }) {
-            fixed = value(entries.map(\.rule.text))
+            constantValue = value(entries.map(\.rule.text))
         }
     }
 
-    /// Returns whether to send the restrictions of the route `other` to the service behind the route `own`.
+    /// Returns whether the service behind the route `own` needs to know the restrictions of the route `other`.
     ///
-    /// If `other` rewrites paths for a different service, it is normally left out. But two service names may lead to
-    /// the same server. So a restriction of a specific path, such as `/admin`, is passed on anyway.
+    /// It normally does not if `other` rewrites paths and leads to a different service. The exception is a restricted
+    /// path such as `/admin`, because the two services might really be the same server under two names.
     private static func isRelevant(_ other: TrafficRoute, path: TextMatch, isRestricted: Bool, to own: TrafficRoute)
         -> Bool
     {
@@ -98,14 +99,13 @@ final class RouteExposure {
             || isRestricted && path.isSpecific
     }
 
-    /// Returns the header to send to the service, which lists the REST paths that are allowed or denied for this
-    /// client. With it, the service can stop a client that tries to reach a restricted method by RPC instead of by
-    /// REST.
+    /// Returns the value of the `apus-gateway-rules` header, which lists the paths that this client may or may not use.
     ///
-    /// Only a POST or a request on a catch-all route can be an RPC call. For other requests, the result is nil.
+    /// A service needs the header only for RPC calls, so the result is nil for a request that cannot be one.
     func header(for request: Request) -> String? {
-        guard isCatchAll || request.head.method == .post else { return nil }
-        return fixed
+        let mayBeRPCCall: Bool = isCatchAll || request.head.method == .post
+        guard mayBeRPCCall else { return nil }
+        return constantValue
             ?? (request.received ?? request.head).withView(isTLS: request.isSecure, from: request.clientAddress) {
                 view in
                 value(
@@ -160,45 +160,5 @@ extension TrafficRoute {
         case (.matched(let new), .segments): .segments(new).decoded
         case (.matched(let new), _), (.whole(let new), _): .exact(new).decoded
         }
-    }
-}
-
-extension GatewayPolicy {
-    /// Warns about configurations in which a client could get around `hiddenPrefixes` or the access rules.
-    func exposureWarnings(_ settings: GatewaySettings) -> [String] {
-        var warnings: [String] = []
-        for listener in settings.allListeners {
-            let table = RouteTable(self, listener: listener.name, settings: settings)
-            guard !table.hidden.prefixes.isEmpty || table.guardedRules != nil else { continue }
-            let served = table.rules.rules.filter { !$0.match.isTunnel }
-            let hosts = Set(served.flatMap { routes[$0.route].traffic.clusters.flatMap(\.hosts) })
-            for (index, rule) in table.rules.rules.enumerated() {
-                let traffic = routes[rule.route].traffic
-                let title = traffic.title
-                if !rule.match.isTunnel {
-                    guard !traffic.clusters.isEmpty, RouteExposure(rule: index, of: table, self).isTooLong else {
-                        continue
-                    }
-                    warnings.append(
-                        "\(title): there are too many guarded paths to pass on, so Apus hosts reject every RPC call")
-                    break
-                } else if !hosts.isDisjoint(with: traffic.clusters.flatMap(\.hosts)),
-                    served.contains(where: { table.guards[$0.route].covers(table.guards[rule.route]) })
-                {
-                    warnings.append(
-                        "\(title): 'hide' and guards do not apply inside a tunnel, and this one leads to the host of other "
-                            + "routes; give it stricter 'access' rules than theirs")
-                }
-            }
-        }
-        return warnings
-    }
-}
-
-extension UpstreamCluster {
-    /// The hosts of the cluster's endpoints, without ports. For a cluster from the registry, it is the service's name.
-    fileprivate var hosts: [String] {
-        if case .registry(let service, _) = source { return [service] }
-        return instances(registered: { _ in [] }).map(\.host)
     }
 }

@@ -22,8 +22,8 @@ final class Request {
     var forwarded: ForwardedClient?
     /// The request ID. It is generated lazily, when a configured header first needs it.
     var id: String?
-    /// Filters to run before the route's next filter. For example, a request for `/ADMIN` gets the access checks of the
-    /// route `/admin` here, in case the service ignores case. A filter that awaits the body is also put here.
+    /// Filters that run ahead of the route's remaining ones. They are either a filter that is waiting for the body, or
+    /// the access checks of other routes (see `RouteTable.Resolution.ambiguous`).
     var extraFilters: [any RequestFilter] = []
     /// Builds the `apus-gateway-rules` header, which tells the service which paths are restricted; nil in a sidecar.
     var exposure: RouteExposure?
@@ -138,11 +138,11 @@ final class Request {
         if let editFault { return reject(editFault) }
         switch verdict {
         case .reply(let response):
-            // A request for `/ADMIN` must first pass the access checks of the route `/admin`, in case the service
-            // ignores case. Turn a 401 from such a check into a 403, so that the client is not asked to log in to the
-            // wrong route.
-            let isFromOtherRoute: Bool = nextFilter == 0
-            respond(response.status == 401 && isFromOtherRoute ? .forbiddenReading : response)
+            // Before the filters of its own route, a request may have to pass the access checks of another route. For
+            // example, a request for `/ADMIN` is also checked as `/admin`. If that check answers 401, send 403 instead,
+            // so that the client is not asked for the other route's credentials.
+            let isBeforeOwnFilters: Bool = nextFilter == 0
+            respond(response.status == 401 && isBeforeOwnFilters ? .forbiddenReading : response)
         case .later: downstream.dueChanged(due)
         case .pass:
             guard let forwarding else { return }

@@ -28,8 +28,8 @@ extension RouteTable {
                 others.append(route)
             }
         }
-        // Adds the access checks of the rule that matches `view`. If there is no such rule, the operator has not
-        // published that path, so the request is marked for rejection.
+        // Makes the request pass the access checks of the rule that matches `view` too. If no rule matches, `view` is
+        // not a published path, so mark the request for rejection.
         func checkStrictly(_ view: RequestView, needsRoute: Bool = true) {
             if case .rule(let other) = rules.match(view) { addChecks(other) } else if needsRoute { isUnrouted = true }
         }
@@ -69,7 +69,8 @@ extension RouteTable {
                 checkAllPaths($0, strictly: true)
             }
         }
-        // A service may read `/a;v=1` as `/a`. Normally both forms need a route, but not if the rule itself has a `;`.
+        // A request for `/a;v=1` is normally rejected unless `/a` has a route too, because a service may drop the
+        // `;v=1`. Allow the request if its own rule has a `;` in the path, because the operator then expects one.
         if isUnrouted, own.match.path.bytes.contains(UInt8(ascii: ";")), overrides.isEmpty { isUnrouted = false }
         guard !isUnrouted, !others.contains(where: { guards[$0].rejectsAll }) else {
             return .reply(.forbiddenReading, route: own.route)

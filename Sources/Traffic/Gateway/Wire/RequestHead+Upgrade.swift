@@ -6,7 +6,8 @@ extension RequestHead {
     /// HTTP requests through the tunnel, and the gateway would not apply its access rules to them.
     private static let declinedProtocols: Set<Substring> = ["h2", "h2c", "http", "tls"]
 
-    /// Whether the client offers to switch protocols. Set by the parser for WebSocket, and by `noteUpgrade` for others.
+    /// Whether the client offers to switch to another protocol. The gateway reuses the parser's `wantsWebSocket` flag
+    /// for all protocols.
     var wantsUpgrade: Bool {
         get { wantsWebSocket }
         set { wantsWebSocket = newValue }

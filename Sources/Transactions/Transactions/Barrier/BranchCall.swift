@@ -21,7 +21,7 @@ public struct BranchCall: Codable, Hashable, Sendable, CustomStringConvertible {
         self.fencingToken = fencingToken
     }
 
-    /// Creates a call that identifies the running step. The step's name, `context.step`, becomes `branch`.
+    /// Takes the saga's ID, the step's name, the operation and the fencing token from the context of a running step.
     public init(_ context: SagaContext) {
         self.init(
             context.operation, transactionID: context.sagaID, branch: context.step, fencingToken: context.fencingToken)

@@ -14,8 +14,8 @@ extension SagaRecord {
         case .retry where phase == .stuck:
             try requireResumption()
         case .retry where isSkipped:
-            // The saga was skipped because some process could not run it. Retrying it just means clearing that mark,
-            // which happens when the record is saved. So ignore the error if there is no failed step to retry.
+            // The flag `isSkipped` means that a process could not run the saga. Saving the record clears that flag, so
+            // the retry is useful even if no step is waiting. Ignore the error that `retryWaitingSteps` throws then.
             try? retryWaitingSteps(.init(kind: .retried, by: request.by, reason: request.reason, at: request.at))
         case .retry:
             try retryWaitingSteps(.init(kind: .retried, by: request.by, reason: request.reason, at: request.at))
