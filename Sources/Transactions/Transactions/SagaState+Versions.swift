@@ -18,19 +18,23 @@ extension SagaState {
         let merged: [UInt8] = applying(after, from: before, to: stored)
         // `merged` keeps the stored fields that this version does not encode. A custom decoder might still read one,
         // such as the old key of a renamed property, and so undo the change. In that case, use `after` alone.
-        guard merged != after, let wanted = try? decode(after) as State else { return merged }
-        return (try? isSame(decode(merged), as: wanted)) == true ? merged : after
+        return merged == after || decodesAlike(merged, after, as: type) ? merged : after
     }
 
-    private static func isSame<State: Encodable>(_ state: State, as other: State) throws -> Bool {
-        let json = (try JSONFragment(accepted: encode(state)[...]), try JSONFragment(accepted: encode(other)[...]))
-        if json.0.bytes == json.1.bytes { return true }
-        guard json.0.withSortedArrays.bytes == json.1.withSortedArrays.bytes else { return false }
-        // The two encodings differ only in the order of array elements. That is a real difference for an `Array`, but
-        // not for a `Set`. The JSON does not show which it was, so compare the states with `==` if they are
-        // `Equatable`.
-        func equalsOther<Value: Equatable>(_ value: Value) -> Bool { value == other as? Value }
-        return (state as? any Equatable).map { equalsOther($0) } ?? true
+    private static func decodesAlike<State: Codable>(_ first: [UInt8], _ second: [UInt8], as _: State.Type) -> Bool {
+        func sorted(_ json: [UInt8]) -> ArraySlice<UInt8>? {
+            try? JSONFragment(accepted: encode(decode(json) as State)[...]).withSortedArrays.bytes
+        }
+        guard sorted(first) == sorted(second) else { return false }
+        // Sorting hides the random order of a `Set`, but also a real change in the order of an `Array`. Only `==` can
+        // detect such a change, so it goes unnoticed in a state that is not `Equatable`.
+        guard let state = (try? decode(first) as State) as? any Equatable else { return true }
+        func equalsSecond<Value: Equatable>(_ state: Value) -> Bool {
+            func matches(_ json: [UInt8]) -> Bool { state == (try? decode(json) as State) as? Value }
+            // Ignore `==` if even two decodings of the same JSON differ, as they do if it compares object identities.
+            return matches(second) || !matches(first)
+        }
+        return equalsSecond(state)
     }
 
     /// Applies the differences between `before` and `after` to `stored`, at every depth. All three are valid JSON.

@@ -211,9 +211,19 @@ struct SagaVersionsTests {
     }
 
     @Test func `an unknown member survives a change of a state that holds sets`() {
-        struct Tagged: Codable, Equatable {
+        struct Tagged: Codable {
             var tags: Set<Set<Int>>
             var count: Int
+        }
+        struct ComparedByValue: Codable, Equatable {
+            var tags: Set<Set<Int>>
+            var count: Int
+        }
+        final class ComparedByIdentity: Codable, Equatable {
+            var tags: Set<Set<Int>>
+            var count: Int
+
+            static func == (left: ComparedByIdentity, right: ComparedByIdentity) -> Bool { left === right }
         }
         let tags = (0..<20).map { [$0, $0 + 100, $0 + 200] }
         let texts = [
@@ -221,8 +231,11 @@ struct SagaVersionsTests {
             #"{"count":2,"tags":\#(tags)}"#,
         ]
         .map { Array($0.filter { $0 != " " }.utf8) }
-        let result = SagaState.preserving(texts[0], before: texts[1], after: texts[2], as: Tagged.self)
-        #expect(String(decoding: result, as: UTF8.self).hasPrefix(#"{"count":2,"later":true,"#))
+        let types: [any Codable.Type] = [Tagged.self, ComparedByValue.self, ComparedByIdentity.self]
+        for type in types {
+            let result = SagaState.preserving(texts[0], before: texts[1], after: texts[2], as: type)
+            #expect(String(decoding: result, as: UTF8.self).hasPrefix(#"{"count":2,"later":true,"#), "\(type)")
+        }
     }
 
     private struct Booking: Codable {
