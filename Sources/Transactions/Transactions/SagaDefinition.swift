@@ -65,8 +65,8 @@ final class SagaDefinition: Sendable {
             let hasCompensation: Bool = step.compensation != nil
             simulator.declare(part)
             return Operation(step, of: saga.name) { attempt in
-                // The step is about to run. A simulation may cancel the saga now, unless an earlier attempt of the step
-                // may have had an effect that cannot be undone.
+                // If the saga can still roll back here (`canCancel`), a simulation may cancel it before the step runs.
+                // It may not if an earlier attempt of the step could have had an effect that cannot be undone.
                 let isCancellable: Bool = canCancel && (hasCompensation || attempt.work.attempt == 1)
                 let role: PartRole = isCancellable ? .cancellableStep(hasCompensation: hasCompensation) : .work
                 return try await simulator.run(part, as: role, for: attempt.context.sagaID) { try await coded(attempt) }

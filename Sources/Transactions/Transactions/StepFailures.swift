@@ -14,7 +14,7 @@ struct StepFailures: Hashable, Sendable, Codable {
 
     /// The number of failures that count against `RetryPolicy.maxAttempts`.
     private(set) var count: Int = 0
-    /// Since when the step has been unable to send its calls; nil if its latest attempt was sent.
+    /// The start of the current outage, in which the step cannot send its calls; nil if its latest attempt was sent.
     private var outageStart: Int64?
 
     /// Records a failure, and returns whether it counts against `RetryPolicy.maxAttempts`.

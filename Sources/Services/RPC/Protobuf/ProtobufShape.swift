@@ -56,9 +56,9 @@ struct ProtobufField {
     let schema: TypeSchema
     /// The layout of a nested message. It is also set for a map, because protobuf encodes each map entry as a message.
     let message: ProtobufShape.Pointer?
-    /// For a list, describes its elements in the unpacked encoding, in which each has its own tag. Otherwise nil.
+    /// Describes a list's elements in the unpacked encoding, in which each has its own tag; nil for other fields.
     let element: Pointer?
-    /// For a list of numbers, describes its elements in the packed encoding, which has no tags. Otherwise nil.
+    /// Describes a list's elements in the packed encoding, which has no tags; nil unless they are encoded as numbers.
     let packed: Pointer?
 
     var wire: UInt8 { Self.wire(of: form) }

@@ -71,8 +71,8 @@ struct MirroredApplication: Sendable {
     ///
     /// - Parameters:
     ///   - others: the other sites' latest settings.
-    ///   - wasWatched: whether the previous poll of the store succeeded. If so, any local edit is newer than that poll,
-    ///     so `now` is a good estimate of its time.
+    ///   - wasWatched: whether the previous synchronization succeeded, and the store has been available ever since. If
+    ///     so, any local edit is recent, so `now` is a good estimate of its time.
     func next(
         site: String, others: [Bytes: SharedSetting], at now: SharedClock.Reading, wasWatched: Bool
     ) throws -> TxnRequest? {

@@ -3,12 +3,12 @@ import ApusHTTP
 import ApusPatterns
 import ApusTraffic
 
-/// Builds the `apus-gateway-rules` header, which tells a service which paths the gateway restricts. Each routing rule
-/// has its own builder.
+/// Builds the `apus-gateway-rules` header, which passes the gateway's path restrictions on to a service. Each routing
+/// rule has its own builder.
 ///
 /// For example, the gateway may restrict `/admin/users`. A client could still call the method behind that path directly
-/// over gRPC, as `/Admin/Users`. Only the service knows that both are the same method, so the service must reject that
-/// call.
+/// over gRPC, as `/Accounts/List`. Only the service knows that both are the same method, so the service must reject
+/// that call.
 final class RouteExposure {
     /// One rule in the `apus-gateway-rules` header, such as "deny the prefix /admin".
     private struct Entry {
@@ -90,8 +90,8 @@ final class RouteExposure {
 
     /// Returns whether the service behind the route `own` needs to know the restrictions of the route `other`.
     ///
-    /// It normally does not if `other` rewrites paths and leads to a different service. The exception is a restricted
-    /// path such as `/admin`, because the two services might really be the same server under two names.
+    /// It normally does not if `other` rewrites paths and leads to a different service. The exception is a restriction
+    /// of a specific path (`/admin`, but not `/`), because the two services might be the same server under two names.
     private static func isRelevant(_ other: TrafficRoute, path: TextMatch, isRestricted: Bool, to own: TrafficRoute)
         -> Bool
     {

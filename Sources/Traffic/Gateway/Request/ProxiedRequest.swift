@@ -139,7 +139,7 @@ final class Request {
         switch verdict {
         case .reply(let response):
             // Before the filters of its own route, a request may have to pass the access checks of another route. For
-            // example, a request for `/ADMIN` is also checked as `/admin`. If that check answers 401, send 403 instead,
+            // example, a request for `/ADMIN` is also checked as `/admin`. If that check returns 401, send 403 instead,
             // so that the client is not asked for the other route's credentials.
             let isBeforeOwnFilters: Bool = nextFilter == 0
             respond(response.status == 401 && isBeforeOwnFilters ? .forbiddenReading : response)

@@ -29,7 +29,7 @@ extension RouteTable {
             }
         }
         // Makes the request pass the access checks of the rule that matches `view` too. If no rule matches, `view` is
-        // not a published path, so mark the request for rejection.
+        // not a published path, so with `needsRoute` the request is marked for rejection.
         func checkStrictly(_ view: RequestView, needsRoute: Bool = true) {
             if case .rule(let other) = rules.match(view) { addChecks(other) } else if needsRoute { isUnrouted = true }
         }
@@ -70,7 +70,7 @@ extension RouteTable {
             }
         }
         // A request for `/a;v=1` is normally rejected unless `/a` has a route too, because a service may drop the
-        // `;v=1`. Allow the request if its own rule has a `;` in the path, because the operator then expects one.
+        // `;v=1`. Waive that if its own rule has a `;` in the path, and the request does not override its method.
         if isUnrouted, own.match.path.bytes.contains(UInt8(ascii: ";")), overrides.isEmpty { isUnrouted = false }
         guard !isUnrouted, !others.contains(where: { guards[$0].rejectsAll }) else {
             return .reply(.forbiddenReading, route: own.route)
