@@ -32,6 +32,7 @@ class Scene:
             self.await_setting(key, value)
         self.leaver = self.customer("leaver", self.sites[0])
         self.witnesses = dict(zip(self.sites, side_by_side(self.populate, self.sites)))
+        side_by_side(self.await_account, self.witnesses.values())
         say("three sites are up, and customers are buying")
 
     def populate(self, home):
@@ -84,6 +85,13 @@ class Scene:
     def log_out(self, token, site):
         eventually(lambda: any(request(host, "POST", "/auth/logout", token=token).status in (204, 401) for host in site.hosts),
                    f"a logout at {site.name}")
+
+    def await_account(self, customer):
+        """Replication is asynchronous, and a site without a copy of the account takes none of its orders while the home is cut off."""
+        for site in self.sites:
+            # `Customer.log_in` would replace the home's token, which the faults must also try at the other sites.
+            eventually(lambda: request(site.hosts[0], "POST", "/auth/login", customer.account).status == 200,
+                       f"{site.name} has the account of {customer.name}")
 
     def await_token(self, token, status):
         side_by_side(lambda host: eventually(lambda: request(host, "GET", "/cart", token=token).status == status,
