@@ -13,15 +13,6 @@ import Testing
         try await TestCluster.with { members in
             let member = members[0]
             let (first, second) = (try await member.grant(ttl: 60).id, try await member.grant(ttl: 60).id)
-            func campaign(_ lease: Int64, _ value: String) async throws -> EtcdCampaignResponse {
-                try await member.call(
-                    "\(EtcdService.election)/Campaign",
-                    EtcdCampaignRequest.with {
-                        $0.name = Data("e".utf8)
-                        $0.lease = lease
-                        $0.value = Data(value.utf8)
-                    })
-            }
             let name = EtcdLeaderRequest.with { $0.name = Data("e".utf8) }
             do {
                 let _: EtcdLeaderResponse = try await member.call("\(EtcdService.election)/Leader", name)
@@ -33,9 +24,9 @@ import Testing
                 "\(EtcdService.election)/Observe", name, reply: EtcdLeaderResponse.self,
                 options: GRPCCallOptions(timeout: .seconds(60))
             ) { seen in
-                let leader = try await campaign(first, "one").leader
+                let leader = try await member.campaign(first, "one").leader
                 #expect(try await seen.next()?.kv.value == Data("one".utf8))
-                async let next = campaign(second, "two")
+                async let next = member.campaign(second, "two")
                 try await eventually { try await member.range("e/", end: "e0").count == 2 }
                 let _: EtcdProclaimResponse = try await member.call(
                     "\(EtcdService.election)/Proclaim",
@@ -50,5 +41,39 @@ import Testing
                 #expect(try await seen.next()?.kv.value == Data("two".utf8))
             }
         }
+    }
+
+    @Test(arguments: [false, true])
+    func `a candidate whose key is deleted while it waits is not elected`(isKeyCreatedAgain: Bool) async throws {
+        try await TestCluster.with { members in
+            let member = members[0]
+            let (first, lost) = (try await member.grant(ttl: 60).id, try await member.grant(ttl: 60).id)
+            _ = try await member.campaign(first, "leader")
+            let waiting = Task { try await member.campaign(lost, "lost") }
+            try await eventually { try await member.range("e/", end: "e0").count == 2 }
+            try await member.revoke(lost)
+            if isKeyCreatedAgain { _ = try await member.put("e/" + String(lost, radix: 16), "newer") }
+            try await member.revoke(first)
+
+            let error = await #expect(throws: GRPCError.self) { try await waiting.value }
+            #expect(error?.code == .unknown && error?.message == "election: not leader")
+        }
+    }
+}
+
+extension TestMember {
+    fileprivate func campaign(_ lease: Int64, _ value: String) async throws -> EtcdCampaignResponse {
+        try await call(
+            "\(EtcdService.election)/Campaign",
+            EtcdCampaignRequest.with {
+                $0.name = Data("e".utf8)
+                $0.lease = lease
+                $0.value = Data(value.utf8)
+            })
+    }
+
+    fileprivate func revoke(_ lease: Int64) async throws {
+        let _: EtcdLeaseRevokeResponse = try await call(
+            "\(EtcdService.lease)/LeaseRevoke", EtcdLeaseRevokeRequest.with { $0.id = lease })
     }
 }

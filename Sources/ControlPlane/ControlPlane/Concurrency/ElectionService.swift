@@ -59,6 +59,9 @@ struct ElectionService: Sendable {
             if Task.isCancelled { withdraw(key, mine, caller) }
             throw error
         }
+        // The candidate's lease may have expired during the wait. The next candidate is then the leader.
+        let own: RangeResponse = try await recipes.range(RangeRequest(.key(key)), caller)
+        guard own.kvs.first?.createRevision == mine else { throw EtcdError.notElected }
         return .with {
             $0.header = member.header(revision)
             $0.leader = .with {
