@@ -39,6 +39,7 @@ struct SiteOrders: SharedOrders {
     static let placeToMethod: RPCMethod<Request, Reply> = RPCMethod("shop.SiteOrders.PlaceTo")
     static let placeMethods: [RPCMethod<Request, Reply>] = [placeMethod, placeIfMethod, placeToMethod]
     static let lostMethod = RPCMethod<NoContent, Losses>("shop.SiteOrders.Lost", .idempotent)
+    private static let otherSite: String = "other-site"
 
     let manager: OrderManager
     let copies: OrderCopies
@@ -96,8 +97,10 @@ struct SiteOrders: SharedOrders {
             reply = try await site.network.call(
                 address != nil ? Self.placeToMethod : condition == nil ? Self.placeMethod : Self.placeIfMethod, request,
                 at: other)
-        } catch let problem as Problem where problem.status < 500 || problem.extensions["policy"]?.isOfOrders == true {
+        } catch let problem as Problem where problem.status < 500 {
             throw problem
+        } catch let problem as Problem where problem.extensions["policy"]?.isOfOrders == true {
+            throw problem.caused(by: Self.otherSite)
         } catch {
             try Task.checkCancellation()
             throw Problem(
@@ -105,7 +108,7 @@ struct SiteOrders: SharedOrders {
                 detail:
                     "The site \(other), which takes your orders, has not confirmed this one, and may have taken it. "
                     + "Retry with the same Idempotency-Key."
-            ).retrying(after: .seconds(1))
+            ).retrying(after: .seconds(1)).caused(by: Self.otherSite)
         }
         try await copies.publish(reply.copy)
         return reply.placement
@@ -170,7 +173,9 @@ struct SiteOrders: SharedOrders {
         if let home = homes[user] { return home }
         // All accounts of a shop that is becoming the first site are its own.
         guard let home = try await users.callIfPresent(SiteUsers.homeMethod, user) else { return site.name }
-        guard !home.isEmpty else { throw site.unavailable("has no copy of this account yet") }
+        guard !home.isEmpty else {
+            throw site.unavailable("has no copy of this account yet").caused(by: ShopPart.user.rawValue)
+        }
         homes.set(home, for: user)
         return home
     }
@@ -178,6 +183,15 @@ struct SiteOrders: SharedOrders {
 
 extension SiteOrders.Reply {
     fileprivate var placement: OrderService.Placement { .init(order: copy.order, isNew: isNew, place: place) }
+}
+
+extension Problem {
+    /// Names `service` as the cause of this failure, so that gateways do not eject this instance because of it.
+    fileprivate func caused(by service: String) -> Problem {
+        var problem: Problem = self
+        problem.headers[ServiceResponse.failedServiceHeader] = service
+        return problem
+    }
 }
 
 extension JSONValue {

@@ -1,6 +1,7 @@
 import ApusRPC
 import AsyncHTTPClient
 import Foundation
+import NIOCore
 import NIOHTTP1
 import TestSupport
 import TestTiers
@@ -191,6 +192,50 @@ extension LiveTests {
             try await sites.a.edit([ProductChange(id: "tea", name: "Tea", price: 100, stock: .set(4))])
             try await eventually(within: .seconds(20)) { try await ada.at(sites.b).get("/products/tea").status == 200 }
             try await sites.audit()
+        }
+
+        /// A gateway ejects an instance for repeated 503s, unless their header names another service as the cause.
+        @Test(.timeLimit(.minutes(5)))
+        func `an order service is not blamed for another site, or for an account that has not replicated`()
+            async throws
+        {
+            let sites = try await LiveSites()
+            try await sites.start()
+            let ada = try await Customer("ada", client: .shared, url: sites.a.url)
+            #expect(try await ada.at(sites.b).buy(1, Self.print, key: "first").status == "confirmed")
+            #expect(try await ada.at(sites.b).add(Self.print, quantity: 1).status == 200)
+
+            try await Operator(of: sites.a, client: .shared).mustSet("order", "accepting", to: .bool(false))
+            #expect(try await failedService(ofOrderBy: ada, at: sites.b, saying: "order.accepting") == "other-site")
+
+            for shop in [sites.b, sites.c] { shop.freeze(true) }
+            try await eventually { try await sites.a.siteSummary().minority }
+            let late = try await Customer("late", client: .shared, url: sites.a.url)
+            sites.a.freeze(true)
+            for shop in [sites.b, sites.c] { shop.freeze(false) }
+            try await sites.b.sees(["down", "up", "up"])
+            #expect(try await failedService(ofOrderBy: late, at: sites.b, saying: "no copy of this account") == "user")
+
+            sites.a.freeze(false)
+            try await sites.start()
+            sites.a.freeze(true)
+            #expect(try await failedService(ofOrderBy: ada, at: sites.b, saying: "has not confirmed") == "other-site")
+            sites.a.freeze(false)
+            try await sites.audit()
+        }
+
+        /// Places an order that must get a 503 with `text`, and returns the header that names the cause.
+        private func failedService(ofOrderBy buyer: Customer, at shop: LiveShop, saying text: String) async throws
+            -> String?
+        {
+            var request = HTTPClientRequest(url: shop.url + "/orders")
+            request.method = .POST
+            request.headers = ["authorization": "Bearer \(buyer.tokens.access)", "content-type": "application/json"]
+            request.body = .bytes(Array(#"{"card_number":"\#(TestCard.approves.rawValue)"}"#.utf8))
+            let response = try await HTTPClient.shared.execute(request, timeout: .seconds(30))
+            let body = String(buffer: try await response.body.collect(upTo: 1 << 16))
+            #expect(response.status.code == 503 && body.contains(text), "\(body)")
+            return response.headers.first(name: ServiceResponse.failedServiceHeader)
         }
 
         private func reshard(_ shop: LiveShop, to count: Int) async throws {
