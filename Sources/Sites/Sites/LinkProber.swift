@@ -84,8 +84,8 @@ struct LinkProber: Sendable {
                 let wasSilent = state.health.latency(of: id) != nil && !state.health.isPrompt(id, at: now)
                 state.health.answered(by: id, with: pulse.records, clockOffset: offset, asked: asked, at: now)
                 state.failures[id] = nil
-                if id.site == network.local, asked > state.drillAsked {
-                    (state.drill, state.drillAsked) = (pulse.drill, asked)
+                if id.site == network.local, asked > state.ignoresDrillsUntil {
+                    (state.drill, state.ignoresDrillsUntil) = (pulse.drill, asked)
                 }
                 return wasSilent
             }

@@ -18,10 +18,9 @@ public final class SiteNetwork: Service {
     struct State {
         var health: SiteHealth
         var drill: SiteDrill?
-        /// A process learns `drill` from the responses to its health probes. This is when the latest such probe was
-        /// sent, so that older responses can be ignored. A `SiteEndpoint` knows the drill itself, and uses
-        /// `.distantFuture`.
-        var drillAsked = MonotonicTime(nanoseconds: .min)
+        /// A process learns `drill` from the responses to its health probes, but ignores probes that it sent up to this
+        /// time. A process that hosts the `SiteEndpoint` knows the drill itself, and uses `.distantFuture`.
+        var ignoresDrillsUntil = MonotonicTime(nanoseconds: .min)
         /// The error of each endpoint whose last probe failed.
         var failures: [DoorID: String] = [:]
         /// The endpoint that currently gets each site's calls.
@@ -97,7 +96,8 @@ public final class SiteNetwork: Service {
     /// simulated outage (the drill `.fail`), the endpoint is reported as closed too.
     func announce(_ endpointState: DoorState?, drill: SiteDrill?, of endpoint: DoorID) {
         state.withLock { state in
-            (state.drill, state.drillAsked) = (drill, endpointState == nil ? time.now() : .distantFuture)
+            state.drill = drill
+            state.ignoresDrillsUntil = endpointState == nil ? time.now() : .distantFuture
             state.health.announce(drill == .fail ? nil : endpointState, door: endpoint, at: time.now())
             state.health.tick(at: time.now())
         }

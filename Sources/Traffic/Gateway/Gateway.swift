@@ -24,7 +24,8 @@ public final class Gateway: Service {
     private let hasRun = Locked(false)
 
     /// - Parameters:
-    ///   - directory: provides the instances; the caller runs it.
+    ///   - directory: provides the instances of each service. Call its `run()` alongside the gateway's, because the
+    ///     gateway does not start it.
     ///   - metrics: the registry to serve at `/metrics`. With nil, metrics go to the process's metrics backend, and
     ///     `/metrics` does not exist.
     ///   - health: more checks for `/readyz`.

@@ -14,8 +14,8 @@ extension SagaExecution {
     func readCrashes() async -> CrashLog.History {
         let (log, steps): (CrashLog, [SagaStepRecord]) = (coordinator.store.crashes, saga.record.steps)
         if steps.contains(where: \.isUnderWay) { return await log.history(of: saga.crashName) }
-        // The saga got stuck earlier after repeated crashes. It is running again now, so an operator has resumed it.
-        // Reset its crash count, to give it a fresh start.
+        // A saga that crashes the process repeatedly is parked, and runs again only when an operator resumes it. If
+        // this saga was parked before, reset its crash count, to give it a fresh start.
         if steps.contains(where: { $0.error.map(CrashLog.isParkingReason) == true }) {
             await log.forget(saga.crashName)
         }

@@ -10,9 +10,10 @@ struct PolicyCall: Sendable {
     private var isCallersDeadline = false
     /// Whether the caller already has a timer that cancels this task at `expires`. If so, the policy needs none.
     private(set) var isEnforced = false
-    /// The policy's settings; nil before the call arrives and after it ends.
+    /// The policy's settings at the time when the call began. It is nil before that, and once the call has ended.
     var settings: PolicySettings?
-    /// The time until which the rate limit makes the call wait; nil if the call need not wait.
+    /// The permit that the call has reserved with the rate limiter, which holds the time until which the call must
+    /// wait. It is nil if the call need not wait.
     var reservation: PolicyPermit<MonotonicTime>?
     /// The call's permit from the `ConcurrencyLimit` that sheds load; nil if it holds none.
     var limitPermit: LimitPermit?

@@ -66,8 +66,8 @@ extension ConcurrencyLimit {
         // If the limit has fallen to half of its peak, measure `baseline` again. The callee may simply have become
         // slower, and an outdated `baseline` would keep pushing the limit down.
         if estimate * 2 <= highest { return true }
-        // With the limit near its minimum, a queue is unlikely. If the latency is still far above `baseline`, then
-        // `baseline` is probably outdated.
+        // With the limit near its minimum, too few calls run at a time to overload the callee. So if the latency is
+        // still far above `baseline`, then `baseline` is probably outdated.
         if limit < configuration.minimumLimit * 2, let latency, let baseline, exceeds(latency, baseline) { return true }
         let rest = (baseline ?? .zero) * Self.latenciesBetweenProbes
         return now - measured >= max(configuration.probeInterval, rest)

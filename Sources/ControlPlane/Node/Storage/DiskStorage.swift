@@ -20,8 +20,8 @@ public final class DiskStorage: NodeStorage {
         self.log = log
         var recovered = recovered
         // A node's term must not be lower than the term of its snapshot, or its peers reject its vote requests as
-        // invalid. A cluster that was created from existing data starts like that: in term 0, with a snapshot of term
-        // 1.
+        // invalid. A cluster that was created from existing data starts in term 0 with a snapshot of term 1, so raise
+        // its term here.
         if let snapshot = recovered.snapshot, snapshot.term > recovered.hardState.term {
             recovered.hardState = HardState(term: snapshot.term, commitIndex: recovered.hardState.commitIndex)
         }

@@ -52,7 +52,8 @@ struct RaftLog: Sendable {
         (configurations.last { $0.index <= index } ?? configurations[0]).configuration
     }
 
-    /// Returns the term of the entry at `index`, or nil if that entry is compacted or not yet appended.
+    /// Returns the term of the entry at `index`, or nil if the log does not have that entry. Of the entries that
+    /// compaction has removed, only the last one's term is still known.
     func term(at index: LogIndex) -> Term? {
         if index == compactedIndex { return compactedTerm }
         guard index > compactedIndex, index <= lastIndex else { return nil }

@@ -4,9 +4,9 @@ public import ApusPrimitives
 extension Raft {
     /// Proposes commands. A leader appends them together, and a follower forwards them.
     ///
-    /// - Throws: `busy` if the uncommitted entries or the whole log would exceed their size limit, or if a follower has
-    ///   not yet written its term to disk; `noLeader` if no leader is known; `transferring` during a leadership
-    ///   transfer; `storage` if the disk is full; `invalid` if `commands` is empty.
+    /// - Throws: `busy` if the uncommitted entries or the whole log would exceed their size limit, or if this node is a
+    ///   follower that has not yet written its term to disk; `noLeader` if no leader is known; `transferring` during a
+    ///   leadership transfer; `storage` if the disk is full; `invalid` if `commands` is empty.
     public mutating func propose(_ commands: [Bytes]) throws(RaftError) -> Proposed {
         guard !commands.isEmpty else { throw RaftError(.invalid, "no commands to propose") }
         guard role == .leader else { return try forward(commands) }

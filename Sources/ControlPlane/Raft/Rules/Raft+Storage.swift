@@ -30,7 +30,8 @@ extension Raft {
         }
     }
 
-    /// Reports that all writes through `sequence` are on disk. Work that waited for them appears in the next `Ready`.
+    /// Reports that all writes through `sequence` are on disk. The messages and other work that waited for these writes
+    /// are released, and the next call of `takeReady()` returns them.
     public mutating func persisted(through sequence: UInt64) {
         guard sequence > writes.persistedSequence, sequence < writes.nextSequence else { return }
         let wasVoteDurable = isVoteDurable

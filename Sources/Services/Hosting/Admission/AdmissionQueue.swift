@@ -59,8 +59,8 @@ struct AdmissionQueue<Request: AnyObject> {
         let maxWait: Duration = remaining - min(max(remaining / 5, (limit.latency ?? .zero) * 2), remaining / 2)
         let own: Int = clients[client]?.count ?? 0
         let ahead: Int = servesNewest ? 0 : min(waiting, (own + 1) * clients.count)
-        // Reject the request if its estimated wait exceeds `maxWait`. After a stall, `throughput` can be much too low,
-        // so skip this check while only a few requests are ahead.
+        // Reject the request if its estimated wait exceeds `maxWait`. The measured `throughput` can be much too low
+        // after the handlers have stalled. So the estimate is not used if all requests ahead fit within the limit.
         if let throughput, ahead > limit.limit, Double(ahead) > throughput * maxWait.seconds { return nil }
         var evicted: Request?
         if waiting >= maxWaiting {

@@ -18,7 +18,7 @@ package struct HostMesh: Sendable {
         package var header: @Sendable (String) -> [String] = { _ in [] }
         /// The names of all headers, in lower case.
         package var headerNames: @Sendable () -> [String] = { [] }
-        /// Where the authorization service's edits to the response headers are collected; nil unless this is HTTP.
+        /// Collects the authorization service's edits to the response headers; nil for an RPC call.
         package var reply: Locked<Reply>?
 
         /// A copy of the call without redundant slashes in its path; nil if the path has no such slashes. The router

@@ -70,8 +70,8 @@ package struct GatewayRules: Sendable {
         let first = list.first { rule, regex in
             guard rule.methods.isEmpty || rule.methods.contains(call.method) else { return false }
             if let regex { return path.withUnsafeBytes(regex.matches) }
-            // Each method is checked under its REST path, such as "/cart", and under its RPC path, such as "/Cart/Add".
-            // A rule for "/" applies only to the first, or "allow /cart, deny /" would deny "/Cart/Add".
+            // A call is checked both by its REST path, such as "/cart", and by its RPC path, such as "/Cart/Add".
+            // Skip a rule for "/" in the RPC check. Otherwise "allow /cart, deny /" would deny "/Cart/Add".
             guard call.isREST || rule.path.count > 1 else { return false }
             let foldsCase = call.isREST && !rule.isAllowed
             guard path.starts(with: rule.path, by: { $0 == $1 || foldsCase && $0 | 0x20 == $1 | 0x20 }) else {

@@ -58,7 +58,8 @@ struct ProtobufField {
     let message: ProtobufShape.Pointer?
     /// Describes a list's elements in the unpacked encoding, in which each has its own tag; nil for other fields.
     let element: Pointer?
-    /// Describes a list's elements in the packed encoding, which has no tags; nil unless they are encoded as numbers.
+    /// Describes a list's elements in the packed encoding, which has no tags. Only lists of numbers can be packed, so
+    /// this is nil for all other fields.
     let packed: Pointer?
 
     var wire: UInt8 { Self.wire(of: form) }

@@ -5,7 +5,8 @@ final class ProtobufWriter {
         var start: UnsafeMutableRawPointer
         var count = 0
         var capacity: Int
-        /// Whether the nested value has called `encodeNil`, as an empty `Optional` does. Its field is then left out.
+        /// Whether the message field that is being written is an `Optional` that encoded itself as nil. The field's tag
+        /// has already been written by then, so `close(_:)` removes it when it ends the field.
         var sawNil = false
         var depth = 0
     }

@@ -77,7 +77,7 @@ extension Decimal: SchemaLeaf {
     static var empty: Decimal { 0 }
 }
 
-/// A collection or optional, whose schema is derived from its element type without creating an element.
+/// A collection or optional. Its schema is computed from the schema of its element type.
 protocol SchemaContainer: Decodable {
     static func schema(within around: [ObjectIdentifier]) throws(TypeSchema.Unknown) -> TypeSchema
     static var empty: Self { get }

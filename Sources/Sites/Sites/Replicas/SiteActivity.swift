@@ -39,7 +39,7 @@ public final class SiteActivity: Sendable {
         var woken: MonotonicTime
         /// The most recent idle period that has ended.
         var idlePeriod: ClosedRange<MonotonicTime>?
-        /// Resumes the suspended loops; nil while none is waiting.
+        /// Resumes the background loops that are paused in `wait(since:)`; nil while none is paused.
         var wakeUp: Signal<Void>?
     }
 
@@ -82,14 +82,16 @@ public final class SiteActivity: Sendable {
         try Task.checkCancellation()
     }
 
-    /// Returns the replication lag of data that was last fetched `age` ago. Time in which all sites were idle does not
-    /// count, because the data did not change then.
+    /// Returns the replication lag of a copy that was last fetched `age` ago. That is normally `age`, but no data
+    /// changes while all sites are idle. So a copy that was fetched in an idle period lags only from that period's end.
     public func lag(ofCopyAged age: Duration) -> Duration {
         state.withLock { state in
             let now: MonotonicTime = time.now()
-            if now - state.woken > linger, now - age >= state.woken { return .zero }
-            guard let period = state.idlePeriod, now - age >= period.lowerBound else { return age }
-            return min(age, now - period.upperBound)
+            let fetched: MonotonicTime = now - age
+            let isIdleNow: Bool = now - state.woken > linger
+            if isIdleNow, fetched >= state.woken { return .zero }
+            guard let lastIdlePeriod = state.idlePeriod, fetched >= lastIdlePeriod.lowerBound else { return age }
+            return min(age, now - lastIdlePeriod.upperBound)
         }
     }
 

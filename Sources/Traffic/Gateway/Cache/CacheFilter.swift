@@ -63,11 +63,11 @@ struct CacheFilter: RequestFilter {
         guard request.head.method == .get, left > .zero, waits < Self.maxWaits, !control.has("no-cache"),
             control.seconds("max-age") != 0
         else { return forward(request, lookup) }
-        // One request fetches the response while the others wait for it to be cached. That fetch must yield something
-        // to cache, but a client's conditional request could yield a bare 304. So a conditional request may fetch only
-        // if the cache has a stale copy to revalidate, which a 304 would refresh.
-        let mayFetch =
-            lookup.stored?.conditions.isEmpty == false || Self.conditions.allSatisfy { request.header($0) == nil }
+        // One request fetches the response while the others wait for it to be cached. A conditional request could get a
+        // 304 without a body. It is therefore allowed to fetch only if a 304 would refresh a stored copy.
+        let isConditional: Bool = Self.conditions.contains { request.header($0) != nil }
+        let canRefreshStoredCopy: Bool = lookup.stored?.conditions.isEmpty == false
+        let mayFetch: Bool = !isConditional || canRefreshStoredCopy
         let key = lookup.key
         switch cache.withFills({ $0.join(key, mayFetch: mayFetch, now: now) }) {
         case .fetch(let fill):

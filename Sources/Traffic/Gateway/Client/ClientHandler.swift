@@ -199,7 +199,8 @@ final class ClientHandler: ChannelDuplexHandler, AlarmTarget, BatchReader {
         if state.closesAfter { handler.drain() }
     }
 
-    /// Stops accepting requests. An idle connection closes now, and a busy one after its responses.
+    /// Stops accepting requests. The connection closes as soon as every response has been sent, which for an idle
+    /// connection with no unsent bytes is immediately.
     func drain() {
         if let http2 { return http2.drain() }
         if unsentBytes > 0, state.phase == .idle {

@@ -31,8 +31,8 @@ final class PartitionPools {
 
     /// Returns the pool of the request's partition, or nil while no instance owns that partition.
     ///
-    /// - Parameter source: where the route finds a request's partition key. Routes without one are served by the first
-    ///   partition. If the route has one but the request lacks the key, any partition can serve it.
+    /// - Parameter source: where to find the request's partition key. If `source` is nil, partition 1 serves the
+    ///   request. If the request has no key in that place, any partition may serve it.
     func pool(for request: Request, by source: PartitionKeySource?) -> UpstreamPool? {
         guard let source else { return map?.owners[1] == nil ? nil : pools[1] }
         guard let key = source.key(of: request) else { return anyPool() }

@@ -9,7 +9,7 @@ extension RouteTable {
     ///
     /// - Parameters:
     ///   - readings: the common readings of the path.
-    ///   - further: rare readings, from normalizing the path in an unusual order.
+    ///   - further: rare readings, such as that of a server that decodes the path but does not resolve `..`.
     func checked(
         _ resolution: Resolution, _ head: RequestHead, _ view: RequestView, _ readings: PathReadings?,
         routed: RoutingPath? = nil, further: [[UInt8]] = []

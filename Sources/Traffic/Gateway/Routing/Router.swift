@@ -16,7 +16,8 @@ final class Router {
         /// The variant of `table` for requests from trusted proxies. Its rules may match on `X-Forwarded-*` headers.
         let proxied: RouteTable
         let targets: [RouteTarget]
-        /// The `RouteExposure` of each rule of `table`, created on first use.
+        /// For each rule of `table`, the object that builds the `apus-gateway-rules` header. That header passes the
+        /// gateway's path restrictions on to the service. Each object is created on first use.
         private var exposures: [RouteExposure?]
         private var proxiedExposures: [RouteExposure?]
 
@@ -96,7 +97,8 @@ final class Router {
             return forward(request, by: rule, of: table, on: listener)
         case .rejected(let fault): throw fault
         case .reply(let response, let route):
-            // If a sidecar has no route for this host and port, let `outbound` look up the destination instead.
+            // If this process is an outbound sidecar, and no route has the request's host and port, use the fallback
+            // routes in `outbound` instead of sending the reply.
             if let outbound, peer.role != nil,
                 !table.hasPort(of: request.head, isTLS: request.isSecure, to: peer.destination)
             {

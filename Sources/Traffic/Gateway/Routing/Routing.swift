@@ -8,7 +8,7 @@ struct Routing: Sendable {
 
     let policy: GatewayPolicy
     let now: Now
-    /// The access filters. The gateway sets them before it builds routers.
+    /// Holds the access filters of all routes. The gateway assigns this property before it builds the routers.
     var access = AccessState()
     /// The canary and mirrors of each route, by route index.
     private(set) var rollouts: [RolloutState?]

@@ -7,8 +7,8 @@ import NIOCore
 // Only the side that causes the stall times out: the client after `bodyTimeout`, the instance after the route's
 // timeouts. Progress restarts these timeouts, so an upload may take any time in total.
 //
-// A client can also send a deadline of its own. If that is shorter than the route's timeout, progress does not extend
-// it.
+// A client can also send a timeout of its own. One that is shorter than the route's timeout replaces it, and progress
+// does not extend it. A longer one is ignored.
 extension Exchange {
     private var isUploading: Bool { bodyDue != .distantFuture }
 

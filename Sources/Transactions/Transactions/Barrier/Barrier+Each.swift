@@ -32,8 +32,10 @@ extension SQLConnection {
         try barrier(each: calls, prepare: { _ in }, accept: accept)
     }
 
-    /// - Parameter prepare: runs first, for example to load data in bulk. It gets the indices of the calls that would
-    ///   reach `accept` if each call were alone in the batch.
+    /// The same as `barrier(each:accept:)`, with one more closure that can load the calls' data in bulk.
+    ///
+    /// - Parameter prepare: runs once, before `accept`. It gets the indices of the calls that pass the filter when each
+    ///   is checked only against the stored rows, and not against the other calls of the batch.
     package func barrier(
         each calls: [BranchCall], prepare: ([Int]) throws -> Void, accept: (Int) throws -> Bool
     ) throws -> [BarrierOutcome] {

@@ -53,8 +53,8 @@ extension SagaRecord {
         guard phase != .stuck else { throw SagaError(.wrongPhase, "the row of the saga \(id) is damaged") }
     }
 
-    /// Cancels the saga, and starts to undo it. The current steps may already have taken effect, so those that have a
-    /// compensation are undone too.
+    /// Cancels the saga, and starts to undo the steps that have succeeded. Steps in progress may already have taken
+    /// effect, so they are undone too if they have a compensation.
     private mutating func cancel(plans: [String: SagaMachine.Plan], at now: Int64) throws(SagaError) {
         let wasStuck: Bool = phase == .stuck || isSkipped
         try requireResumption()

@@ -8,7 +8,9 @@ import ApusSQL
 extension WorkflowRow {
     private static let attemptsPrefix: String = "apus.attempts/"
 
-    /// Records a failed attempt of the step that will become event number `event` (from 1) in the run's history.
+    /// Records a failed attempt of a step.
+    ///
+    /// - Parameter event: the position, from 1, that the step's result will have in the run's history.
     func noteFailure(of attempt: Int, error: String, event: Int) throws {
         let earlier: [FailedAttempts] = try failedAttempts(event: event)
         try write(earlier.adding(attempt, error: error, at: now), key: Self.attemptsPrefix + String(event))

@@ -72,7 +72,8 @@ public final class TwoPhaseCoordinator: Service {
     ///   - owner: the name of this instance. Keep it across restarts, so that recovery immediately ends the
     ///     transactions that a crash left prepared. Two processes with the same name corrupt nothing, but make each
     ///     other's transactions fail.
-    /// - Throws: `SQLError`: `cannotPrepare` if a database cannot prepare transactions; `misuse` for invalid arguments.
+    /// - Throws: `SQLError`: `cannotPrepare` if one of `databases` is of a type that has no prepared transactions;
+    ///   `misuse` for invalid arguments.
     public init(
         databases: [String: any SQLDatabase], log: any SQLDatabase, owner: String, settings: Settings = Settings(),
         time: TimeSource = .continuous, logger: Logger = Logger(label: "apus.two-phase")

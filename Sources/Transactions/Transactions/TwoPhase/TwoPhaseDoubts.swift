@@ -14,7 +14,7 @@ struct TwoPhaseDoubts {
     private struct Doubt {
         let since: MonotonicTime
         var fate = TwoPhaseStatus.Fate.undecided
-        /// The number of recovery passes that have found this branch.
+        /// The number of recovery passes that have found this prepared transaction in the database.
         var sightings = 0
     }
 

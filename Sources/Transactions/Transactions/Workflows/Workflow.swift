@@ -9,7 +9,7 @@ public struct Workflow<Input: Codable & Sendable, Output: Sendable>: Sendable {
 
     /// The workflow's name. It is stored with each run, so do not change it while stored runs use it.
     public var name: String { definition.name }
-    /// The name under which a simulation reports this workflow (see `PartSimulator.declare`).
+    /// The text by which the reports of simulation tests refer to this workflow, such as "the workflow 'refund'".
     package var partName: String { definition.partName }
 
     /// Creates a workflow that runs `body`. If `body` throws an error, the run ends as `failed`.
