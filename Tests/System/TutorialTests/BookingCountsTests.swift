@@ -7,7 +7,7 @@ import Testing
 /// Bounds the work of a booking in the built example, which tunes nothing. Alone, a booking takes at least five commits.
 struct BookingCountsTests {
     private static let buyers = 128
-    /// The bounds leave room for a busy machine, whose batches are smaller. An idle one takes 0.3, 4.4 and 2,600.
+    /// The bounds leave room for a busy machine, whose batches are smaller. An idle one takes 0.2, 3.7 and 2,200.
     private static let maxCommits: Double = 1
     private static let maxRoundTrips: Double = 7
     /// The bound for the debug build.
@@ -24,7 +24,7 @@ struct BookingCountsTests {
         let system = try await TicketsSystem()
         system.variables["DATABASE_URL"] = try await PostgresServer.shared.newDatabase()
         let counter: URL = try await countAllocations(of: system)
-        let (sql, allocations) = try await countsPerBooking(in: system, on: "postgresql") {
+        let (sql, allocations) = try await countsPerBooking(in: system, on: "postgresql", rounds: 4) {
             let bytes: Data = try Data(contentsOf: counter)
             return Double(bytes.withUnsafeBytes { $0.loadUnaligned(as: UInt64.self) })
         }
@@ -48,27 +48,35 @@ struct BookingCountsTests {
         return counter
     }
 
+    /// Returns the counts of the round of bookings that allocated least.
+    ///
+    /// Each PostgreSQL connection prepares a statement when it first runs it, which takes about 5,500 allocations. The
+    /// round in which that happens depends on timing, so a single round does not show the cost of a booking.
+    ///
     /// - Parameter allocationsSoFar: returns the count of the process.
     private func countsPerBooking(
-        in system: TicketsSystem, on engine: String, allocationsSoFar: () throws -> Double = { 0 }
+        in system: TicketsSystem, on engine: String, rounds: Int = 1,
+        allocationsSoFar: () throws -> Double = { 0 }
     ) async throws -> (sql: SQLCounts, allocations: Double) {
         // The times of the scheduler suit a release build, and a debug build on a busy machine is many times slower.
         system.variables["APUS_SQL_BATCH_WAIT_MS"] = "500"
-        var counts: (sql: SQLCounts, allocations: Double)?
+        var counts: [(sql: SQLCounts, allocations: Double)] = []
         try await system.running {
             let client: TicketsClient = try await system.client("ada")
             let mailer: StoredDatabase = try await system.database(of: "mailer")
             defer { mailer.close() }
             // The first bookings also open connections and prepare statements.
             try await bookAll(from: 0, as: client, in: system, mailer: mailer)
-            let before: SQLCounts = try await sqlCounts(of: engine, at: client)
-            let earlier: Double = try allocationsSoFar()
-            try await bookAll(from: Self.buyers, as: client, in: system, mailer: mailer)
-            let allocations: Double = try allocationsSoFar() - earlier
-            let after: SQLCounts = try await sqlCounts(of: engine, at: client)
-            counts = (sql: after.since(before, per: Self.buyers), allocations: allocations / Double(Self.buyers))
+            for round in 1...rounds {
+                let before: SQLCounts = try await sqlCounts(of: engine, at: client)
+                let earlier: Double = try allocationsSoFar()
+                try await bookAll(from: round * Self.buyers, as: client, in: system, mailer: mailer)
+                let allocations: Double = try allocationsSoFar() - earlier
+                let after: SQLCounts = try await sqlCounts(of: engine, at: client)
+                counts.append((after.since(before, per: Self.buyers), allocations / Double(Self.buyers)))
+            }
         }
-        return try #require(counts)
+        return try #require(counts.min { $0.allocations < $1.allocations })
     }
 
     /// Books a seat for each buyer concurrently, and returns when all have their mails.
