@@ -136,8 +136,10 @@ private final class MockGateway: Sendable {
     init(_ name: String, probeDelay: TimeAmount = .zero) async throws {
         let state = Locked(State(name: name))
         self.state = state
-        server = try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton).childChannelInitializer {
-            channel in
+        // A free port can still have connections of an earlier test in TIME_WAIT.
+        let bootstrap = ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
+            .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
+        server = try await bootstrap.childChannelInitializer { channel in
             channel.eventLoop.makeCompletedFuture {
                 try channel.pipeline.syncOperations.configureHTTPServerPipeline()
                 try channel.pipeline.syncOperations.addHandler(Handler(state, probeDelay: probeDelay))
