@@ -12,7 +12,8 @@ extension SiteNetwork {
     ///
     /// - Throws: `CancellationError`, the handler's `Problem`, or one of these: 404 for an unknown site, 501 for a
     ///   method that is not exposed, 504 at the deadline, and 503 if `site` is unreachable or a failure drill blocks
-    ///   the call. A 503 has `isBeforeWork` set if the call certainly did not start.
+    ///   the call. A 503 has `isBeforeWork` set if the call certainly did not start. A 5xx that `site` causes has the
+    ///   header `apus-failed-service: other-site`, so a handler that rethrows it does not get its instance ejected.
     public func call<Input, Output>(
         _ method: RPCMethod<Input, Output>, _ input: Input, at site: String
     ) async throws -> Output {
@@ -22,9 +23,9 @@ extension SiteNetwork {
         do {
             return try await deadline.run { try await callEndpoints(method, input, of: site) }
         } catch let error as ResilienceError where error.code == .deadlineExceeded {
-            throw Problem.timeout("The site \(site) did not respond before the deadline.")
+            throw Problem.timeout("The site \(site) did not respond before the deadline.").causedByOtherSite
         } catch let problem as Problem {
-            throw problem.received
+            throw problem.received.causedByOtherSite
         }
     }
 
@@ -95,6 +96,14 @@ extension SiteNetwork {
 }
 
 extension Problem {
+    /// Marks a 5xx as another site's failure. This replaces the name of any service that failed there, because a local
+    /// service with the same name would be blamed.
+    fileprivate var causedByOtherSite: Problem {
+        var problem: Problem = self
+        if status >= 500 { problem.headers[ServiceResponse.failedServiceHeader] = "other-site" }
+        return problem
+    }
+
     static func downForDrill(_ site: String) -> Problem {
         var problem = Problem.unavailable("The site \(site) is down for a drill.", policy: "site-drill")
         problem.headers[ServiceResponse.unprocessedHeader] = "1"

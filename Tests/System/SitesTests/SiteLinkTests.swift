@@ -43,6 +43,33 @@ import Testing
         }
     }
 
+    @Test func `a failure at another site is not blamed on the calling service`() async throws {
+        try await SiteWorld.with(1, 1) { world in
+            let (hang, header) = (RPCMethod<String, String>("Test.Hang"), ServiceResponse.failedServiceHeader)
+            // The other site names a service that also runs at the calling site.
+            let failing = SiteMethod(act) { _ in
+                var problem = Problem.internalError()
+                problem.headers[header] = "order"
+                throw problem
+            }
+            let rejecting = SiteMethod(echo) { _ in throw Problem.notFound("None.") }
+            world.start("a", "b", exposing: [failing, rejecting, SiteMethod(hang) { _ in try await Signal().value }])
+            try await world.wait(until: world["a"], sees: .up, .up)
+            let rejected = try await problem { try await world["a"].call(echo, "", at: "b") }
+            #expect(rejected?.status == 404 && rejected?.headers[header] == nil)
+            let failed = try await problem { try await world["a"].call(act, "", at: "b") }
+            let late = try await problem {
+                let deadline = Deadline(after: .milliseconds(100), from: TimeSource.continuous.now())
+                return try await Deadline.$current.withValue(deadline) { try await world["a"].call(hang, "", at: "b") }
+            }
+            await world.stop("b")
+            let unreachable = try await problem { try await world["a"].call(act, "", at: "b") }
+            #expect([failed, late, unreachable].map { $0?.status } == [500, 504, 503])
+            #expect(
+                [failed, late, unreachable].map { $0?.headers[header] } == Array(repeating: "other-site", count: 3))
+        }
+    }
+
     @Test func `a call that times out is cancelled at the callee, and affects no other call`() async throws {
         try await SiteWorld.with(1) { world in
             let (release, begun, cancelled) = (Signal<String>(), Signal<Void>(), Locked(0))

@@ -39,7 +39,6 @@ struct SiteOrders: SharedOrders {
     static let placeToMethod: RPCMethod<Request, Reply> = RPCMethod("shop.SiteOrders.PlaceTo")
     static let placeMethods: [RPCMethod<Request, Reply>] = [placeMethod, placeIfMethod, placeToMethod]
     static let lostMethod = RPCMethod<NoContent, Losses>("shop.SiteOrders.Lost", .idempotent)
-    private static let otherSite: String = "other-site"
 
     let manager: OrderManager
     let copies: OrderCopies
@@ -97,18 +96,17 @@ struct SiteOrders: SharedOrders {
             reply = try await site.network.call(
                 address != nil ? Self.placeToMethod : condition == nil ? Self.placeMethod : Self.placeIfMethod, request,
                 at: other)
-        } catch let problem as Problem where problem.status < 500 {
+        } catch let problem as Problem where problem.status < 500 || problem.extensions["policy"]?.isOfOrders == true {
             throw problem
-        } catch let problem as Problem where problem.extensions["policy"]?.isOfOrders == true {
-            throw problem.caused(by: Self.otherSite)
         } catch {
             try Task.checkCancellation()
+            let cause: String? = (error as? Problem)?.headers[ServiceResponse.failedServiceHeader]
             throw Problem(
                 "home-site-unavailable", status: 503, title: "Home Site Unavailable",
                 detail:
                     "The site \(other), which takes your orders, has not confirmed this one, and may have taken it. "
                     + "Retry with the same Idempotency-Key."
-            ).retrying(after: .seconds(1)).caused(by: Self.otherSite)
+            ).retrying(after: .seconds(1)).caused(by: cause)
         }
         try await copies.publish(reply.copy)
         return reply.placement
@@ -187,7 +185,7 @@ extension SiteOrders.Reply {
 
 extension Problem {
     /// Names `service` as the cause of this failure, so that gateways do not eject this instance because of it.
-    fileprivate func caused(by service: String) -> Problem {
+    fileprivate func caused(by service: String?) -> Problem {
         var problem: Problem = self
         problem.headers[ServiceResponse.failedServiceHeader] = service
         return problem
