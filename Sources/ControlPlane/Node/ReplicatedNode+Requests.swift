@@ -65,9 +65,9 @@ extension ReplicatedNode {
 
     /// Reads the state linearizably, with a callback. Concurrent reads share one round of heartbeats.
     ///
-    /// - Parameter body: called once with the state machine, on the node's event loop, where it must not block. If the
-    ///   read is rejected immediately, it runs on the caller's thread instead. Do not retain the machine, because the
-    ///   next command would then have to copy its storage.
+    /// - Parameter body: called once with the state machine or an error. It runs on the node's event loop and must not
+    ///   block. An immediate rejection is reported on the caller's thread instead. Do not retain the state machine,
+    ///   because the next command would then have to copy the state.
     public func read(_ mode: ReadMode = .quorum, then body: @escaping @Sendable (Result<Machine, NodeError>) -> Void) {
         submit(MachineReader(mode: mode, then: body))
     }

@@ -31,8 +31,8 @@ public struct RaftOptions: Hashable, Sendable {
     /// How many old entries to keep after a snapshot has covered them, so that slow followers can catch up from the
     /// log.
     public var trailingEntries = 5_000
-    /// The bytes of applied entries to keep in memory, so that slow followers can catch up without a snapshot. The log
-    /// is trimmed to this size when it reaches twice as much, except for entries that a leader still has to send.
+    /// The bytes of applied entries to keep in memory, so that slow followers can catch up without a snapshot. Trimming
+    /// starts when the in-memory log exceeds twice this size. A leader keeps all entries that a follower still lacks.
     public var trailingBytes = 4 << 20
     /// The maximum number of linearizable reads that wait for confirmation.
     public var maximumPendingReads = 65_536

@@ -79,17 +79,17 @@ final class CallResponder: MethodMiddleware {
                 "detail": "\(problem.detail ?? "")",
             ])
         ended(in: span, status: problem.status, problem.detail, since: start)
-        // Pass a `GRPCError` on unchanged, to keep its details, unless it is marked as "not started, safe to retry".
-        // That mark comes from a call that the handler made. It would wrongly tell our caller that this handler never
-        // ran.
+        // Pass a `GRPCError` on unchanged, to keep its details. But if the error is marked as "not started, safe to
+        // retry", send `problem` instead. The mark describes a call that the handler made, and our client would wrongly
+        // conclude that the handler itself never ran.
         return error is GRPCError && !problem.isBeforeWork ? error : problem
     }
 
     @inline(never)
     private func ended(in span: TraceContext, status: Int, _ detail: String?, since start: MonotonicTime) {
         let took = TimeSource.continuous.now() - start
-        // `span.end` keeps a span that was sampled, failed or slow. Being slow is normal for a stream, so skip that
-        // case.
+        // `span.end` records the span if the span is sampled, or if the call failed or was slow. Streaming calls are
+        // normally slow, so record their spans only if they are sampled or have failed.
         let isKept =
             (method.streaming == .none || span.isSampled || status >= 500)
             && span.end(after: took, hasFailed: status >= 500) {

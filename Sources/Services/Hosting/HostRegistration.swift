@@ -19,8 +19,8 @@ struct HostRegistration: Service {
     func run() async throws {
         let partition: PartitionAnnouncement? = host.settings.partition
         defer { partition?.set(.stopped, of: host.name) }
-        // A partitioned host leaves its registry entry to expire after shutdown. With a shared registry client, that
-        // would never happen, because the client goes on renewing the entry. So remove it explicitly in that case.
+        // At shutdown, a host that serves a partition marks its registry entry as draining and lets it expire. But a
+        // shared registry client would renew the entry for ever, so in that case remove the entry at the very end.
         let entry = ServiceInstance(service: host.name, id: host.id, host: "", port: 0)
         defer {
             if partition != nil, host.settings.sharedRegistry != nil { Task { try? await registry.deregister(entry) } }
@@ -36,7 +36,7 @@ struct HostRegistration: Service {
             if let partition { try? await cancelWhenGracefulShutdown { try await follow(partition, as: instance) } }
             try await gracefulShutdown()
         } catch {
-            return  // cancelled: as if the process had died
+            return  // The task was cancelled. Skip the graceful shutdown below, as a crash would.
         }
         logger.info("stopping: deregistering, then draining")
         host.health.beginDraining()
@@ -90,7 +90,7 @@ struct HostRegistration: Service {
             if mesh == nil { metadata[LocalEndpoint.metadataKey] = local?.token }
         }
         let advertised: String = host.settings.advertisedHost ?? reachable(address)
-        // Tag the instance with this machine's network ID, so that other machines skip its loopback address.
+        // Other machines cannot reach a loopback address. Record this machine's ID, so that they skip this instance.
         if host.settings.sharedRegistry != nil, SocketAddress.isLoopback(advertised) {
             metadata[ServiceInstance.networkKey] = ServiceInstance.localNetwork
         }

@@ -36,8 +36,8 @@ extension HostSettings {
 
     /// The default of `maxConcurrentRequests` in an `App`.
     ///
-    /// It also serves as a threshold. In-process calls normally bypass the admission queue, but not if the application
-    /// has asked for a stricter limit than this.
+    /// If `maxConcurrentRequests` is set below this value, in-process calls go through the admission queue too.
+    /// Otherwise they bypass the queue.
     package static let applicationConcurrency: Int = 1_024
     static let waitingRequests: ClosedRange<Int> = 0...1_000_000
     static let connections = 1...1_000_000

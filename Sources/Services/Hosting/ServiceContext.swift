@@ -37,7 +37,8 @@ public struct ServiceContext: RequestContext, RemoteAddressRequestContext {
         self.deadline = deadline
     }
 
-    /// Runs `body`, which calls RPC handlers, with `identity` as the caller and with `meshCheck` applied to each call.
+    /// Runs `body`, which invokes RPC handlers, and applies `meshCheck` to each RPC call. If `Caller.current` is
+    /// anonymous, the handlers see `identity` as the caller instead.
     @inline(__always)
     package func runningCalls(_ body: () async throws -> Response) async throws -> Response {
         guard let identity, Caller.current.subject == nil else {

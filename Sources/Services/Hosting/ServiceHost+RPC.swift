@@ -37,9 +37,9 @@ extension ServiceHost {
             router.on(RouterPath(method.path), method: verb) { request, context in
                 let path = method.pathNames.map { context.parameters.get($0) ?? "" }
                 let body = try await method.hasBody ? json(of: request, context) : ByteBuffer()
-                // An unusual spelling of a restricted path could slip past the gateway's route for that path, and
-                // arrive through a catch-all route. So check such requests against the rules that the gateway sends in
-                // a header.
+                // A client could write a restricted path in an unusual form, so that the gateway matches a catch-all
+                // route instead of the restricted route. So if a request came through a catch-all route, check it
+                // against the access rules that the gateway sends in a header.
                 let rules = GatewayRules(request).flatMap { $0.isCatchAll ? $0 : nil }
                 return try await GatewayRules.applying(rules) {
                     try await context.runningCalls {

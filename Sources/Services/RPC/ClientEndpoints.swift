@@ -17,7 +17,7 @@ struct ClientEndpoints {
         }
     }
 
-    /// A permit for one call to one instance, which must be returned with `finish`.
+    /// A permit for one call to one instance. Pass the lease to `finish` when the call ends.
     struct Lease {
         let target: Target
         let endpoint: EndpointTable.Lease

@@ -24,8 +24,8 @@ struct ClientPolicies {
         return callee
     }
 
-    /// Replaces the default configuration, and returns the services that use it. The caller must update their policies,
-    /// after it has released the lock on `ServiceClient.policies`.
+    /// Replaces the default configuration, and returns the services that have no dedicated policy. The caller must
+    /// apply `configuration` to each returned service, after releasing the lock on `ServiceClient.policies`.
     mutating func update(_ configuration: ResiliencePolicy.Configuration) -> [Callee] {
         self.configuration = configuration
         return callees.values.filter { !$0.isDedicated } + (others.map { [$0] } ?? [])

@@ -3,8 +3,8 @@ package import AsyncHTTPClient
 import NIOHTTP1
 
 extension HTTPClient {
-    /// Makes `request` carry the current trace. If this client has an `ApusTracer`, the tracer adds the headers itself,
-    /// so an existing `traceparent` header is removed instead: a request with two of them is invalid.
+    /// Adds the current trace's headers to `request`, unless this client has an `ApusTracer`, which adds them later. In
+    /// that case, removes any existing `traceparent` header, because a request with two such headers is invalid.
     package func passTraceOn(in request: inout HTTPClientRequest) {
         guard !(tracer is ApusTracer) else { return request.headers.remove(name: TraceContext.parentHeader) }
         let span = TraceContext.outgoing ?? .root()

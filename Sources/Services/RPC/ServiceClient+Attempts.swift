@@ -44,7 +44,8 @@ extension ServiceClient {
         }
     }
 
-    /// Returns the last attempt's response after the policy has ended a call with `error`. Throws if there was none.
+    /// Returns the last attempt's response after the `ResiliencePolicy` has ended a call with `error`. Throws if that
+    /// attempt got no response, or if no attempt was made.
     @inline(never)
     private func lastReply(to call: ClientCall, _ callee: Callee, after error: any Error) throws -> ClientCall.Reply {
         switch error {

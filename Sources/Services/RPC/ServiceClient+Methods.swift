@@ -64,8 +64,8 @@ extension ServiceClient {
 
     /// Sets the `failedService` of a 5xx `Problem` to `service`, unless it is already set.
     ///
-    /// If one partition's call to a partition of `service` fails, the header `apus-failed-service` is set as well. It
-    /// keeps this instance's callers from counting the failure against this instance.
+    /// For a call between partitions, this also sets the header `apus-failed-service` if `service` itself failed. The
+    /// header tells this instance's callers that another partition is at fault, so they do not blame this instance.
     @inline(never)
     func blaming(_ service: String, for error: any Error) -> any Error {
         guard var problem = error as? Problem, problem.status >= 500 else { return error }

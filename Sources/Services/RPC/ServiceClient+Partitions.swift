@@ -84,8 +84,8 @@ extension ServiceClient {
 
     /// Returns the partition that owns a hash slot, or nil if that is unknown.
     ///
-    /// A process knows the slots of its own partition better than the registry does. So if the registry says that this
-    /// process's partition owns `slot`, but the local settings do not, the result is nil.
+    /// For this process's own partition, `settings` is more reliable than the registry. So the result is nil if the
+    /// registry assigns `slot` to that partition, but `settings` does not list the slot.
     private func partition(ofSlot slot: Int, in service: String) -> Int? {
         if let own = settings.partition, own.label.slots.contains(slot) { return own.number }
         let number: Int? = directory.partitions(of: service)?.partition(ofSlot: slot)

@@ -39,9 +39,8 @@ extension ServiceClient {
         var last: Problem?
         while let lease = try pick(for: call) {
             var outcome = EndpointTable.Outcome.ignored
-            // A half-open circuit breaker admits only a few trial calls until their outcomes are known. This stream may
-            // be one of them, and may run for days. So that it does not block other trial calls, record a neutral
-            // outcome now.
+            // A half-open circuit breaker allows only a few trial calls at a time. This stream may be a trial call, and
+            // may run for days. Record `.ignored` now, so that the breaker can allow another trial call.
             endpoints.withLock { $0.record(lease, .ignored, at: time.now()) }
             defer { finish(lease, outcome) }
             do {

@@ -54,10 +54,10 @@ struct LinkProber: Sendable {
         return due
     }
 
-    /// Returns whether the endpoint is usable for calls, and closes `link` when it stops being usable.
+    /// Returns whether the endpoint is usable for calls. Closes `link` if the endpoint has just become unusable.
     ///
-    /// An endpoint that responds to probes on time is usable. If no endpoint of a site responds on time, all that are
-    /// still reachable count as usable.
+    /// An endpoint is usable if it responds to probes on time. If no endpoint of a site responds on time, every
+    /// reachable endpoint of that site counts as usable.
     private func updateCallConnection(wasUsable: Bool) async -> Bool {
         let siblings = network.links.map(\.endpoint).filter { $0.site == link.endpoint.site }
         let (isPrompt, isUsable) = network.state.withLock { state in
@@ -90,8 +90,8 @@ struct LinkProber: Sendable {
                 return wasSilent
             }
             if endsSilence || pulse.hasChange != false { network.activity.wake() }
-            // If the probe got through only on a new connection, old connections are probably stalled by TCP's
-            // retransmission backoff. So replace the connection that `link` uses for calls.
+            // The endpoint responded after a silence, and on a new connection (this is its first response). Older
+            // connections are probably stalled by TCP's retransmission backoff, so replace the one used for calls.
             if endsSilence, connection.responses == 1 { link.renew() }
         } catch {
             let isCurrent = state.withLock { state in

@@ -13,7 +13,8 @@ extension SiteNetwork {
     /// - Throws: `CancellationError`, the handler's `Problem`, or one of these: 404 for an unknown site, 501 for a
     ///   method that is not exposed, 504 at the deadline, and 503 if `site` is unreachable or a failure drill blocks
     ///   the call. A 503 has `isBeforeWork` set if the call certainly did not start. A 5xx that `site` causes has the
-    ///   header `apus-failed-service: other-site`, so a handler that rethrows it does not get its instance ejected.
+    ///   header `apus-failed-service: other-site`, so that load balancers do not blame a local instance that rethrows
+    ///   the error.
     public func call<Input, Output>(
         _ method: RPCMethod<Input, Output>, _ input: Input, at site: String
     ) async throws -> Output {
@@ -96,8 +97,8 @@ extension SiteNetwork {
 }
 
 extension Problem {
-    /// Marks a 5xx as another site's failure. This replaces the name of any service that failed there, because a local
-    /// service with the same name would be blamed.
+    /// A copy that blames "other-site" for a 5xx in the `apus-failed-service` header. If the header kept the name of
+    /// the remote service that failed, a local service with the same name would be blamed.
     fileprivate var causedByOtherSite: Problem {
         var problem: Problem = self
         if status >= 500 { problem.headers[ServiceResponse.failedServiceHeader] = "other-site" }

@@ -18,8 +18,8 @@ public final class SiteNetwork: Service {
     struct State {
         var health: SiteHealth
         var drill: SiteDrill?
-        /// A process learns `drill` from the responses to its health probes, but ignores probes that it sent up to this
-        /// time. A process that hosts the `SiteEndpoint` knows the drill itself, and uses `.distantFuture`.
+        /// Responses to health probes update `drill`, unless the probe was sent at or before this time and so may be
+        /// outdated. It is `.distantFuture` while this process hosts the `SiteEndpoint`, which sets `drill` directly.
         var ignoresDrillsUntil = MonotonicTime(nanoseconds: .min)
         /// The error of each endpoint whose last probe failed.
         var failures: [DoorID: String] = [:]

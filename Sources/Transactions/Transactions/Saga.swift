@@ -18,8 +18,8 @@ public struct Saga<State: Codable & Sendable>: Sendable {
     public var hasFixedState = false
     /// A custom encoder for a new saga's state, for use with `hasFixedState`. Its JSON must decode as `State`.
     public var encodeFixedState: (@Sendable (State) -> [UInt8])?
-    /// How often the saga's progress is saved; by default, before every step. The value `.decisions` saves it mainly
-    /// before steps that cannot be undone. That value requires `hasFixedState`, or else `register` crashes.
+    /// When the saga's progress is saved. The default saves before every step. `.decisions` saves less often, but
+    /// always before a step that cannot be undone. `register` crashes if `.decisions` is used without `hasFixedState`.
     public var checkpoints = SagaCheckpoints.everyStep
 
     /// - Parameter steps: at least one, with distinct names. A stored saga keeps the step list that it started with.

@@ -17,9 +17,9 @@ extension SagaCoordinator {
         monitor.markStarted()
         defer { metrics.stopped() }
         await withGracefulShutdownHandler {
-            // During a shutdown, the loop below normally does not start. But an application may have paused the
-            // coordinator by cancelling `run`, and now call `run` again to finish the open sagas. So allow one
-            // iteration in that case.
+            // An application may pause the coordinator by cancelling `run`, and then call `run` again during a shutdown
+            // to finish the open sagas. The loop below normally does not start during a shutdown, so `wasPaused` allows
+            // one iteration.
             var wasPaused: Bool = active.withLock { $0.isStopping && $0.hasRun }
             while exchange(&wasPaused, with: false) || !isStopping, !Task.isCancelled {
                 do {
@@ -46,8 +46,8 @@ extension SagaCoordinator {
 
     var isStopping: Bool { active.withLock { $0.isStopping } }
 
-    /// The end of a graceful shutdown's first phase, in which the coordinator works as usual to finish its sagas; nil
-    /// if no shutdown has begun. The phase is short, so that the coordinator picks up little new work before it exits.
+    /// The time until which a coordinator that is shutting down works as usual to finish its sagas; nil if no shutdown
+    /// has begun. This first phase lasts only a third of `shutdownTimeout`, so that little new work is picked up.
     private var finishingEnd: MonotonicTime? {
         active.withLock { $0.stoppingSince }.map { $0 + settings.shutdownTimeout / 3 }
     }
@@ -133,7 +133,7 @@ extension SagaCoordinator {
     }
 
     /// Saves each saga whose progress has been unsaved for `maxUnsavedTime`, so that its stored status stays current.
-    /// It is called only once per poll interval, so that these extra saves add little load.
+    /// The coordinator calls this method only once per `pollInterval`, so that these extra saves add little load.
     private func saveSlowSagas(in group: inout ThrowingDiscardingTaskGroup<any Error>) {
         let limit = clock.now() - settings.maxUnsavedTime.milliseconds
         for progress in active.withLock({ Array($0.sagas.values) }) {

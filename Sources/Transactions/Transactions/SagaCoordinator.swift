@@ -28,7 +28,7 @@ public final class SagaCoordinator: Service {
         /// their end, since after an upgrade the next version might not be able to resume them. In the remaining time,
         /// running steps may finish, but no new ones begin.
         public var shutdownTimeout: Duration = .seconds(10)
-        /// How long ended sagas stay visible.
+        /// How long a saga is kept in the database after it has ended. It is then deleted.
         public var retention: Duration = .seconds(7 * 86_400)
         /// The maximum number of ended sagas that one transaction deletes; at least 1.
         public var purgeBatch = 500
@@ -54,9 +54,9 @@ public final class SagaCoordinator: Service {
 
     /// An optional migration that stores progress compactly and needs fewer index entries. Apply it after `migrations`.
     ///
-    /// Apply it only to a new database, or after all programs that use the database have been upgraded to include it in
-    /// their migrations. Other programs could no longer migrate the database, and older releases of Apus cannot read
-    /// the compact sagas. It rebuilds an index, and blocks writes while it does so.
+    /// Apply this migration only to a new database, or once every program that uses the database includes it. A program
+    /// that lacks this migration can no longer migrate the database afterwards, and older releases of Apus cannot read
+    /// the compact sagas. The migration rebuilds an index, and blocks writes while it does so.
     public static let compactMigration: SQLMigration = SagaStore.compactMigration
 
     public let owner: String

@@ -65,8 +65,8 @@ final class SagaDefinition: Sendable {
             let hasCompensation: Bool = step.compensation != nil
             simulator.declare(part)
             return Operation(step, of: saga.name) { attempt in
-                // If the saga can still roll back here (`canCancel`), a simulation may cancel it before the step runs.
-                // It may not if an earlier attempt of the step could have had an effect that cannot be undone.
+                // A simulation may cancel the saga here only if the saga can still roll back (`canCancel`). A step with
+                // no compensation must also be on its first attempt, since earlier attempts cannot be undone.
                 let isCancellable: Bool = canCancel && (hasCompensation || attempt.work.attempt == 1)
                 let role: PartRole = isCancellable ? .cancellableStep(hasCompensation: hasCompensation) : .work
                 return try await simulator.run(part, as: role, for: attempt.context.sagaID) { try await coded(attempt) }
@@ -91,7 +91,7 @@ final class SagaDefinition: Sendable {
             return nil
         } catch {
             let isNeeded: Bool = !record.neededSteps.isEmpty
-            // The state does not decode. If it is valid JSON, another version of the program may be able to read it.
+            // Report the error only if another program version could help: steps remain, and the state is valid JSON.
             guard isNeeded, SagaState.isJSON(record.state) else { return nil }
             return SagaState.unreadableState(record.state, of: name, error: error)
         }
@@ -120,9 +120,9 @@ final class SagaDefinition: Sendable {
     {
         { attempt in
             var state: State = try attempt.state()
-            // Save only what this step changes, so that the fields written by a parallel step or by another program
-            // version survive. To find those changes, encode the state before and after the step. The stored JSON
-            // cannot serve as "before", because a `Set` in another order would look like a change.
+            // Save only this step's changes, to keep the fields written by a parallel step or another program version.
+            // To find the changes, encode the state before and after the step. Do not compare with the stored JSON: an
+            // unchanged `Set` may be encoded in a different order there, and would look changed.
             let before = merges || !attempt.hasOwnState ? try SagaState.encode(state) : nil
             try await body(&state, attempt.context)
             let changed = try SagaState.encode(state)

@@ -9,11 +9,11 @@ extension SagaMachine {
         /// How long after its first attempt the action may still be retried; nil for no limit.
         var deadline: Duration?
         var role: SagaStepRole?
-        /// The name of the step that confirms this one; nil unless this step is the try of a TCC branch.
+        /// The name of the matching confirm step; nil unless this is the try step of a try-confirm-cancel sequence.
         var confirmStep: String?
 
-        /// Returns whether this plan can run the stored `step`. The saga's code may have changed since it was stored. A
-        /// step must keep its role, with one exception: a plain step (no role) may become a `.try` or a `.confirm`.
+        /// Returns whether this plan can run `step`, which an older version of the saga's code may have stored. The
+        /// role must be the same, except that a step stored without a role may now be a `.try` or a `.confirm`.
         func fits(_ step: SagaStepRecord, of record: SagaRecord) -> Bool {
             // A try step needs its matching confirm step, which a saga stored by an older version may lack.
             if let confirmStep, !record.steps.contains(where: { $0.name == confirmStep }) { return false }
@@ -56,8 +56,8 @@ extension SagaMachine {
         case finished(ticket: Int, Outcome)
         /// The coordinator is shutting down: begin no further attempt, and stop once the progress is saved.
         case stopRequested
-        /// Forces a save when the next attempt finishes, because the step has database writes that must be committed
-        /// with it.
+        /// Forces a save at the next `finished` event. The finished step has database writes, which must be committed
+        /// in the same transaction as the saga's record.
         case saveRequested
         /// Another coordinator has taken over the saga.
         case claimLost
@@ -88,7 +88,7 @@ extension SagaMachine {
         case claimLost
     }
 
-    /// Specifies which database saves may be skipped. None can be skipped if any step modifies the saga's data.
+    /// Which saves of a saga's progress to the database may be skipped. Skipping requires `Saga.hasFixedState`.
     enum Skipping: Sendable {
         case nothing
         /// Skips the saves within a group of parallel steps, until the last of them has finished.

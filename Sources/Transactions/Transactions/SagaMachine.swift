@@ -46,9 +46,9 @@ struct SagaMachine: Sendable {
 
     /// The record as it is written to the database.
     ///
-    /// After a crash, every step that may have run must be compensated, so a step is saved before it starts. To need
-    /// fewer saves, the saved record marks several upcoming steps as "may have run" in advance. The in-memory `record`
-    /// has no such marks, so this process compensates only the steps that really began.
+    /// After a crash, a rollback must compensate every step that may have run. To avoid a save before each step, this
+    /// copy marks several upcoming steps as "may have run" in advance. The in-memory `record` has no such marks. So
+    /// without a crash, a rollback compensates only the steps that really began.
     var recordToSave: SagaRecord { record.marking(first: markedSteps) }
 
     /// - Parameter now: milliseconds since 1970.
@@ -150,10 +150,10 @@ struct SagaMachine: Sendable {
         return damage.map { markStuck($0) } ?? advance(maySkip: maySkip, at: now)
     }
 
-    /// Decides which steps run next, and saves the record before they begin, so that a crash cannot hide that they ran.
+    /// Picks the next steps, and saves the record before they start, so that they can be compensated after a crash.
     ///
-    /// - Parameter maySkip: whether the save may be left out. It is then left out if the previous save has marked all
-    ///   of these upcoming steps as possibly started.
+    /// - Parameter maySkip: if true, the save is skipped when the previous save has already recorded all of the next
+    ///   steps as "may have run" (see `markedSteps`).
     private mutating func advance(retrying: [Int] = [], maySkip: Bool = false, at now: Int64) -> [Action] {
         for index in record.steps.indices where record.steps[index].role == .try && !isRunning(index) {
             if record.phase == .running, isTooLate(now, for: index) {
@@ -243,9 +243,9 @@ struct SagaMachine: Sendable {
         case .aborted(let reason, _) where record.steps[index].mustEnd:
             backOff(work, because: reason, decision: .retry, at: now, using: &random)
         case .aborted(let reason, let isFinal):
-            // An aborted attempt normally had no effect, so it needs no undoing. A `.try` step is the exception,
-            // because a delayed request could still reserve something. The abort can override either default with
-            // `isFinal`.
+            // A step that is marked uncertain is compensated, because it may have had an effect. `isFinal` says whether
+            // the aborted step certainly has no effect. If `isFinal` is nil, only a `.try` step is uncertain, because a
+            // delayed request could still reserve something.
             let isCertain: Bool = isFinal ?? (record.steps[index].role != .try)
             if !isCertain { record.steps[index].isUncertain = true }
             fail(index, because: reason, at: now)

@@ -1,6 +1,6 @@
 import ApusPrimitives
 
-/// The progress of a saga that this coordinator is running, shared with status queries and the periodic save.
+/// The in-memory progress of a running saga. The coordinator reads it for status queries, and to save it periodically.
 struct SagaProgress: Sendable {
     /// Progress that exists only in memory, because a saga does not save after every step. If it stays unsaved for too
     /// long, the coordinator writes this snapshot, so that the stored status stays current.

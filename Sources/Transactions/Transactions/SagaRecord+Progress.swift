@@ -18,7 +18,7 @@ extension SagaRecord {
         return start..<(steps[(index + 1)...].firstIndex { $0.isParallel != true } ?? steps.count)
     }
 
-    /// How many steps come before the next step that cannot be undone; `steps.count` if there is no such step.
+    /// The number of steps before the first pending step that has no compensation; `steps.count` if there is none.
     var stepsBeforeDecision: Int {
         steps.firstIndex { $0.phase == .pending && !$0.hasCompensation } ?? steps.count
     }

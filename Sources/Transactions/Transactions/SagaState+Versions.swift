@@ -4,20 +4,20 @@ import ApusSQL
 /// During a rolling upgrade, a saga's stored JSON may have fields that this version does not know. These functions keep
 /// such fields when the state is saved again.
 extension SagaState {
-    /// Returns the JSON to save for a changed state, keeping any stored fields that `State` does not know. Unchanged
-    /// numbers are kept as stored too, because decoding may have rounded them.
+    /// Returns the JSON to save after the application has changed the state. Fields that `State` does not know are
+    /// kept. Numbers that the application did not change are copied from `stored`, because decoding may round them.
     ///
     /// - Parameters:
     ///   - stored: the JSON in the database.
     ///   - before: `stored`, decoded as `State` and encoded again.
-    ///   - after: the decoded `State`, encoded after the application has changed it.
+    ///   - after: the JSON of the changed state.
     static func preserving<State: Codable>(_ stored: [UInt8], before: [UInt8], after: [UInt8], as type: State.Type)
         -> [UInt8]
     {
         if stored == before { return after }
         let merged: [UInt8] = applying(after, from: before, to: stored)
-        // `merged` keeps the stored fields that this version does not encode. A custom decoder might still read one,
-        // such as the old key of a renamed property, and so undo the change. In that case, use `after` alone.
+        // `merged` keeps stored fields that this version does not encode, such as the old key of a renamed property. A
+        // custom decoder might read such a field and restore an outdated value. If so, return `after` instead.
         return merged == after || decodesAlike(merged, after, as: type) ? merged : after
     }
 
@@ -26,12 +26,12 @@ extension SagaState {
             try? JSONFragment(accepted: encode(decode(json) as State)[...]).withSortedArrays.bytes
         }
         guard sorted(first) == sorted(second) else { return false }
-        // Sorting hides the random order of a `Set`, but also a real change in the order of an `Array`. Only `==` can
-        // detect such a change, so it goes unnoticed in a state that is not `Equatable`.
+        // The comparison above sorts all JSON arrays, because a `Set` encodes in random order. It therefore misses a
+        // reordered `Array`. Use `==` to detect that case, which is possible only if `State` is `Equatable`.
         guard let state = (try? decode(first) as State) as? any Equatable else { return true }
         func equalsSecond<Value: Equatable>(_ state: Value) -> Bool {
             func matches(_ json: [UInt8]) -> Bool { state == (try? decode(json) as State) as? Value }
-            // Ignore `==` if even two decodings of the same JSON differ, as they do if it compares object identities.
+            // An `==` that compares object identities fails even for two decodings of `first`. Ignore such an `==`.
             return matches(second) || !matches(first)
         }
         return equalsSecond(state)
@@ -68,8 +68,8 @@ extension SagaCoordinator {
         }
         let isFromOtherVersion: Bool = record.steps.map(\.name) != saga.records.map(\.name)
         guard isFromOtherVersion else { return false }
-        // The older version that started the saga may have had fewer fields, so ignore the fields that it did not
-        // store. Within one version, this would be wrong: two different requests could differ only in an optional
+        // The version that started the saga may have had fewer fields, so compare only the fields that it stored. The
+        // guard above is needed because two different requests from the same version could differ only in an optional
         // field.
         let stored = JSONFragment(accepted: record.state[...])
         return isOriginal(JSONFragment(accepted: json[...]).restricted(toMembersOf: stored).source)
@@ -104,15 +104,15 @@ extension JSONFragment {
         return .object(sorted.map { (name: $0.key, value: $0.value) })
     }
 
-    /// Returns the array `after`, with the fields restored that only another program version knows.
+    /// Returns the array `after`, adding back the stored fields that this program version does not know.
     ///
-    /// - `self` is the stored array, which has those fields.
-    /// - `before` is the same array without them, and `after` is `before` as a step has changed it.
+    /// - `self` is the stored array, which has the unknown fields.
+    /// - `before` is the stored array without the unknown fields. A saga step has changed `before` into `after`.
     ///
-    /// Elements that the step has changed are taken from `after` as they are.
+    /// An element that the step has changed does not get its unknown fields back.
     private func changedArray(from before: JSONFragment, to after: JSONFragment) -> JSONFragment {
         var originals: [ArraySlice<UInt8>: ArraySlice<JSONFragment>] = [:]
-        // Pair the elements of `self` and `before` by position. They may not match if the array is a reordered `Set`.
+        // Pair the elements of `self` and `before` by position. Skip mismatched pairs, which a reordered `Set` causes.
         for (stored, known) in zip(elements, before.elements) where stored.includes(known) {
             originals[known.bytes, default: []].append(stored)
         }

@@ -72,10 +72,10 @@ extension SagaStep {
         }
     }
 
-    /// Returns when a timer that ends at `end` must wake up. Normally that is `end` itself.
+    /// Returns the time at which a timer must next check whether it has reached `end`. Normally that is `end` itself.
     ///
-    /// If the system clock was set back by `waiting.lead`, a timer for a calendar date ends that much later. But the
-    /// clock may be corrected at any time, which takes that delay away again. So the timer polls during the delay.
+    /// If the system clock was set back, `end` may include a delay of `waiting.lead`. Correcting the clock would remove
+    /// that delay. To notice a correction, the timer checks once a minute from `end - waiting.lead` on.
     private static func nextCheck(before end: Int64, _ waiting: SagaContext.Waiting) -> Int64 {
         min(end, max(end - waiting.lead, waiting.now + recheckMilliseconds))
     }
@@ -89,10 +89,9 @@ extension SagaStep {
         SagaWait(reason, pause: .milliseconds(min(end - max(waiting.now, 0), maxWaitMilliseconds)))
     }
 
-    /// Returns a step that waits for a timer or a signal. `body` runs each time that the step checks whether it can
-    /// end.
+    /// Returns a step that waits for a timer or a signal. The step calls `body` to check whether the wait is over.
     ///
-    /// If such a check exceeds the step's attempt timeout (a `ResilienceError`), it is retried.
+    /// A call of `body` that exceeds the step's attempt timeout fails with a `ResilienceError`, and is retried.
     private static func waiting(
         _ name: String, as role: SagaStepRole,
         _ body: @escaping @Sendable (inout State, SagaContext.Waiting) throws -> Void

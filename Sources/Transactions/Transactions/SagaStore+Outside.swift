@@ -19,11 +19,11 @@ extension SagaStore {
             """)
     }
 
-    /// Stores a signal, and wakes a saga that is waiting for it by setting its due time to `now`. A saga that a process
-    /// is running is left alone, because that process checks for signals before it lets the saga wait.
+    /// Stores a signal. If the saga is waiting for the signal, sets the saga's due time to `now`. A saga that is being
+    /// executed needs no wake-up, because its coordinator checks for signals before letting the saga wait.
     ///
-    /// - Returns: false if a signal of this name is already stored, in which case the new one is ignored. If the saga
-    ///   is stuck because the stored payload cannot be decoded, the new one replaces it, and the result is true.
+    /// - Returns: false if a signal of this name is already stored; `payload` is then ignored. But if the saga is stuck
+    ///   because the stored payload cannot be decoded, `payload` replaces the stored one, and the result is true.
     func insert(signal name: String, _ payload: [UInt8], for id: String, at now: Int64) async throws -> Bool {
         try await database.transaction { try Self.insert(signal: name, payload, for: id, at: now, in: $0) }
     }

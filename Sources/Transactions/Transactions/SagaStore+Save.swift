@@ -95,8 +95,8 @@ extension SagaStore {
     func write(_ save: Save, isRepeated: Bool = false) async throws -> Bool {
         let call = Save.Call(save: save, isRepeated: isRepeated)
         do {
-            // Submit the save to the batching queue first, so that it cannot overtake older saves. When its turn comes,
-            // the queue may report that it cannot be batched. It then runs in a transaction of its own.
+            // Every save goes through the batching queue first, so that newer saves cannot overtake older ones. If the
+            // queue reports that this save cannot be batched, run the save in a transaction of its own.
             do {
                 return try await saves(call, timer: save.timer).get()
             } catch let error as SQLError where error.code == .needsOwnTransaction {
@@ -133,9 +133,9 @@ extension SagaStore {
             try write(Array(calls.indices))
             return results
         }
-        // The `fallible` saves run application code, which may throw. First try all saves together. If that fails, give
-        // each fallible save its own savepoint, so that an error affects only that save.
-        // If we threw instead, the caller would keep halving the batch to find the bad save, which takes many commits.
+        // The `fallible` saves run application code, which may throw. First try all saves together. If that fails,
+        // retry each fallible save in its own savepoint, so that an error affects only that save. Failing the whole
+        // batch would cost many commits, because the caller would keep halving the batch to find the bad save.
         if try savepoints.inSavepoint({ try write(Array(calls.indices)) }) == nil { return results }
         try write(calls.indices.filter { !fallible[$0] })
         for index in calls.indices where fallible[index] {

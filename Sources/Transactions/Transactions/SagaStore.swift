@@ -171,8 +171,8 @@ final class SagaStore: Sendable {
                 ORDER BY due_at_ms LIMIT 1
                 """)
             try clock.synchronize(in: connection, isNeeded: next != nil)
-            // If the query covered only a limited range of due times, have the caller search again when that range
-            // ends.
+            // No saga is due later in `times`. If `times` is a limited range, have the caller search again at its end,
+            // because a saga may be due after that.
             guard let next else { return (claimed, times == DueWindow.all ? nil : times.upperBound) }
             guard gate?.isMoving == true else { return (claimed, next) }
             return (claimed, max(next, now + Self.movingIntervalMilliseconds))
@@ -194,7 +194,7 @@ final class SagaStore: Sendable {
             guard let row = found.first, var record = try decoded(row, in: connection) else { continue }
             let wasStuck: Bool = record.phase == .stuck
             record.resumeIfStuck()
-            // Getting stuck overwrites a saga's `error`. If it was rolling back, restore the reason for the rollback.
+            // A compensating saga's `error` says why the rollback began. Restore it if getting stuck overwrote it.
             record.restoreRollbackCause()
             if let definition = definitions[record.name],
                 let obstacle = try Self.obstacle(for: record, of: definition, in: connection)

@@ -16,11 +16,11 @@ public struct SagaWrites<Input: Sendable>: Sendable {
         self.init(timer: nil, body)
     }
 
-    /// Creates writes that can be isolated from the other sagas in the same transaction. Errors and `SET LOCAL`
-    /// statements in an isolated `body` do not affect those sagas.
+    /// Creates a batched write. If `timer` is not nil, `body` is isolated: its errors and `SET LOCAL` statements do not
+    /// affect the other sagas in the same transaction.
     ///
-    /// - Parameter timer: nil for ordinary writes. Passing a timer does two things: it isolates `body`, and it measures
-    ///   `body`, so that a slow one gets smaller batches.
+    /// - Parameter timer: measures how long `body` takes, so that a slow `body` gets smaller batches. Pass nil for an
+    ///   ordinary write, which is neither measured nor isolated.
     package init(timer: SQLBodyTimer?, _ body: @escaping @Sendable ([Input], any SQLConnection) throws -> Void) {
         self.body = SagaWrite.Body(timer: timer) { erased, connection in
             var inputs: [Input] = []

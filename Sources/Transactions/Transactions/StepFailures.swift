@@ -3,11 +3,11 @@ import ApusResilience
 
 /// Counts the failed attempts of a saga or workflow step toward `RetryPolicy.maxAttempts`.
 ///
-/// An attempt does not count if a restart interrupted it. Nor does it count during a short outage: a period in which
-/// calls cannot be sent, because the service is unreachable or a local policy rejects them. All times are in
-/// milliseconds since 1970.
+/// An attempt does not count if a restart interrupted it, or if it failed during a short outage. An outage is a period
+/// in which calls cannot be sent, because the service is unreachable or a local policy rejects the calls. All times are
+/// in milliseconds since 1970.
 struct StepFailures: Hashable, Sendable, Codable {
-    /// How long an outage may last before its attempts count as failures. For a step with a deadline, they never count.
+    /// After this much outage, attempts that cannot be sent count as failures, unless the step has a deadline.
     private static let maxFreeOutage: Duration = .seconds(60)
     /// The minimum backoff, before jitter, while calls cannot be sent. Without it, a policy with no backoff would spin.
     private static let minOutageInterval: Duration = .milliseconds(500)
@@ -25,8 +25,8 @@ struct StepFailures: Hashable, Sendable, Codable {
         return true
     }
 
-    /// Starts a retry. If it starts later than `due`, for example because no coordinator was running, the time in
-    /// between is not counted as part of the called service's outage.
+    /// Records that a retry begins. A retry can begin later than `due`, for example because no coordinator was running.
+    /// That delay does not count towards the length of the current outage.
     mutating func beginRetry(due: Int64?, at now: Int64) {
         outageStart = outageStart.map { $0 + max(0, now - (due ?? now)) }
     }

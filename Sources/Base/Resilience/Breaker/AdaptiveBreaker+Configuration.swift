@@ -3,8 +3,8 @@ extension AdaptiveBreaker {
     public struct Configuration: Hashable, Sendable {
         /// The period over which calls, and the successes among them, are counted: 1 s to an hour.
         public let window: Duration
-        /// The breaker starts rejecting once there are more than `k` calls per success. It ranges from 1.01 to 100. A
-        /// higher value detects recovery sooner, and a lower value protects the callee more.
+        /// The number of calls per success above which the breaker starts rejecting: 1.01 to 100. A higher value
+        /// detects the callee's recovery sooner. A lower value protects the callee more.
         public let k: Double
         /// Nothing is rejected until the window holds this many requests: 1 to 65,536.
         public let minimumCalls: Int

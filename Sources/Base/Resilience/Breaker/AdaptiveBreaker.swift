@@ -67,9 +67,9 @@ public struct AdaptiveBreaker: Sendable {
             rejectionProbability: probability(counts, at: now))
     }
 
-    /// Asks for permission to call now.
+    /// Asks for permission to make a call now.
     ///
-    /// - Throws: a `ResilienceError` with the code `.throttled`, the counts, and the time until the next probe.
+    /// - Throws: `ResilienceError` `.throttled`. Its `retryAfter` is the time until a trial call is allowed.
     public mutating func acquire(
         at now: MonotonicTime, using random: inout some RandomNumberGenerator
     ) throws(ResilienceError) -> Permit {

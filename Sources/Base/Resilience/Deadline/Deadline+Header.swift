@@ -7,7 +7,8 @@ extension Deadline {
     /// The largest valid header value: one day.
     public static let maximumHeaderMilliseconds: Int64 = 86_400_000
 
-    /// Returns the remaining milliseconds, from 1 to a day. They are rounded down, so that no hop extends the deadline.
+    /// Returns the remaining time in milliseconds, rounded down so that no hop extends the deadline. The result is at
+    /// least 1 and at most `maximumHeaderMilliseconds`.
     ///
     /// A call whose deadline has passed should not be sent at all; check `hasPassed(at:)` first.
     public func headerValue(at now: MonotonicTime) -> String {

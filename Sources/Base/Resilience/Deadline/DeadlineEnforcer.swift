@@ -31,8 +31,8 @@ final class DeadlineEnforcer: Sendable {
         }
     }
 
-    /// Call this last in the task that called `begin`. The task is remembered by its memory address, so without this
-    /// call, a later task at the same address could be mistaken for it.
+    /// Clears the task address that `begin` stored, because a later task could get the same address. The task that
+    /// called `begin` must call this method when its work is done.
     @usableFromInline
     func end() {
         task.store(Self.ended, ordering: .releasing)

@@ -93,8 +93,8 @@ struct BulkheadState<Waiter: Sendable>: Sendable {
         discardSample()
     }
 
-    /// Discards the current measurement of the time between two releases. That time is used to estimate how long a call
-    /// must wait, and is meaningful only while all permits are in use.
+    /// Forgets the time of the last release, so that the interval until the next release is not measured. These
+    /// intervals predict how long a call must wait, but are meaningful only while all permits are in use.
     mutating func discardSample() {
         lastReleased = nil
     }

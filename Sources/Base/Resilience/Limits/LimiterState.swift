@@ -36,7 +36,8 @@ struct LimiterState: Sendable {
     mutating func giveBack(_ count: Int, _ rate: LimitRate, due: MonotonicTime, at now: MonotonicTime) {
         // With a negative limit, `take` reserves nothing, and only returns how long a new call would have to wait.
         let endOfQueue: MonotonicTime = now + .nanoseconds(take(1, rate, at: now, limit: -1))
-        // A reservation beyond the end of the queue is invalid, or is left over from earlier settings.
+        // A valid reservation is never due later than a new call would be. Ignore one that is due later: it is invalid,
+        // or was made under earlier settings.
         guard due <= endOfQueue else { return }
         cancelled.add(count, due: due, at: now)
     }

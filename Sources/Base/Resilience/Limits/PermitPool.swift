@@ -48,7 +48,7 @@ struct PermitPool: ~Copyable, Sendable {
         hadLull.load(ordering: .relaxed) && hadLull.exchange(false, ordering: .relaxed)
     }
 
-    /// Adds `count` free permits, and sets the total number of permits to `all`. The caller holds the bulkhead's lock.
+    /// Adds `count` free permits, and sets the total number of permits to `all`. Call this under the bulkhead's lock.
     func add(_ count: Int, of all: Int) {
         // Store the total first, so that a thread that sees the new permits also sees the new total.
         self.all.store(all, ordering: .relaxed)

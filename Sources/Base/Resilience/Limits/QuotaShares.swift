@@ -78,7 +78,7 @@ public struct QuotaShares: Sendable {
     var demand: QuotaDemand
     /// The local rate limiter that enforces this instance's share; nil while the share is zero.
     var limiter: RateLimiter?
-    /// The time at which the current share expires and must be recomputed.
+    /// When `limiter` must next be updated, because `share(at:)` may change then; nil if no such change is scheduled.
     var nextChange: MonotonicTime?
 
     /// - Parameter lifetime: how long a granted share stays valid after the last contact with the shared store.
@@ -139,8 +139,8 @@ public struct QuotaShares: Sendable {
         }
         let raised = min(target, stored + max(total - taken, 0))
         if raised > stored, !isClose || stored == 0 { return .raise(to: raised) }
-        // If an earlier write got no response, it could still arrive and change the share. Writes are compare-and-swap
-        // on the share's revision. So write the current share again, which makes the late write fail.
+        // An earlier write that got no response could still arrive and change the share. That write succeeds only if
+        // the share's revision is unchanged. So write the same share again, which changes the revision.
         return revisionInDoubt == nil ? nil : .raise(to: stored)
     }
 

@@ -19,8 +19,8 @@ public struct OutlierConfiguration: Hashable, Sendable {
     public let baseEjection: Duration
     /// The longest ejection: `baseEjection` to a day.
     public let maxEjection: Duration
-    /// The largest share of hosts that can be ejected for returning errors: 0 to 1. It does not limit the ejection of
-    /// unreachable hosts. With two or more hosts, one can always be ejected, however small this share is.
+    /// The largest share of hosts that can be ejected for returning errors: 0 to 1. Even a share of 0 allows one host
+    /// to be ejected, unless it is the only host. The share does not limit the ejection of unreachable hosts.
     public let maxEjectedShare: Double
     /// How long a returning host takes to reach its full weight: 0 to an hour.
     public let slowStart: Duration

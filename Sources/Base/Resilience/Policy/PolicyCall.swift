@@ -12,8 +12,8 @@ struct PolicyCall: Sendable {
     private(set) var isEnforced = false
     /// The policy's settings at the time when the call began. It is nil before that, and once the call has ended.
     var settings: PolicySettings?
-    /// The permit that the call has reserved with the rate limiter, which holds the time until which the call must
-    /// wait. It is nil if the call need not wait.
+    /// The call's reservation with the rate limiter. Its value is the time at which the call may proceed. The
+    /// reservation is nil if the call need not wait.
     var reservation: PolicyPermit<MonotonicTime>?
     /// The call's permit from the `ConcurrencyLimit` that sheds load; nil if it holds none.
     var limitPermit: LimitPermit?
@@ -86,8 +86,8 @@ struct PolicyCall: Sendable {
         @usableFromInline let isHedged: Bool
     }
 
-    /// Returns the time limit for one request of a hedged call, if that request starts at `now`. The request may run in
-    /// a child task, so it does not rely on the caller's timer.
+    /// Returns the time limit for one request of a hedged call, if that request starts at `now`. The policy must
+    /// enforce this limit with its own timer, because the request may run in a different task than the caller.
     func hedgedCutOff(at now: MonotonicTime) -> CutOff {
         CutOff(after: attemptTimeout, within: expires, hasCallersTimer: false, from: now)
     }

@@ -1,8 +1,7 @@
 import ApusPrimitives
 
 extension ConcurrencyLimit {
-    /// In `move(towards:)`, high latency can lower the target limit to this fraction of the current limit, but no
-    /// further.
+    /// The smallest factor by which `move(towards:)` scales the concurrency limit in response to high latency.
     private static let minGradient = 0.5
     /// The normal minimum interval between probes, as a multiple of the `baseline` latency. A probe briefly lowers the
     /// limit, to measure the latency without queueing.
@@ -79,8 +78,8 @@ extension ConcurrencyLimit {
             number: probes, limit: max(Int(estimate / 2), configuration.minimumLimit), loaded: latency, last: latency)
     }
 
-    /// Takes the result of a probe: `median`, the latency that was measured while the limit was temporarily halved.
-    /// Normally that latency becomes the new `baseline`. If it is still changing, the probe may halve the limit again.
+    /// Takes the result of a probe: `median`, the latency while the limit was temporarily halved. If `median` differs
+    /// much from the previous measurement, the limit may be halved again. Otherwise `median` becomes the `baseline`.
     private mutating func endProbe(_ probe: Probe, _ median: Duration?, at now: MonotonicTime) {
         guard window.dropShare < 0.5, let median, let loaded = probe.loaded, let last = probe.last else {
             // Keep the old `baseline` if at least half of the requests were dropped, or a latency was not measured.
@@ -88,11 +87,11 @@ extension ConcurrencyLimit {
             return settle(baseline, at: now)
         }
         let foundQueue: Bool = median.seconds < last.seconds * Self.improvement
-        // Halving the limit has cut the latency, so the limit was already high enough. Stop the initial doubling.
+        // The limit doubles (`isRising`) until it is high enough to cause queueing. The probe found a queue, so stop.
         if targetLatency > .zero, foundQueue { isRising = false }
         let isUnsettled: Bool = foundQueue || exceeds(median, last)
         let isWellWithinTarget: Bool = median * configuration.tolerance < targetLatency
-        // A probe halves the limit until the latency stops changing, which shows that no requests are queueing.
+        // If the latency is still changing, requests may still be queueing. Halve the limit and measure again.
         if isUnsettled, !isWellWithinTarget, probe.limit > configuration.minimumLimit {
             probes += 1
             let next = max(probe.limit / 2, configuration.minimumLimit)

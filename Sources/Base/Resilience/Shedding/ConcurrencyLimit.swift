@@ -51,14 +51,15 @@ public struct ConcurrencyLimit: Sendable {
         }
     }
 
-    /// A measurement of the latency without queueing. A probe drains the queue by temporarily halving the limit,
-    /// several times if necessary.
+    /// A measurement of the latency when no requests are queueing. A probe temporarily halves the concurrency limit. If
+    /// the latency changes as a result, the probe may halve the limit again.
     struct Probe: Sendable {
         let number: UInt64
         var limit: Int
         /// The latency under the normal limit, before the probe began.
         let loaded: Duration?
-        /// The latency measured before the probe last halved the limit. After the first halving, it equals `loaded`.
+        /// The latency just before the probe's latest halving of the limit. It equals `loaded` until the second
+        /// halving.
         let last: Duration?
     }
 
@@ -166,7 +167,7 @@ public struct ConcurrencyLimit: Sendable {
         return ResilienceError(code: .overloaded, message: message, policy: name, retryAfter: roomAfter)
     }
 
-    /// The suggested wait for a rejected request. It assumes that all recently rejected requests will retry first.
+    /// The suggested wait before a retry: the estimated time to serve all recently rejected requests.
     private var roomAfter: Duration {
         let duration = latency ?? baseline ?? .milliseconds(100)
         let rounds = 1 + Double(max(window.rejected - 1, 0)) / Double(max(limit, 1))

@@ -32,7 +32,7 @@ extension RequestPriority: CustomStringConvertible {
     }
 }
 
-/// The header holds a priority's name, not its raw value, because adding a priority could change the raw values.
+/// The `apus-priority` header carries a priority's name, because raw values could change when a priority is added.
 extension RequestPriority {
     public static let headerName = "apus-priority"
 

@@ -73,12 +73,12 @@ final class AuthTokens: Sendable {
         Caller(user: user, authRevision: revision)
     }
 
-    /// Returns whether the token seems newer than this member's state, because the member lags behind the Raft log. If
-    /// so, the member should catch up with a linearizable read before it checks the token.
+    /// Returns whether the token seems to come from a login that this member has not applied from the Raft log yet. If
+    /// so, the caller should catch up with a linearizable read before checking the token.
     func isAhead(_ token: String) -> Bool {
         if let signer {
-            // The cluster may have just enabled auth, while this member lags behind and still has it disabled. The
-            // token's auth revision is then newer than this member's.
+            // A signed token is ahead only if the cluster has enabled auth and this member has not applied that change
+            // yet. The token then carries a higher `revision` (the counter of auth changes) than this member has.
             guard !isEnabled, let caller = try? signer.caller(of: token) else { return false }
             return caller.authRevision > revision
         }

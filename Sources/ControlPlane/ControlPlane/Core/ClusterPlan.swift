@@ -57,7 +57,8 @@ struct ClusterPlan: Hashable, Sendable {
             do {
                 plan = try await joining(settings, addresses, timeout, logger)
             } catch let error as ControlPlaneError {
-                // An interrupted migration from etcd leaves this member without its data. If so, report that instead.
+                // Joining may have failed because a migration from etcd is unfinished. If so, throw an error about the
+                // migration instead of `error`.
                 try folder.checkIsCarriedOver(for: settings)
                 throw error
             }

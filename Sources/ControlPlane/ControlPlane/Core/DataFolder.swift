@@ -187,9 +187,9 @@ extension ControlPlaneError {
                 "\(found) has part of the data of etcd, but the database, \(database), is missing: is a disk not mounted? "
                     + "To create an empty store, use another directory or remove those files")
         }
-        // Build the shell command that the error message recommends. It renames etcd's directory, and converts the data
-        // into a new directory of the old name. A mount point cannot be renamed, so there the data go into a
-        // subdirectory.
+        // Build the shell command that the error message recommends. The command renames etcd's directory, and writes
+        // the converted data to the original path. If the directory is a mount point, it cannot be renamed, so the
+        // converted data goes into a subdirectory.
         let stays = !isSetAside && folder.isMountPoint
         let new = stays ? "\(folder.path)/apus" : folder.path
         var words = [

@@ -59,7 +59,7 @@ extension HTTPResponseHead {
 }
 
 extension HTTPRequestHead {
-    /// Whether the client wants keep-alive. It is false for `Connection: keep-alive, close` (RFC 9112, 9.3).
+    /// Whether the client wants keep-alive. If `Connection` lists `close`, that overrides `keep-alive` (RFC 9112, 9.3).
     fileprivate var keepsConnection: Bool {
         let options = headers[canonicalForm: "connection"].map { $0.lowercased() }
         return !options.contains("close") && (version != .http1_0 || options.contains("keep-alive"))

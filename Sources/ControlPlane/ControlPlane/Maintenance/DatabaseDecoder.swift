@@ -67,12 +67,12 @@ struct DatabaseDecoder {
         var machine = ControlMachine(cluster: cluster, minimumLeaseTTLSeconds: Self.minimumLeaseTTLSeconds)
         let compacted = finished
         machine.store = try KVStore(
-            // Drop the tombstones that remain from before the compaction.
+            // Drop the deletion records (tombstones) that are older than etcd's last finished compaction.
             history: history.filter { !$0.isDeletion || $0.kv.modRevision.rawValue >= compacted }, leases: leases,
             compacted: Revision(finished), minimumLeaseTTLSeconds: Self.minimumLeaseTTLSeconds)
-        // Complete a compaction that etcd had scheduled but not finished. The store takes its revision from its newest
-        // record. If that record was a tombstone, the compaction may already have removed it, so also advance the store
-        // to at least the compaction's revision.
+        // Complete a compaction that etcd had scheduled but not finished. The store's revision comes from the newest
+        // remaining record, so it can be too low if etcd has already removed newer tombstones. Therefore also raise the
+        // store's revision to at least `scheduled`.
         if scheduled > finished { try machine.store.compact(advancingTo: Revision(scheduled)) }
         machine.auth = auth
         machine.alarms = alarms

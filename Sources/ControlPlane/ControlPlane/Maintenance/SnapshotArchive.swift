@@ -95,7 +95,7 @@ public enum SnapshotArchive {
         return bump > 0 ? machine.store.revision.rawValue : nil
     }
 
-    /// Restores a snapshot as `restore(_:into:checkingHash:revisionBump:)` does with a `revisionBump` of nil.
+    /// Restores a snapshot as `restore(_:into:checkingHash:revisionBump:)` does, with its default revision bump.
     public static func restore(
         _ path: String, into settings: ControlPlaneSettings, checkingHash: Bool = true
     ) async throws {

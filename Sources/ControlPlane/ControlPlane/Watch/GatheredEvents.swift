@@ -11,7 +11,7 @@ struct GatheredEvents {
 
     var isEmpty: Bool { batch == nil }
 
-    /// The number of events that can safely be added. The limit is on revisions, and each event adds at most one.
+    /// The number of events that can be added without exceeding `maximumRevisions`, even if each has its own revision.
     var room: Int { Self.maximumRevisions - revisions }
 
     func isFull(limitBytes: Int) -> Bool { room <= 0 || bytes >= limitBytes }

@@ -79,9 +79,9 @@ extension Driver {
                 metrics.applied(waiter, at: applyingAt)
                 finish(waiter) { machine.apply(command, at: index, term: term, for: $0) }
             case .duplicate:
-                // The command was sent twice, and the first copy has already taken effect. Applying that copy normally
-                // answers the caller. But if this node caught up through the leader's snapshot, the caller is still
-                // waiting, and the result is lost.
+                // The command was sent twice, and the first copy has already taken effect. The caller is still waiting
+                // only if this node received that effect in the leader's snapshot, instead of applying the command. A
+                // snapshot does not contain the command's result, so the caller gets an error.
                 if isOwn, let waiter = outstanding.remove(header.sequence) {
                     finish(waiter) { $0.fail(answerLost()) }
                 }

@@ -13,8 +13,8 @@ extension Driver {
         takeSnapshot { _ in }
     }
 
-    /// A large snapshot raises the amount of log that triggers the next one, but not above this many bytes. That keeps
-    /// the replay at a restart short.
+    /// The larger a snapshot is, the more log must be written before the next snapshot. This constant caps that growth,
+    /// in bytes, so that a restart does not have to replay a long log.
     private static let maximumBytesBetweenSnapshots = 256 << 20
     private static let ticksAfterFailedSnapshot: UInt64 = 100
 

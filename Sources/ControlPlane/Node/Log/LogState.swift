@@ -43,7 +43,7 @@ struct LogState: Equatable {
             guard let first = new.first?.index else { return }
             guard first <= lastIndex.next else { throw Gap(lastIndex: lastIndex, next: first) }
             if first <= baseIndex {
-                // The new entries begin before the first one that is held here, so they replace all entries.
+                // The new entries begin before the start of `entries`, so they replace all existing entries.
                 baseIndex = first.previous
                 baseTerm = .zero
                 entries = []

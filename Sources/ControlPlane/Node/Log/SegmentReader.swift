@@ -60,7 +60,7 @@ struct SegmentReader {
 
     private enum Found {
         case whole(SegmentRecord.Header)
-        /// The segment has no further complete record. The value is the size of a partly written one, if any, or 0.
+        /// No complete record follows. The value is the size in bytes of a partly written record, or 0 if none exists.
         case torn(Int)
     }
 

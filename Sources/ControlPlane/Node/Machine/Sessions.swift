@@ -31,9 +31,9 @@ struct Sessions: Hashable, Sendable {
 
     /// Opens the session `id` for a node. `applied` is how far that node had applied the log when it asked.
     mutating func open(_ id: UInt64, knowing applied: LogIndex, at index: LogIndex) {
-        // A delayed duplicate of this request must not reopen an evicted session, or its commands could be applied
-        // twice. We do not remember which sessions were evicted. So reject every request that is older than the last
-        // use of some evicted session (`forgottenThrough`).
+        // A delayed duplicate request must not reopen an evicted session, or that session's commands could be applied
+        // twice. The IDs of evicted sessions are not kept. So ignore any request that may predate the last use of an
+        // evicted session, which is the case if `applied` is below `forgottenThrough`.
         guard table[id] == nil, applied >= forgottenThrough else { return }
         if table.count >= Self.limit, let oldest = table.min(by: { Self.before($0, $1) }) {
             table[oldest.key] = nil

@@ -4,7 +4,7 @@ import DequeModule
 struct WriteQueue: Sendable {
     private struct Pending {
         let sequence: UInt64
-        /// The log is durable through this index once the write completes. Truncation lowers it.
+        /// The last log index that this write makes durable. Removing entries from the log's end can lower the index.
         var lastIndex: LogIndex
         let issuedTick: UInt64
         let chunk: SnapshotChunk?

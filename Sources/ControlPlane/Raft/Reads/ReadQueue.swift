@@ -74,7 +74,7 @@ struct ReadQueue: Sendable {
     }
 
     /// Records that a majority acknowledged the heartbeats up to `round`, and returns the reads that waited for them.
-    /// - Parameter oldest: the earliest send time that is still useful for a read lease. Older send times are dropped.
+    /// - Parameter oldest: a tick. Heartbeats sent before it are too old to extend the read lease, and are forgotten.
     mutating func confirmed(through round: UInt64, oldest: UInt64) -> [Round] {
         while let start = starts.first, start.round <= round || start.tick < oldest {
             if start.round <= round { confirmedTick = start.tick }

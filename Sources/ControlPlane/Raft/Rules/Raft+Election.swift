@@ -57,7 +57,7 @@ extension Raft {
             transferTarget = nil
             chunkRequests = []
             needsSnapshot = false
-            // A node withholds votes while it has a live leader. This node has just stopped leading, so let it vote.
+            // A node denies votes for `electionTicks` after hearing from a leader. Skip that wait after stepping down.
             ticksSinceLeader = options.electionTicks
         }
         role = .follower

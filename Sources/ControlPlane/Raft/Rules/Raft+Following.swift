@@ -31,7 +31,7 @@ extension Raft {
         commit(through: min(leaderCommit, last))
     }
 
-    /// Returns the position of the first uncommitted element of `entries` that this node's log does not contain.
+    /// Returns the array index of the first uncommitted entry that the local log lacks or holds with another term.
     private func firstUnknown(of entries: [Entry]) -> Int? {
         guard let first = entries.first, let last = entries.last, last.index > commitIndex else { return nil }
         if first.index > log.lastIndex { return 0 }

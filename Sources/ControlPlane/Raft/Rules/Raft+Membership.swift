@@ -14,10 +14,10 @@ extension Raft {
         }
         try checkRoom(for: change.context.count)
         let isLeave = change.steps.isEmpty
-        // Only one membership change may be in progress (Raft paper, section 6). A new leader must also commit an entry
-        // of its own term first. Otherwise an earlier leader's uncommitted change could still take effect, and its
-        // configuration and the new one could have disjoint majorities (Ongaro's 2015 correction to dissertation,
-        // section 4.1).
+        // Only one membership change may be in progress (Raft paper, section 6). A new leader must also first commit an
+        // entry of its own term. Otherwise an earlier leader's uncommitted change could still compete with this change.
+        // The two resulting configurations could have disjoint majorities, and so commit conflicting entries (Ongaro's
+        // 2015 correction to section 4.1 of the dissertation).
         guard hasCommittedInTerm, log.configurationIndex <= commitIndex, isLeave || !configuration.isJoint else {
             throw RaftError(
                 .changeUnderWay, "the change at index \(log.configurationIndex) is still in progress", leader: id)

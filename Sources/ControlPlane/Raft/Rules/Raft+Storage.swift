@@ -86,7 +86,7 @@ extension Raft {
         guard isVoteUnwritten || writtenCommit < durableCommit else { return nil }
         if isVoteUnwritten { voteSequence = sequence }
         isVoteUnwritten = false
-        // This write includes the commit index. A newer one needs no write of its own until the next tick.
+        // This write stores the commit index. Until the next tick, a higher commit index alone triggers no new write.
         isCommitWriteDue = false
         writtenCommit = max(writtenCommit, durableCommit)
         return HardState(term: term, votedFor: votedFor, commitIndex: writtenCommit)

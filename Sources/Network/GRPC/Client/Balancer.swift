@@ -74,7 +74,7 @@ struct Balancer {
         table?.finish(lease, outcome, at: now)
     }
 
-    /// Returns the endpoints to connect to for a call. Pick-first tries them one at a time.
+    /// Returns the idle endpoints to connect to. Under the pick-first policy, only one connection is opened at a time.
     func toConnect() -> [Int] {
         if table != nil { return states.indices.filter { states[$0] == .idle } }
         if states.contains(where: { $0 == .ready || $0 == .connecting }) { return [] }

@@ -119,7 +119,8 @@ struct PickedConnection: Sendable {
         if let lease { lease.core.responded(lease.lease) }
     }
 
-    /// Reports the attempt's end to the balancer. Pass true for `isRecorded` if `responded()` has been called.
+    /// Reports the attempt's end to the balancer. Pass true for `isRecorded` if `responded()` has already reported a
+    /// success, so that the success is not counted twice.
     func release(_ outcome: Result<HTTP2Headers, GRPCError>, isRecorded: Bool) {
         if let lease { lease.core.ended(lease.lease, outcome, isRecorded: isRecorded) }
     }

@@ -3,7 +3,8 @@ import ApusPrimitives
 /// Counts the bytes that a server buffers for its clients: incomplete requests, and unread responses. A budget is
 /// shared by all connections of a server, and can be shared by several servers.
 public final class GRPCMemoryBudget: Sendable {
-    /// The limit above which further bytes are rejected. Each connection can exceed it by up to one message.
+    /// The limit on `usedBytes`, above which further bytes are rejected. The total can exceed this limit by up to one
+    /// message per connection.
     public let limitBytes: Int
     private let used = Locked(0)
 

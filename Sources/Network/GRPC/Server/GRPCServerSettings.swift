@@ -10,8 +10,8 @@ public struct GRPCServerSettings: Sendable {
     public var port: Int
     /// The path of a Unix domain socket to listen on, instead of `host` and `port`.
     public var unixSocketPath: String?
-    /// The TLS configuration, used with ALPN `h2`. If it has a trust root and `certificateVerification`, the server
-    /// asks clients for certificates. If it is nil, the server speaks plaintext HTTP/2.
+    /// The TLS configuration, used with ALPN `h2`; nil serves plaintext HTTP/2. To ask clients for certificates, give
+    /// it a trust root and a `certificateVerification` other than `.none`.
     public var tls: TLSConfiguration?
     /// Decides, on the event loop, whether to accept a client certificate that `tls` trusts. A client with a rejected
     /// certificate, or none, is disconnected. Nil accepts every client.

@@ -145,7 +145,7 @@ final class MessagePipe: Sendable {
 
     /// Enqueues a message, and waits until there is room for another.
     ///
-    /// - Throws: the `GRPCError` that ended the stream, or `CancellationError`. Even then the message may be sent.
+    /// - Throws: the `GRPCError` that ended the stream, or `CancellationError`. The peer may still receive the message.
     func send(_ message: ByteBuffer, isCompressed: Bool) async throws {
         if try !handOver({ $0.append((message, isCompressed)) }) { try await waitForRoom() }
     }

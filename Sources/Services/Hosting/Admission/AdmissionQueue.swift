@@ -49,9 +49,10 @@ struct AdmissionQueue<Request: AnyObject> {
         return try? limit.acquire(priority, at: now)
     }
 
-    /// Adds a request, unless the queue is full or the request is expected to miss its deadline.
+    /// Queues `request`. If the queue is full, this may evict a request of the client that has queued the most.
     ///
-    /// - Returns: the time at which it must leave the queue, and any evicted request; nil if it was not added.
+    /// - Returns: the time at which `request` must leave the queue, and the evicted request, if any. The result is nil
+    ///   if there is no room for `request`, or if it is expected to miss its deadline.
     mutating func enqueue(_ request: Request, of client: Int, until deadline: MonotonicTime, at now: MonotonicTime)
         -> (expiry: MonotonicTime, evicted: Request?)?
     {
@@ -59,8 +60,8 @@ struct AdmissionQueue<Request: AnyObject> {
         let maxWait: Duration = remaining - min(max(remaining / 5, (limit.latency ?? .zero) * 2), remaining / 2)
         let own: Int = clients[client]?.count ?? 0
         let ahead: Int = servesNewest ? 0 : min(waiting, (own + 1) * clients.count)
-        // Reject the request if its estimated wait exceeds `maxWait`. The measured `throughput` can be much too low
-        // after the handlers have stalled. So the estimate is not used if all requests ahead fit within the limit.
+        // Reject the request if its estimated wait exceeds `maxWait`. But `throughput` can be much too low after the
+        // handlers have stalled, so trust it only if more requests are ahead than can run concurrently.
         if let throughput, ahead > limit.limit, Double(ahead) > throughput * maxWait.seconds { return nil }
         var evicted: Request?
         if waiting >= maxWaiting {

@@ -11,8 +11,8 @@ extension ServiceResponder {
 
     /// Whether `policy` has a rate limit, a bulkhead or load shedding.
     ///
-    /// Such limits must be checked before a request waits in the admission queue. Only Hummingbird's request loop does
-    /// things in that order, so `HostSettings.servesMethodsDirectly` then has no effect.
+    /// If so, requests must go through Hummingbird's request loop, even with `HostSettings.servesMethodsDirectly`. Only
+    /// that loop checks these limits before a request waits in the admission queue.
     var policyLimitsRequests: Bool {
         let parts: ResiliencePolicy.Configuration = policy.configuration
         return parts.rateLimit != nil || parts.bulkhead != nil || parts.loadShedding != nil
@@ -27,8 +27,8 @@ extension ServiceResponder {
         let length: Int? = request.headers[.contentLength].flatMap { Int($0) }
         var isUpload: Bool = false
         if let length, length > 0 {
-            // Read a small body before queuing, so that a slow sender does not hold a concurrency permit. A body that
-            // may take long to arrive is left unread, and goes to the separate queue for uploads.
+            // Read a small body before queuing, so that a slow sender does not hold a concurrency permit. If the body
+            // is large or exempt from the read timeout, leave it unread and use the separate queue for uploads.
             isUpload = length > min(Self.maxSmallBodyBytes, context.maxUploadSize) || control.skipsReadTimeout
             if !isUpload { _ = try await request.collectBody(upTo: length) }
         } else if length == nil {

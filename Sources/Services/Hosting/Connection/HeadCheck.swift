@@ -27,9 +27,9 @@ enum HeadCheck {
                         }
                         count += 1
                     } else if let name = HTTPField.Name(bytes[field.name].text) {
-                        // `fields` is reused from the previous request to save allocations, but its next name is a
-                        // different one. Remove the rest instead of overwriting it: `HTTPFields` would keep an old name
-                        // that differs only in case.
+                        // The header name differs from the previous request's name at this position. Remove the old
+                        // fields from here on, and append the new field. Overwriting is not enough, because
+                        // `HTTPFields` would keep an old name that differs only in case.
                         if count < fields.count { fields.removeSubrange(count..<fields.count) }
                         fields.append(HTTPField(name: name, value: value.text))
                         count += 1

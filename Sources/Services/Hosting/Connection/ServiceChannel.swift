@@ -40,7 +40,7 @@ final class ServiceChannel: ServerChildChannel {
         let peer: MutualPeer?
     }
 
-    /// The maximum number of HTTP/2 streams of one connection that wait for their handler to start. Others are reset.
+    /// How many HTTP/2 streams per connection may wait for their handler to start. Streams over this limit are reset.
     private static let maxWaiting = 1024
 
     let responder: ServiceResponder
@@ -49,7 +49,7 @@ final class ServiceChannel: ServerChildChannel {
     let requestFactory: DirectRequestFactory?
     /// The routes whose requests may bypass Hummingbird's request loop; nil means all routes.
     let directRoutes: DirectRoutes?
-    /// Whether a request that bypasses that loop may start its handler on the event loop, instead of the thread pool.
+    /// Whether a request that bypasses Hummingbird may start its handler on the event loop instead of the thread pool.
     let startsOnEventLoop: Bool
     private let connections: OpenConnections
     private let logger: Logger

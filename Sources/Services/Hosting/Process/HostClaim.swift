@@ -3,8 +3,8 @@ import ApusHTTP
 import ApusPrimitives
 import NIOCore
 
-/// Shares the environment variables `PORT` and `APUS_INSTANCE` among the `ServiceHost`s of a process. Only one host
-/// gets the port, and only one host per service gets the instance ID. Each host has one of these objects.
+/// Decides which `ServiceHost` in a process may use the environment variables `PORT` and `APUS_INSTANCE`. Only one host
+/// gets the port, and only one host per service gets the instance ID. Each host has its own `HostClaim`.
 final class HostClaim: Sendable {
     private struct Entry {
         let token: ULID

@@ -37,8 +37,8 @@ public final class ReloadHandler: Service {
         self.init(name, isWatched: false, action: action)
     }
 
-    /// - Parameter isWatched: whether other code also reloads the configuration when its files change. This handler
-    ///   does not see those reloads, so it then does not publish a metric for the result of the latest reload.
+    /// - Parameter isWatched: whether other code also reloads the configuration when its files change. If true, this
+    ///   handler does not publish its reload result as a metric, because that result could be out of date.
     package init(_ name: String, isWatched: Bool, action: @escaping @Sendable () async throws -> Void) {
         self.name = name
         self.isWatched = isWatched

@@ -20,8 +20,8 @@ public struct ActorKind: Sendable {
         self.make = { try await make($0) }
     }
 
-    /// Returns whether the mangled name `target` is a method of this actor type. Swift's runtime does not check this,
-    /// and would run a method of another type on the actor.
+    /// Returns whether the mangled name `target` names a method of this actor type. Without this check, Swift's runtime
+    /// would let a remote caller run another type's method on the actor.
     func hasMethod(_ target: String) -> Bool {
         guard target.utf8.starts(with: prefix.utf8) else { return false }
         // An actor type nested in this one has the same prefix, so also compare the type in the demangled name.

@@ -67,8 +67,8 @@ package final class BatchQueue<Input: Sendable, Output: Sendable>: BatchHolding 
     package func release() {
         state.withLock { state in
             state.holds -= 1
-            // Start the collected batch even if other holds remain. Waiting for `holds` to reach zero could take
-            // forever on a busy server, where holds keep overlapping.
+            // Start the batch even if other callers of `hold()` have not called `release()` yet. On a busy server,
+            // their calls keep overlapping, so `state.holds` might never reach zero.
             if let batch = state.open { schedule(batch) }
         }
     }

@@ -11,7 +11,7 @@ package struct CallPath: Sendable {
 
     @TaskLocal private static var binding: Binding?
 
-    /// The check that the current call must pass before its handler runs, if it came through a gateway or the mesh.
+    /// The access check to run before the call's handler; nil unless a gateway's or the mesh's rules apply to the call.
     package static var check: Check? { binding?.check }
 
     package let method: String
@@ -52,11 +52,11 @@ extension RPCSignature {
 }
 
 extension RPCService {
-    /// A copy of this service that cannot be called through a gateway that hides `/internal`.
+    /// A copy of this service that rejects calls through a gateway that hides (blocks) the path `/internal`.
     ///
-    /// A gateway sends its hidden paths with each request, and this copy rejects a call if "/internal/Service/Method"
-    /// is among them. `GatewaySettings` hides `/internal` by default, whereas `apus gateway` needs `hide: /internal`.
-    /// An explicit gateway route to a method's REST path still exposes that method.
+    /// The gateway lists its hidden paths in each request, and the copy checks "/internal/Service/Method" against them.
+    /// `GatewaySettings` hides `/internal` by default. The `apus gateway` command needs the setting `hide: /internal`.
+    /// A gateway route that names a method's REST path still exposes that method.
     package var internalOnly: RPCService {
         replacingBodies { method, body in
             let paths = [CallPath(method: "POST", path: "/internal/\(method.service)/\(method.method)", isREST: false)]

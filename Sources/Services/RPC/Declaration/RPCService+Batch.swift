@@ -7,9 +7,10 @@ extension RPCService {
     ///         return counts.map { $0.map(Result.success) ?? .failure(Problem.notFound("No such product.")) }
     ///     }
     ///
-    /// Middleware, admission control and metrics apply to each call. A call that is cancelled or passes its deadline
-    /// ends immediately, and the handler is cancelled when no call is left. The handler runs in a task of its own, with
-    /// the latest deadline and the highest priority of its calls; each `RPCCall` has its own caller and trace.
+    /// Middleware, admission control and metrics apply to each call. Each `RPCCall` has its own caller and trace. Each
+    /// batch runs in its own task, with the latest deadline and the highest priority among its calls. A call that is
+    /// cancelled or passes its deadline ends immediately. If all calls of a batch end that way, the batch's task is
+    /// cancelled.
     ///
     /// - Parameter handler: returns one result for each call, in order. If the number of results is wrong, all calls
     ///   fail with 500. If the handler throws, all calls fail with its error.

@@ -5,7 +5,7 @@ import NIOCore
 /// A client sends envelopes only if the server has announced a maximum envelope size in its `hello` frame.
 struct FrameEnvelope {
     static let maxCalls = 256
-    /// The maximum payload size. A call with a larger input gains nothing from an envelope, and would delay the others.
+    /// The maximum payload size in bytes. Batching a larger call gains nothing, and delays the envelope's other calls.
     static let maxBytes = 64 * 1024
 
     private(set) var payload = ByteBuffer()

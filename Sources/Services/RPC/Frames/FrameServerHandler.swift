@@ -158,7 +158,7 @@ final class FrameServerHandler: ChannelDuplexHandler, @unchecked Sendable {
         try begin(frame.call, of: handler, head, input, onEventLoop: server.settings.handlersOnEventLoop)
     }
 
-    /// - Throws: a problem that ends the connection.
+    /// - Throws: `Problem` if the envelope is malformed or a call ID is out of order. This ends the connection.
     private func beginEnvelope(_ frame: Frame) throws(Problem) {
         let calls = try FrameEnvelope.calls(in: frame.payload)
         let found = Result { () throws(Problem) in try server.methods.find(calls[0].head.method, withStreams: false) }

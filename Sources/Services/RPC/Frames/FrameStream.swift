@@ -58,9 +58,9 @@ final class FrameStream: RPCStreamPayload {
             let left = credit.withLock { credit -> Int? in
                 guard credit.ours > 0 else { return nil }
                 credit.ours -= Self.cost(of: bytes)
-                // Post under the lock, so that values are sent in the order in which they were charged. Otherwise the
-                // value that used up the credit could overtake another, which the peer would then reject as over the
-                // limit.
+                // Post under the lock, so that values are sent in the order in which they took credit. Otherwise the
+                // value that took the last credit could arrive before an earlier value. The peer would then see no
+                // credit left, and reject the earlier value.
                 post(Frame(.value, call, bytes))
                 return credit.ours
             }

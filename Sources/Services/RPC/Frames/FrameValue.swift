@@ -54,7 +54,7 @@ struct FrameValue: RPCPayload {
         if Value.self == ByteBuffer.self { return try marked(.bytes, unsafeBitCast(value, to: ByteBuffer.self)) }
         if Value.self == [UInt8].self { return try marked(.bytes, unsafeBitCast(value, to: [UInt8].self)) }
         if Value.self == Data.self { return try marked(.bytes, unsafeBitCast(value, to: Data.self)) }
-        // JSON is also the fallback for a value that protobuf cannot represent, such as a list that contains nil.
+        // Fall back to JSON if protobuf cannot represent the type or this value, such as a list that contains nil.
         guard let message = try? coding(of: Value.self)?.encode(value) else {
             return try marked(.json, try ExactJSON.encode(value))
         }

@@ -21,8 +21,8 @@ public struct GoInterface: Codable, Sendable {
         registry.withLock { $0.add(type, name) }
     }
 
-    /// Sets `value` to nil. Gob calls this initializer if Go has sent nil, or a value that is not an interface. Other
-    /// formats always call it, because they do not record the concrete type that would be needed to decode the value.
+    /// Sets `value` to nil. The gob decoder calls this initializer only for nil, or for a value that is not an
+    /// interface. With other formats, `value` always decodes as nil, because they do not record its concrete type.
     public init(from decoder: any Decoder) throws { value = nil }
 
     public func encode(to encoder: any Encoder) throws {

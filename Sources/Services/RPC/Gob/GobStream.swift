@@ -61,7 +61,7 @@ struct GobInput {
     /// Reads a message's type ID. If the message is a definition, registers it and returns the ID zero.
     private mutating func begin(_ content: ByteBuffer) throws(GobMalformed) -> (id: Int, position: Int) {
         var types = GobTypes()
-        // Take the table out of `self` while it changes. With a second reference to it, each change would copy it.
+        // Move `self.types` into a local variable instead of copying it, to avoid a copy-on-write in `define`.
         swap(&types, &self.types)
         defer { swap(&types, &self.types) }
         let result = content.withCursor { (cursor) throws(GobMalformed) in

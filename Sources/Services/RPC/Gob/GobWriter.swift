@@ -8,8 +8,8 @@ final class GobWriter {
     let plan: GobPlan
     /// The state of the innermost `encode(to:)` in progress.
     @exclusivity(unchecked) private var frame: Frame
-    /// One entry for each field written so far in the unfinished structures, for use by `sortFields`. `start` and
-    /// `value` are the offsets in `bytes` at which the field and its value begin.
+    /// The fields written so far in the structures that are still being encoded. `sortFields` uses these entries.
+    /// `start` is the offset in `bytes` of the field's header, and `value` is the offset of the field's value.
     @exclusivity(unchecked) private var spans: [(field: Int, start: Int, value: Int)] = []
     @exclusivity(unchecked) private var depth = 0
 

@@ -13,11 +13,10 @@ final class ProtobufKeys: Sendable {
     /// The address of the lookup table, which is never freed; 0 until the table is built.
     private let table = Atomic<UInt>(0)
 
-    /// Returns a table that maps each case of the `CodingKeys` enum `Key` to its index in `fields`. The table's
-    /// subscript is the one byte that represents the case in memory.
+    /// Returns a lookup table for the `CodingKeys` enum `Key`. Each case of the enum is one byte in memory. The table
+    /// maps that byte to the index of the matching field in `fields`.
     ///
-    /// Each instance builds one table, for the first enum type that it is given. For other key types, the result is
-    /// nil.
+    /// Only the first one-byte key type that is passed to this method gets a table. Returns nil for all other types.
     func fieldIndices<Key: CodingKey>(
         of type: Key.Type, _ fields: UnsafeBufferPointer<ProtobufField>
     ) -> UnsafeMutablePointer<Int16>? {

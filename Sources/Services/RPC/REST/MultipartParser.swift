@@ -20,10 +20,10 @@ package struct MultipartParser {
     private let maxParts: Int
     private var state: State = .preamble
     private var parts: Int = 0
-    /// The unparsed input. Outside of a part's headers, the parser keeps two already handled bytes at the front.
+    /// The unparsed input. Except while a part's headers are parsed, it starts with two extra bytes that are not data.
     ///
-    /// The reason is that `delimiter` begins with a CRLF. At the very start of the body there is no CRLF before the
-    /// boundary, so the buffer starts out with one.
+    /// The extra bytes are initially a CRLF. `delimiter` begins with a CRLF, so it could not otherwise match a boundary
+    /// at the very start of the body or of a part's content.
     private var buffer: ByteBuffer = ByteBuffer(string: "\r\n")
     /// The number of leading bytes in `buffer` that have been searched without a match.
     private var searched: Int = 0

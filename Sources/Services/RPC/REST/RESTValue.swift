@@ -1,4 +1,4 @@
-/// Converts between JSON values and their plain form in a URL's path or query, such as `"abc"` and `abc`.
+/// Converts between JSON values and text in a URL's path or query. For example, the JSON `"abc"` is `abc` in a URL.
 enum RESTValue {
     /// The name of the query parameter for an input that has no properties, such as a number or a list.
     static let name = "value"

@@ -23,8 +23,8 @@ final class SchemaRecorder {
     }
 
     @TaskLocal private static var hasMetClass: Locked<Bool>?
-    /// Whether schemas list the cases of enums that are not `CaseIterable`. It must stay false for protobuf: existing
-    /// `.proto` files declare such fields as integers, and listing the cases would turn them into enums.
+    /// Whether a schema lists an enum's cases even if the enum is not `CaseIterable`. Keep it false for protobuf.
+    /// Existing `.proto` files declare these enums as integers, and true would change them to protobuf enums.
     @TaskLocal static var findsAllCases: Bool = false
 
     /// Returns whether `type` and everything that it decodes are value types; false if that cannot be determined.
@@ -51,8 +51,8 @@ final class SchemaRecorder {
         } catch let error as TypeSchema.Unknown {
             throw TypeSchema.Unknown(place: "\(recorder.name).\(error.place)", reason: error.reason)
         } catch {
-            // `hasOnlyValues` also uses this recorder, to find out whether the type contains a class. Decoding has
-            // stopped before all fields were seen, so assume that it does.
+            // Decoding failed before all fields were seen, and an unseen field could be a class. Record that a class
+            // was found, so that `hasOnlyValues` returns false.
             Self.hasMetClass?.withLock { $0 = true }
             let example = (type as? any SchemaExample.Type)?.schemaExample
             guard example != nil || recorder.schema == .array(.json) && !needsValue else {
@@ -66,8 +66,8 @@ final class SchemaRecorder {
 
     private var result: TypeSchema { schema ?? .structure(.init(name: name, fields: fields)) }
 
-    /// Returns the schema and a sample value of a `RawRepresentable` type, or nil if they cannot be determined. Such a
-    /// type cannot be probed by decoding a dummy value, because it might reject 0 or "".
+    /// Returns the schema and a sample value of a `RawRepresentable` type, or nil if they cannot be determined. The
+    /// type may reject the raw values 0 and "", so one of its known cases is preferred as the sample.
     private static func enumeration<Value: RawRepresentable>(
         _ type: Value.Type, _ around: [ObjectIdentifier]
     ) throws(TypeSchema.Unknown) -> (TypeSchema, (any Decodable)?)? {

@@ -79,9 +79,9 @@ package final class LocalEndpoint: Sendable {
 }
 
 private final class LocalMethods: Sendable {
-    /// A method whose input and output are pure value types, so that they can be passed in memory without encoding.
+    /// A method whose input and output contain only value types, so that they can be passed in memory without encoding.
     ///
-    /// `body` gets a `LocalValues` object, reads the input from it and stores the output in it. Its result is unused.
+    /// `body` reads the input from its `LocalValues` argument and stores the output there. Its return value is unused.
     private struct Direct {
         let input: ObjectIdentifier
         let output: ObjectIdentifier
@@ -157,7 +157,7 @@ private final class LocalValues<Input, Output>: RPCPayload, @unchecked Sendable 
         hasOutput ? decodeOutput() : unsafeBitCast(input, to: type)
     }
 
-    /// Returns the output. It is not inlined, to keep the common path of `decode` fast.
+    /// Returns the output. This function is not inlined, so that `decode` stays fast when it returns the input.
     @inline(never)
     private func decodeOutput<Value>() -> Value {
         unsafeBitCast(output!, to: Value.self)

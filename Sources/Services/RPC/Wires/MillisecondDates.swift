@@ -1,7 +1,7 @@
 import Foundation
 
-/// Encodes JSON responses and stream messages with millisecond precision in dates, if the task-local `isOn` is set.
-/// JSON that is stored or compared does not use this encoding.
+/// Encodes JSON whose dates include milliseconds, if the task-local `isOn` is set. It is used only for responses and
+/// stream messages, not for JSON that Apus stores or compares.
 package enum MillisecondDates {
     @TaskLocal package static var isOn: Bool = false
 

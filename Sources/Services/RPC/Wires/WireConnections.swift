@@ -6,8 +6,8 @@ import NIOCore
 
 /// A connection to one instance, shared by many calls. It connects and reconnects on demand.
 protocol WireConnection: Sendable {
-    /// Makes a unary call. `encoded` is the encoded `input`, and is normally what gets sent. `input` itself is needed
-    /// if the server's schema differs, because the request must then be encoded with field names.
+    /// Makes a unary call. Normally it sends `encoded`, which holds the bytes of `input`. If the server's schema
+    /// differs from the client's, it encodes `input` again, this time with field names.
     /// - Throws: the instance's `Problem`; `WireFailure` if there is no response; `CancellationError`.
     func call<Input, Output>(_ method: RPCMethod<Input, Output>, _ input: Input, encoded: ByteBuffer) async throws
         -> any RPCPayload

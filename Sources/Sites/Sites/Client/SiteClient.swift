@@ -61,9 +61,9 @@ public final class SiteClient: Sendable {
     /// else `SiteClientSettings.timeout`.
     ///
     /// - Returns: The gateway's response. After a 502 or 503, the next gateway is tried if repeating the request is
-    ///   safe. Such a status is returned only if no other gateway does better.
-    /// - Throws: `SiteError` with `.invalidRequest`, with `.outcomeUnknown` if the request is not repeatable and may
-    ///   have arrived, or otherwise with `.unreachable`; `CancellationError`.
+    ///   safe. The 502 or 503 is then returned only if no gateway responds with another status.
+    /// - Throws: `CancellationError` or a `SiteError`. The code is `.invalidRequest` for an invalid request, and
+    ///   `.outcomeUnknown` if a request that is not repeatable may have arrived. Otherwise it is `.unreachable`.
     public func send(_ request: SiteRequest) async throws -> SiteResponse {
         try SiteGateway.check(request)
         let deadline = Deadline.current ?? Deadline(after: settings.timeout, from: time.now())

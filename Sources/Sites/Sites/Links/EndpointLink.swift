@@ -5,8 +5,8 @@ import ApusSiteHealth
 
 /// Carries calls to one site endpoint, and reconnects if the connection is lost. Probes use separate connections.
 final class EndpointLink: Sendable {
-    /// If a call fails after waiting this long, and the connection was silent all that time, the connection is
-    /// replaced.
+    /// If a call fails after waiting at least this long, and no other call on its connection got a response meanwhile,
+    /// the connection is presumed dead and is replaced.
     private static let suspectAfter = Duration.seconds(2)
 
     private let dialer: LinkDialer

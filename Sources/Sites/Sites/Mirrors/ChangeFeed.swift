@@ -29,8 +29,8 @@ struct ChangeFeed: Sendable {
         }
     }
 
-    /// The maximum number of tombstones (deleted keys). Beyond it, they are dropped, and other sites refetch
-    /// everything.
+    /// The maximum number of tombstones (deleted keys). When there are more, all tombstones are dropped, and the other
+    /// sites fetch all keys again.
     static let maxRemoved = 4096
 
     private var head = Cursor(feed: .random(in: 1 ... .max))

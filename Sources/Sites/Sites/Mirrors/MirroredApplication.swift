@@ -19,7 +19,7 @@ struct MirroredApplication: Sendable {
     /// The name of the store entry that records when each setting was written. It must match the name in
     /// `ConfigLayout`.
     private static let writeTimesKey: Bytes = ".written"
-    /// The key prefix of config files. It must match the name in `ConfigLayout`.
+    /// The key prefix of config files. It must equal `ConfigLayout.files`.
     private static let files: Bytes = ".files/"
 
     /// The application's key prefix, with its trailing slash.

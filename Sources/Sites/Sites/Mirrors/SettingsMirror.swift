@@ -103,8 +103,7 @@ struct SettingsMirror: Sendable {
         _ application: inout MirroredApplication, others: [Bytes: SharedSetting], lead: Int64, wasWatched: Bool
     ) async throws {
         for _ in 0..<Self.maxTransactions {
-            // Read the clock in each iteration. It is used to timestamp edits, and new edits may appear during this
-            // loop.
+            // Read the clock in each iteration, so that an edit made during this loop does not get an old timestamp.
             let now = SharedClock.Reading(lead: lead)
             guard let request = try application.next(site: site, others: others, at: now, wasWatched: wasWatched) else {
                 return

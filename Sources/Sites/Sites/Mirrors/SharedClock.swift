@@ -18,7 +18,7 @@ struct SharedClock: Sendable {
         init(lead: Int64) { shared = machine &+ lead }
     }
 
-    /// The largest clock difference that is ignored: one second, in microseconds.
+    /// Another site's clock counts as equal to this machine's if they differ by at most this many microseconds.
     private static let tolerance: UInt64 = 1_000_000
 
     private let key: Bytes

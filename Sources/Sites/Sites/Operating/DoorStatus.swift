@@ -27,8 +27,8 @@ public struct DoorStatus: Sendable, Codable {
 /// The copy of one site's service registry that a `SiteEndpoint` holds.
 public struct SiteInstances: Sendable, Codable {
     public var site: String
-    /// The age of the copy; 0 for the local site's own registry. It is nil if the site has not been reached since the
-    /// `SiteEndpoint` started. `instances` may then be from before that start.
+    /// The age of the copy; 0 for the local site's own registry. The age is nil if the `SiteEndpoint` has not reached
+    /// `site` since starting. In that case, `instances` may be a copy that was stored earlier.
     public var ageMilliseconds: Int64?
     public var instances: [ServiceInstance]
 }

@@ -20,13 +20,14 @@ public struct DrillReport: Sendable, Codable {
     /// How long the site took to replicate all its changes after the operator's command. When a drill is ended, this
     /// includes catching up with the other sites. It is nil on timeout, and for a simulated outage (`.fail`).
     public var copiedMilliseconds: Int64?
-    /// The data keys whose replication the drill has delayed. For a `.fail` drill, these are the keys that the site
-    /// holds back while it simulates the outage. Otherwise they are the keys that were unreplicated when the command
-    /// was issued.
+    /// The data keys whose replication the drill has delayed. For a simulated outage (`.fail`), this lists the site's
+    /// unreplicated keys at its latest report. For any other drill command, this lists the keys that were unreplicated
+    /// when the command was issued.
     public var delayed: [Keys] = []
     /// The data keys that were still not replicated when the drill command finished or timed out.
     public var uncopied: [Keys] = []
-    /// If the site has stopped responding, this lists the unreplicated keys from its last report.
+    /// The keys that the site was last known not to have replicated. It is empty unless the site has stopped
+    /// responding.
     public var lost: [Keys] = []
     /// The conditions that were unmet at the timeout; empty if the drill is complete.
     public var waitingFor: [String] = []

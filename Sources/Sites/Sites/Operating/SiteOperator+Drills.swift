@@ -50,8 +50,8 @@ extension DrillReport {
     ///   - elapsed: the time since the command was sent, which the report shows to the user.
     fileprivate mutating func take(_ survey: SiteSurvey, sinceOrder: Duration, elapsed: Duration) {
         guard let status = survey[site]?.status else {
-            // The drilled site is unreachable, so its unreplicated keys count as lost. To list them, use the last
-            // report that it sent to another site, provided that this report is from after the start of the drill.
+            // The site is unreachable, so its unreplicated keys count as lost. Take the keys from a report that another
+            // site has received since the command. Without such a report, use the last known list, `uncopied`.
             let kept = survey[site]?.lastReport.flatMap { $0.ageMilliseconds < sinceOrder.milliseconds ? $0 : nil }
             lost = kept?.report.uncopied ?? uncopied
             return waitingFor = ["\(site) no longer responds"]
@@ -97,8 +97,8 @@ extension SiteSurvey {
             ? "\(left) of \(sites.count) sites would be left, which is not a majority" : nil
     }
 
-    /// Lists the sites that have not yet noticed the effect of `drill` on `site`. For example, after a `.fail` drill
-    /// they should report the site as `.down`, or as `.unknown` if at most half of all sites are alive.
+    /// Returns a message for each site that does not yet see `site` in the condition that `drill` should cause. For
+    /// example, a `.fail` drill should make `site` appear `.down`, or `.unknown` if no majority of sites is alive.
     fileprivate func disagreeing(with drill: SiteDrill?, at site: String) -> [String] {
         let hasQuorum = alive.count > sites.count / 2
         let expected: SiteCondition =

@@ -21,7 +21,7 @@ public struct SiteSurvey: Sendable, Codable {
 
     /// The status of each site, in the order of the site file.
     public var sites: [Entry]
-    /// Warnings about wrong clocks, broken links, site files that differ, and the legacy handshake.
+    /// Warnings about clock skew, broken links, mismatched site files, and sites that allow connections without TLS.
     public var warnings: [String]
 
     public subscript(name: String) -> Entry? { sites.first { $0.name == name } }

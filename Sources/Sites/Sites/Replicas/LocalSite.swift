@@ -7,7 +7,7 @@ public struct LocalSite: Sendable {
     public let name: String
     /// The names of the other sites, in the order of the site file.
     public let others: [String]
-    /// The connections to all sites. Run the network as a service; its `run` throws if the `SiteMap` lacks `name`.
+    /// The connections to all sites. Run this as a `Service`. Its `run()` throws if this site is not in the `SiteMap`.
     public let network: SiteNetwork
 
     public init(_ name: String, of map: SiteMap, settings: SiteSettings = SiteSettings(), logger: Logger) {

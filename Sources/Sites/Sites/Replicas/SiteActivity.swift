@@ -4,11 +4,11 @@ import ApusResilience
 
 /// Suspends the background work of a process while all sites are idle, and resumes it when data changes at any site.
 ///
-/// News of a change travels with the health probes that every process sends to the sites' endpoints. A process
-/// announces its change in its probes, and the endpoints repeat the news in their responses to all other processes. A
-/// change thus wakes all processes within two probe intervals.
+/// Every process sends health probes to the sites' endpoints. After changing data, a process sets a flag in its probes.
+/// The endpoints then set the flag in their responses to all other processes. A change thus wakes all processes within
+/// two probe intervals.
 ///
-/// While any site is down or slow, that news can be lost, so background work is never suspended.
+/// Background work keeps running while any site is down or slow, because the flag could then be lost.
 public final class SiteActivity: Sendable {
     /// Runs the iterations of one background loop, and suspends them while the sites are idle.
     public struct Gate: Sendable {
@@ -34,7 +34,7 @@ public final class SiteActivity: Sendable {
     private struct State {
         /// When this process last changed replicated data.
         var recorded: MonotonicTime
-        /// When this process last received a health probe with the "data changed" flag set.
+        /// When this process last received a health probe whose sender had recently changed replicated data.
         var relayed: MonotonicTime
         var woken: MonotonicTime
         /// The most recent idle period that has ended.
@@ -82,8 +82,8 @@ public final class SiteActivity: Sendable {
         try Task.checkCancellation()
     }
 
-    /// Returns the replication lag of a copy that was last fetched `age` ago. That is normally `age`, but no data
-    /// changes while all sites are idle. So a copy that was fetched in an idle period lags only from that period's end.
+    /// Returns the replication lag of a copy that was last fetched `age` ago. The lag is normally `age`. If the copy
+    /// was fetched while all sites were idle, that idle period does not count, because no data changed during it.
     public func lag(ofCopyAged age: Duration) -> Duration {
         state.withLock { state in
             let now: MonotonicTime = time.now()

@@ -35,7 +35,7 @@ public final class SiteReplica: Service {
     /// A replica's contribution to the `SiteReport`.
     public struct State: Codable, Sendable {
         public let isReady: Bool
-        /// The load of the instance, from 0 to 1.
+        /// How busy the instance is, from 0 (idle) to 1 (full). The replica's `load` closure supplies the value.
         public let load: Double
         public let progress: ReplicationProgress
     }

@@ -38,7 +38,7 @@ final class ACMEManager: Sendable {
 
     let challenges: ACMEChallenges = ACMEChallenges()
     let clock: Locked<WallClock> = Locked(.system)
-    /// The state of each certificate, including its backoff. It is keyed by file path, so that a reload keeps it.
+    /// The state of each certificate, including its backoff, keyed by file path. The state survives a settings reload.
     private let entries: Locked<[String: Entry]> = Locked([:])
     /// The URL of the gateway's account with each certificate authority, keyed by `ACMESettings.authorityDirectory`.
     private let accounts: Locked<[String: String]> = Locked([:])

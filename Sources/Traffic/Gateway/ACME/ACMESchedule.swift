@@ -56,7 +56,7 @@ struct ACMESchedule: Codable, Sendable {
         return backOff(atLeast: asked, atMost: .seconds(min(max(limit, 3600), Self.day)), from: now)
     }
 
-    /// - Returns: the wait before the next attempt.
+    /// Records that an issued certificate could not be saved to disk. Returns the wait before the next attempt.
     mutating func failedToStore(at now: Int64) -> Duration {
         backOff(atLeast: .zero, atMost: Self.maxStoreBackoff, from: now)
     }

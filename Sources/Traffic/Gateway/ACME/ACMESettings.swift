@@ -29,7 +29,8 @@ public struct ACMESettings: Sendable, Hashable {
     public var email: String?
     /// A PEM file with the root certificates for HTTPS to the authority. Nil uses the system's root certificates.
     public var trustRootsFile: String?
-    /// The credentials of an existing account; nil unless the authority requires external account binding.
+    /// The credentials that link the new ACME account to your customer account at the authority (external account
+    /// binding). Leave it nil unless the authority requires them.
     public var externalAccount: ExternalAccount?
 
     /// Creates settings for Let's Encrypt.

@@ -90,8 +90,8 @@ final class RouteExposure {
 
     /// Returns whether the service behind the route `own` needs to know the restrictions of the route `other`.
     ///
-    /// It normally does not if `other` rewrites paths and leads to a different service. The exception is a restriction
-    /// of a specific path (`/admin`, but not `/`), because the two services might be the same server under two names.
+    /// This is true if `other` does not rewrite paths, or if both routes share a service. It is also true if `other`
+    /// restricts a specific path (`/admin`, but not `/`), because two services might be one server under two names.
     private static func isRelevant(_ other: TrafficRoute, path: TextMatch, isRestricted: Bool, to own: TrafficRoute)
         -> Bool
     {
@@ -99,9 +99,9 @@ final class RouteExposure {
             || isRestricted && path.isSpecific
     }
 
-    /// Returns the value of the `apus-gateway-rules` header, which lists the paths that this client may or may not use.
+    /// Returns the value of the `apus-gateway-rules` header, which lists the allowed and denied paths for this client.
     ///
-    /// A service needs the header only for RPC calls, so the result is nil for a request that cannot be one.
+    /// Returns nil if the request cannot be an RPC call, because a service needs the header only for RPC calls.
     func header(for request: Request) -> String? {
         let mayBeRPCCall: Bool = isCatchAll || request.head.method == .post
         guard mayBeRPCCall else { return nil }
@@ -133,7 +133,7 @@ extension GatewayRulesHeader.Rule {
 }
 
 extension TextMatch {
-    /// Whether this is an exact path or a prefix longer than `/`. A regular expression never counts as specific.
+    /// True for any exact path, and for a prefix longer than `/`. False for a regular expression, as it has no `bytes`.
     fileprivate var isSpecific: Bool { kind == .exact || bytes.count > 1 }
 }
 

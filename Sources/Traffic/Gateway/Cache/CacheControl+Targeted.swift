@@ -27,15 +27,15 @@ extension CacheControl {
             guard name.first?.isLetter == true, name.utf8.allSatisfy(ASCII.isToken),
                 isString || !argument.contains(" "), !member.hasSuffix("=")
             else { return nil }
-            // In this header's syntax, `?0` means false. Other arguments keep their quotes, so that the invalid
-            // `max-age="60"` later fails to parse as a number.
+            // Drop a directive whose argument is `?0`, which means false in this header's syntax.
+            // Quotes are not stripped, so that the invalid `max-age="60"` later fails to parse as a number.
             control.directives[String(name)] = argument == "?0" ? nil : String(argument)
         }
         return control.directives.isEmpty ? nil : control
     }
 
     /// Parses `Surrogate-Control` (W3C Edge Architecture). `max-age=N+M` is read as `max-age=N, stale-if-error=M`.
-    /// Directives that target a named device (after a `;`) are ignored, as are those for Edge Side Includes.
+    /// Ignores directives for one named cache, such as `max-age=60;cdn1`, and directives for Edge Side Includes.
     private static func surrogate(_ value: String) -> CacheControl? {
         let own = elements(of: value.lowercased()).filter { !$0.contains(";") }
         let control = CacheControl(own.joined(separator: ",").replacing("+", with: ",stale-if-error="))

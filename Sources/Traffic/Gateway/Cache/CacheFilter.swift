@@ -5,7 +5,7 @@ import NIOCore
 /// Serves requests from a `ResponseCache` and stores the service's responses. Concurrent misses share one fetch.
 struct CacheFilter: RequestFilter {
     let cache: ResponseCache
-    /// A part of the cache key that names the route and destination, since one URL can match different routes.
+    /// Names the route and destination in the cache key, so that routes for the same URL do not share responses.
     let scope: String
 
     /// The headers in which a trusted proxy describes the URL that its client requested.
@@ -63,8 +63,8 @@ struct CacheFilter: RequestFilter {
         guard request.head.method == .get, left > .zero, waits < Self.maxWaits, !control.has("no-cache"),
             control.seconds("max-age") != 0
         else { return forward(request, lookup) }
-        // One request fetches the response while the others wait for it to be cached. A conditional request could get a
-        // 304 without a body. It is therefore allowed to fetch only if a 304 would refresh a stored copy.
+        // One request fetches the response while the others wait for it to be cached. A conditional request may get a
+        // 304 without a body, so it fetches for the others only if the 304 can refresh a cached response.
         let isConditional: Bool = Self.conditions.contains { request.header($0) != nil }
         let canRefreshStoredCopy: Bool = lookup.stored?.conditions.isEmpty == false
         let mayFetch: Bool = !isConditional || canRefreshStoredCopy

@@ -13,9 +13,9 @@ extension ClientHandler: Downstream {
         let isTunnel = request.isTunnel
         guard isTunnel || !isBareTunnel else { return abort() }
         let framing = isTunnel ? .close : head.framing(forHTTP10: request.head.isHTTP10)
-        // Reuse the connection only if no unread body bytes could be mistaken for the next request. Normally the whole
-        // request must have been read. If the gateway replies itself, it may instead discard a small unread part of the
-        // body.
+        // Reuse the connection only if no unread body bytes could be mistaken for the next request. For a service's
+        // response, the whole request must have been read. For the gateway's own reply (`isOwn`), a short rest of the
+        // body may be unread, because the gateway will discard those bytes.
         let isInStep = isOwn ? !state.takesRequests && restIsShort : request.isComplete
         if !isInStep || framing == .close || request.endsConnection || request.head.method == .connect {
             state.closeAfterResponse()
@@ -67,8 +67,8 @@ extension ClientHandler: Downstream {
     func sendEnd(_ trailers: Trailers?) {
         guard let context, let output = output.take() else { return }
         if responseIsChunked { output.appendLastChunk(trailers) }
-        // Flush before changing `state`. A flush can re-enter this handler, which would then start the next request
-        // early.
+        // Flush before changing `state`, because a flush can re-enter this handler. If `state` had already changed, the
+        // handler would start the next request too early.
         output.flush(to: context, or: plaintextWriter)
         worker.giveBack(output)
         if !isWritable { worker.noteBuffered(context.channel, plus: 0) }

@@ -13,9 +13,9 @@ final class HTTP2ClientStream: Downstream {
     /// The time at which to give up on a client that has stopped reading, after the whole response has been queued for
     /// it.
     private var drainDeadline = NIODeadline.distantFuture
-    /// How long the client may pause reading, once the whole response has been queued. It is copied from the request.
+    /// How long the client may pause reading after the whole response is queued. A copy of `request.stallTimeout`.
     private var drainTimeout: TimeAmount?
-    /// The earliest time for the stream's timer. It is pushed back whenever the timer finds the client still reading.
+    /// The stream does not time out before this time. It is postponed whenever a check finds the client still reading.
     private var nextCheck: NIODeadline = .distantPast
     private var unsentWatch: UnsentWatch = UnsentWatch()
     private(set) var isWritable = true
@@ -76,8 +76,8 @@ final class HTTP2ClientStream: Downstream {
     private func outputMoves(at now: NIODeadline) -> Bool {
         guard request == nil || !isWritable else { return false }
         let limit = request?.stallTimeout ?? drainTimeout ?? connection.worker.timeouts.stall
-        // `position` changes whenever the client makes progress. For a stream that is blocked by flow control, it
-        // counts that stream's bytes. Other streams only wait for the socket, so it counts the whole connection's.
+        // Any change in `position` means progress. If this stream waits for its flow-control window, `position` is the
+        // size of its send queue. Otherwise `position` is the number of bytes sent on the whole connection.
         let position = connection.http2.bytesAwaitingWindow(of: id) ?? connection.http2.dequeuedBytes
         return unsentWatch.hasMoved(to: position, at: now, within: limit)
     }
@@ -115,8 +115,8 @@ final class HTTP2ClientStream: Downstream {
         connection.willSend()
         guard connection.http2.sendData(chunk, on: id) == .full else { return }
         isWritable = false
-        // A timer later checks whether the client has read anything since the previous check. Do a first check now, so
-        // that the timer has something to compare with.
+        // Call `outputMoves` only to record how much the client has read so far. A timer later compares against that
+        // amount to detect a client that has stopped reading.
         _ = outputMoves(at: .now())
         connection.worker.noteBuffered(connection.channel, plus: connection.http2.queuedBytes)
     }

@@ -12,8 +12,8 @@ final class FilterTasks: Sendable {
         cancellations.withLock { $0[id] = { promise.fail(CancellationError()) } }
         Task {
             let value = await work()
-            // At shutdown, `abandon` removes all entries, and then the event loop stops. So as long as this entry
-            // exists, the loop is running. Keep holding the lock until `execute` has been called.
+            // At shutdown, `abandon` empties `cancellations` before the event loop stops. So the loop is running if
+            // `id` is still there. Call `execute` under the lock, so that the loop cannot stop after that check.
             cancellations.withLock {
                 guard $0.removeValue(forKey: id) != nil else { return }
                 promise.futureResult.eventLoop.execute { promise.succeed(value) }

@@ -31,7 +31,7 @@ extension Request {
         return .later
     }
 
-    /// Applies edits to the head. If they are invalid, the request is rejected with 400.
+    /// Applies `edits` to `head`. Invalid edits set `editFault`, which later rejects the request with 400.
     func edit(_ edits: HeadEdits) {
         do throws(RequestFault) {
             guard edits.isValid else { throw .malformedField }

@@ -54,7 +54,7 @@ final class CanaryStorage: Sendable {
         }
     }
 
-    /// Merges a canary's progress with its saved copies on disk and in the store. Returns any error's text.
+    /// Syncs a canary rollout's progress with its copies in `directory` and `store`. Returns an error message or nil.
     private static func synchronize(
         _ canary: Canary, _ directory: DiskFolder?, _ store: (any CoordinationStore)?, _ logger: Logger
     )
@@ -73,8 +73,8 @@ final class CanaryStorage: Sendable {
                 if own.supersedes(stored) { try await write(JSONCoding.encode(own)) }
             } catch {
                 failure = "\(canary.id): \(error)"
-                // After a failed read, the canary gets no traffic, because the unread copy might say that it was
-                // stopped. "Permission denied" is an exception: such a gateway simply does not use the store.
+                // If the read failed, do not mark the canary as loaded: the saved state might say that the canary was
+                // stopped. Ignore "permission denied", because a gateway without permission does not use the store.
                 if !hasRead, (error as? CoordinationError)?.code.rawValue != "permission denied" { isRead = false }
             }
         }

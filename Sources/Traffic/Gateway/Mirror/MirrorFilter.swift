@@ -47,8 +47,8 @@ final class MirrorFilter: RequestFilter {
 private final class MirroredExchange: ExchangeObserver {
     private let filter: MirrorFilter
     private let request: Request
-    /// The request's head as earlier filters have left it, and as it was received (nil if that is the same). They are
-    /// copied now, because later filters may add credentials that the mirror must not see.
+    /// Copies of the request's head, taken before later filters can add credentials that the mirror must not see.
+    /// `current` includes the edits of earlier filters. `received` is the original head, or nil if it was not edited.
     private let heads: (current: RequestHead, received: RequestHead?)
     private let title: String
     private var body: ByteBuffer? = ByteBuffer()
@@ -103,7 +103,7 @@ private final class MirroredExchange: ExchangeObserver {
         var sample = mirrored.sample
         sample.difference = mirrored.difference(from: real, by: filter.record.rule.body).map { "\(title): \($0)" }
         filter.record.record(real: real.sample, mirrored: sample)
-        // Do not count a difference if either response failed, because the canary's failure rate is judged separately.
+        // If either response failed, do not hold the difference against the canary. Failures are checked separately.
         if sample.isFailure || real.sample.isFailure { sample.difference = nil }
         filter.canary?.record(sample, at: filter.now(), core: request.worker.core)
     }

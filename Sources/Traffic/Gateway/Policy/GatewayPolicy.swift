@@ -18,8 +18,8 @@ package struct GatewayPolicy: Sendable {
     package var routes: [Route] = []
     /// The HTTP rules, by listener name.
     package var tables: [String: RuleTable] = [:]
-    /// The rules that route a whole connection instead of a request, by listener name. They hold the TCP routes, and
-    /// the choice by TLS host name (SNI). Most listeners have none.
+    /// The rules that route whole connections, by listener name. A rule uses the TLS server name (SNI) to select a TCP
+    /// route or an HTTP server. Most listeners have no such rules.
     package var serverNames: [String: ServerNameTable] = [:]
     /// The default HTTP rules, for every listener that has no entry in `tables`. Only listeners with these default
     /// rules serve `/livez`, `/readyz` and `/metrics`.

@@ -90,7 +90,8 @@ extension Request {
         exchange?.flushToUpstream()
     }
 
-    /// Replaces a disconnected client with a `DetachedRequest`, if an observer still needs the response.
+    /// Replaces a disconnected client with a `DetachedRequest`, if an observer still needs the response. Returns true
+    /// if the client was replaced.
     func continuesDetached() -> Bool {
         guard exchange != nil, !(downstream is DetachedRequest), observers.contains(where: \.outlivesClient),
             let client = worker.makeDetached()

@@ -22,8 +22,8 @@ final class Request {
     var forwarded: ForwardedClient?
     /// The request ID. It is generated lazily, when a configured header first needs it.
     var id: String?
-    /// Filters that run ahead of the route's remaining ones. They are either a filter that is waiting for the body, or
-    /// the access checks of other routes (see `RouteTable.Resolution.ambiguous`).
+    /// Filters that run before the rest of the route's filters. A filter is put here to run again once the body has
+    /// arrived. If the request could also match other routes, the access checks of those routes are put here too.
     var extraFilters: [any RequestFilter] = []
     /// Builds the `apus-gateway-rules` header, which tells the service which paths are restricted; nil in a sidecar.
     var exposure: RouteExposure?
@@ -31,7 +31,8 @@ final class Request {
     var scopes: [String] = []
     var editFault: RequestFault?
     var user: String?
-    /// Whether an external authorization service was asked about the request, whatever its response.
+    /// Whether an external authorization service was asked about the request. If so, the response may be specific to
+    /// the user, and the cache treats the request as one with credentials.
     var isAuthorizedExternally: Bool = false
     var routingKey: Bytes?
     /// How long filters may hold the request, for example to authorize it. This extends the request's stall timeout.
@@ -45,8 +46,8 @@ final class Request {
     var downstream: (any Downstream)?
     var exchange: Exchange?
     var observers: [any ExchangeObserver] = []
-    /// How many `observers` at the end of the array are skipped when passing on the response. These have already seen
-    /// an earlier response that was replaced, or the connection has become a tunnel.
+    /// How many of the last `observers` are not shown the response. An observer is muted if it has already seen a
+    /// response that was then replaced. All observers are muted once the connection has become a tunnel.
     var mutedObservers = 0
     var replacement: LocalReply?
     /// The status of the response; 0 until the response has begun.

@@ -4,12 +4,12 @@ import ApusTraffic
 import NIOCore
 
 extension RouteTable {
-    /// Applies access rules to the other ways in which a service might interpret the request. For example, a service
-    /// may treat `/a//b` as `/a/b`, or honor `X-HTTP-Method-Override`. Each such "reading" must be allowed too.
+    /// Applies the access rules to every way in which a service might interpret the request. For example, a service may
+    /// treat `/a//b` as `/a/b`, or honor `X-HTTP-Method-Override`. Each interpretation must be allowed.
     ///
     /// - Parameters:
-    ///   - readings: the common readings of the path.
-    ///   - further: rare readings, such as that of a server that decodes the path but does not resolve `..`.
+    ///   - readings: the paths to which servers commonly normalize the request's path.
+    ///   - further: the results of unusual normalizations, such as decoding the path without resolving `..`.
     func checked(
         _ resolution: Resolution, _ head: RequestHead, _ view: RequestView, _ readings: PathReadings?,
         routed: RoutingPath? = nil, further: [[UInt8]] = []
@@ -28,14 +28,14 @@ extension RouteTable {
                 others.append(route)
             }
         }
-        // Makes the request pass the access checks of the rule that matches `view` too. If no rule matches, `view` is
-        // not a published path, so with `needsRoute` the request is marked for rejection.
+        // `view` is another way in which a service might interpret the request. Adds the access checks of the rule that
+        // matches `view`. If no rule matches and `needsRoute` is true, marks the request for rejection.
         func checkStrictly(_ view: RequestView, needsRoute: Bool = true) {
             if case .rule(let other) = rules.match(view) { addChecks(other) } else if needsRoute { isUnrouted = true }
         }
         // A service may ignore case, and so treat `/ADMIN` as `/admin`. This function therefore adds the access checks
-        // of the rule that matches when case is ignored. It skips rules that come after the request's own rule, because
-        // those are fallbacks, such as a catch-all.
+        // of the rule that matches when case is ignored. That rule is skipped if it comes later in the table than the
+        // request's own rule (`index`), because a later rule is only a fallback, such as a catch-all.
         func checkLeniently(_ view: RequestView) {
             if case .rule(let other)? = guardedRules?.match(view), other < index { addChecks(other) }
             guard guardedRules != nil, view.path.contains(where: { ASCII.lowercase($0) != $0 }) else { return }
@@ -58,7 +58,7 @@ extension RouteTable {
             }
         }
         checkAllPaths(view, strictly: true)
-        // A service may handle HEAD as GET, and an unknown method such as `delete` as DELETE.
+        // A service may treat HEAD as GET, or lowercase `delete` as DELETE. Apply that method's access checks too.
         if head.method == .head || head.method == .other {
             let method = head.method == .head ? "GET" : head.text(head.methodSpan).uppercased()
             view.withMethod(method) { checkAllPaths($0, strictly: false) }
@@ -69,8 +69,8 @@ extension RouteTable {
                 checkAllPaths($0, strictly: true)
             }
         }
-        // A request for `/a;v=1` is normally rejected unless `/a` has a route too, because a service may drop the
-        // `;v=1`. Waive that if its own rule has a `;` in the path, and the request does not override its method.
+        // A service may treat `/a;v=1` as `/a`, so `/a` normally needs a route too (`isUnrouted`). Make an exception if
+        // the matched rule explicitly has a `;` in its path, unless a header overrides the request's method.
         if isUnrouted, own.match.path.bytes.contains(UInt8(ascii: ";")), overrides.isEmpty { isUnrouted = false }
         guard !isUnrouted, !others.contains(where: { guards[$0].rejectsAll }) else {
             return .reply(.forbiddenReading, route: own.route)

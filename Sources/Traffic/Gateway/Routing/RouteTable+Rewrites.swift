@@ -22,17 +22,18 @@ extension RouteTable {
         }
     }
 
-    /// Returns the index of the rule whose access checks apply to `view`, the request after its rewrite.
+    /// Returns the index of the rule whose access checks also apply to the rewritten request `view`, or nil if none.
     ///
-    /// For a request that was rewritten to `/api/admin`, this is the rule that would handle a direct request for
-    /// `/api/admin`. It counts only if it leads to the same service, and does not rewrite the path itself.
+    /// If a request was rewritten to `/api/admin`, the result is the rule for direct requests to `/api/admin`. That
+    /// rule is ignored if it leads to another service, or if it has a path rewrite of its own.
     func rule(protecting view: RequestView, rewrittenBy own: RuleTable.Rule) -> Int? {
         guard case .rule(let index)? = guardedRules?.match(view) else { return nil }
         let (other, ownRoute): (RuleTable.Rule, TrafficRoute) = (rules.rules[index], traffic[own.route])
         let isSameService: Bool = traffic[other.route].clusters.contains(where: ownRoute.clusters.contains)
         guard isSameService, traffic[other.route].pathRewrite == nil else { return nil }
-        // A rewrite of `/public` to `/api` deliberately publishes `/api`, so the checks of a rule that matches `/api`
-        // itself do not apply. Those of a rule for `/api/admin` do. The target of a regex rewrite counts as `/`.
+        // A route that rewrites `/public` to `/api` publishes `/api` on purpose. So skip the access checks of a rule
+        // that matches `/api` itself, but keep the checks of a narrower rule, such as one for `/api/admin`. A regex
+        // rewrite has no fixed target, so in that case skip only a rule that matches `/`.
         let target: [UInt8] = ownRoute.pathAtService(own.match.path)?.bytes ?? []
         let isExposedOnPurpose: Bool = [target, Array("/".utf8)].contains {
             $0.withUnsafeBytes(other.match.path.matches)

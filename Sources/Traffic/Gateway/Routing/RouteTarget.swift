@@ -51,11 +51,10 @@ final class RouteTarget {
         return destinations[route.traffic.destination(for: request.worker.random.next()) ?? 0].choose()
     }
 
-    /// Returns the route's filters for one destination, in the order in which requests pass them. Responses pass them
-    /// in reverse.
+    /// Returns the route's filters for one destination. Requests pass through the filters in this order, and responses
+    /// in reverse order.
     ///
-    /// - Parameter cacheScope: the destination's prefix for cache keys, so that it does not get another one's
-    ///   responses.
+    /// - Parameter cacheScope: a prefix for cache keys, which keeps the cached responses of each destination separate.
     private func filters(_ worker: Worker, cacheScope: String) -> [any RequestFilter] {
         let (traffic, fault) = (route.traffic, route.traffic.fault)
         var filters: [any RequestFilter] = []

@@ -13,8 +13,8 @@ struct RoutingPath {
 
     /// The path as nginx matches it: decoded, with slashes merged and dot segments resolved.
     let bytes: [UInt8]
-    /// Two other spellings to try when routing, both with repeated slashes kept. For `/a//b%2Fc`, they are `/a//b/c`,
-    /// and the same with `escapedSlash` between `b` and `c`. A path with a `.` or `..` segment has none.
+    /// Two more decoded forms of the path to try when routing. Both keep repeated slashes. The first decodes `%2F` to
+    /// `/`, and the second to `escapedSlash`. The array is empty if the path has a `.` or `..` segment.
     let literal: [[UInt8]]
     /// Whether servers may split the path differently, because it has `%2F`, `//`, `..`, a backslash or the like.
     let isIrregular: Bool
@@ -46,7 +46,7 @@ struct RoutingPath {
             || decoded.contains { $0 < ASCII.space || $0 == Self.backslash }
     }
 
-    /// Returns whether the given path has the same segments as this one, ignoring empty segments.
+    /// Returns whether `reading`, a decoded path, has the same non-empty segments as the normalized path `bytes`.
     func isEquivalent(to reading: [UInt8]) -> Bool {
         Self.merged(Self.matchable(reading)) == Self.merged(Self.withSlashes(bytes))
     }

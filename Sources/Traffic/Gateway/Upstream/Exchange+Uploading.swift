@@ -12,8 +12,8 @@ import NIOCore
 extension Exchange {
     private var isUploading: Bool { bodyDue != .distantFuture }
 
-    /// Whether a chunked or large request body is still arriving. Normally the route's timeout is sent to the instance
-    /// as a deadline. That is skipped for such an upload, which may take any time as long as it makes progress.
+    /// Whether a chunked or large request body is still arriving. Such an upload may take any time as long as it makes
+    /// progress, so the gateway does not send the route's timeout to the instance as a deadline.
     var isLongUpload: Bool {
         guard !state.requestComplete else { return false }
         guard case .bytes(let count) = request.head.body else { return request.head.body == .chunked }

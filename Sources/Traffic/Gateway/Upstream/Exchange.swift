@@ -107,8 +107,8 @@ final class Exchange {
             clientAddress: request.peer.address, via: worker.settings.via, trustsForwarded: request.trustsForwarded,
             instanceAuthority: request.head.host == nil ? endpoint?.authority ?? "" : "",
             timeLeft: hasDeadline ? max(1, (min(deadline, attemptDue) - now).nanoseconds / 1_000_000) : nil,
-            // Services follow the sampling decision in `traceparent`. With telemetry off, `newTrace` says "not
-            // sampled". Omit the header in that case, so that the services can still choose to sample the trace.
+            // With telemetry off, do not add a `traceparent` header. The header would say "not sampled", and services
+            // obey that flag, so they could no longer choose to sample the trace.
             traceparent: TelemetryRecorder.isOn ? newTrace : nil, isTLS: request.isSecure, isHTTP2: request.isHTTP2,
             certificate: request.peer.certificate,
             identity: request.peer.mutual == nil

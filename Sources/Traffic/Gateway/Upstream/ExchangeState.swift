@@ -49,7 +49,7 @@ struct ExchangeState: Hashable {
     }
 
     private(set) var phase = Phase.connecting
-    /// The number of attempts that count towards `maxAttempts`.
+    /// The number of attempts so far, which `maxAttempts` limits. Some reconnects to the same instance are not counted.
     private(set) var attempts = 0
     /// Whether all of the body received so far is buffered for a retry.
     private(set) var canReplay = true
@@ -125,8 +125,8 @@ struct ExchangeState: Hashable {
             phase = .finished
             return .truncate
         case (.connecting, _):
-            // Failing to reopen a dropped keep-alive connection should not use up one of `maxAttempts`. So decrement
-            // `attempts`, unless `resendsForFree` has kept it from being incremented.
+            // A failure to replace a connection that the instance closed does not count towards `maxAttempts`. If
+            // `resendsForFree` is set, `resend()` has already subtracted this attempt.
             if isReconnecting, !resendsForFree, attempts > 1 { attempts -= 1 }
             isReconnecting = false
             guard attempts < maxAttempts, retriesConnects else { return noInstanceAvailable() }
@@ -180,7 +180,7 @@ struct ExchangeState: Hashable {
         return .retry
     }
 
-    /// Handles the head of a response. Returns `.retry`, or `.ignore` (no action) to let the response be forwarded.
+    /// Handles a response head. Returns `.retry` for another attempt, or `.ignore` if the response is to be forwarded.
     /// - Parameter wantsRetry: whether another attempt might succeed.
     mutating func responded(wantsRetry: Bool) -> Verdict {
         guard phase == .sending else { return .ignore }

@@ -265,8 +265,8 @@ final class UpstreamHandler: ChannelDuplexHandler, UpstreamLink, BatchWriter, Ba
     }
 
     private func endResponse() {
-        // The connection is reused only if the request and the response clearly ended (`isClean`). Leftover bytes in
-        // either direction make that doubtful. So does an offered protocol upgrade, or a malformed response.
+        // Reuse the connection only if the next request can safely follow on it. Extra received bytes, a backlog of
+        // unsent bytes, an offer to upgrade the protocol, or a malformed response each rule out reuse.
         let isClean = inbound.readableBytes == 0 && head.keepAlive && !offersUpgrade && isWritable && !repair.wasNeeded
         inbound = ByteBuffer()
         head.reset()

@@ -32,9 +32,9 @@ final class UpstreamPool {
     convenience init(_ plan: UpstreamCluster, worker: Worker, seed: UInt64) {
         self.init(plan, worker: worker, seed: seed, partitions: PartitionPools(plan, worker: worker)) {
             [registered = worker.core.instances] _ in
-            // Keep instances that have a partition out of this pool; `partitions` has a separate pool for each. When a
-            // service becomes partitioned, requests still use this pool for a moment, and could otherwise reach the
-            // wrong partition.
+            // Exclude the instances that belong to a partition, because each partition has its own pool. Requests still
+            // use this pool for a moment after a service becomes partitioned. Without the filter, those requests could
+            // reach the wrong partition.
             plan.instances { registered($0).filter { $0.partition == nil } }
         }
     }

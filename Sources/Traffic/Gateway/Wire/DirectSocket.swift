@@ -118,7 +118,7 @@ final class DirectSocket: ChannelOutboundHandler, BatchWriter {
         input.writeWithUnsafeMutableBytes(minimumWritableBytes: max(size, Self.inputBytes.lowerBound)) {
             [descriptor] room in
             let count = recv(descriptor, room.baseAddress, room.count, 0)
-            // This call has consumed the socket's error, so save it. NIO's next read would see only an EOF.
+            // Save the error for `deliver`. The kernel reports it only once, so NIO's next read would see just an EOF.
             if count < 0, errno != EAGAIN, errno != EINTR { readError = errno }
             return max(0, count)
         }

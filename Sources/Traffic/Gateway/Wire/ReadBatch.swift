@@ -46,7 +46,8 @@
             epoll_ctl(epoll, EPOLL_CTL_DEL, socket.descriptor, nil)
         }
 
-        /// Forgets a closed socket. The kernel removes it from epoll once all duplicates of its descriptor are closed.
+        /// Removes a closed socket from `sockets`. It needs no `unregister`, because the kernel removes a socket from
+        /// epoll once all duplicates of its descriptor are closed.
         func remove(_ socket: DirectSocket) {
             let index = Int(socket.descriptor)
             if index < sockets.count, sockets[index] === socket { sockets[index] = nil }
@@ -54,8 +55,8 @@
 
         /// Reads the sockets that have new input, without waiting, and passes that input to their pipelines.
         ///
-        /// - Returns: the number of sockets that were read, or 0 to make the caller stop polling and return to NIO.
-        ///   That is necessary if no socket had input, or if one has more input than a single read could take.
+        /// - Returns: the number of sockets that were read. The result is 0 if no socket had input, or if any socket
+        ///   may still have unread input. On 0, the caller must stop polling and let NIO do the reading.
         func read() -> Int {
             for index in 0..<max(0, Int(epoll_wait(epoll, events, CInt(Self.maxSockets), 0))) {
                 let descriptor = Int(apus_epoll_socket(events + index))

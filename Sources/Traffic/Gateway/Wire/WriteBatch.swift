@@ -65,7 +65,8 @@ final class WriteBatch {
         write()
         var total = 0
         while isBusy, total < Self.maxReads, let count = reads?.read() {
-            // Write before checking `count`, because output may be pending even if `read` returned 0.
+            // Write before checking `count`. `read` also returns 0 if it has read only part of a socket's input, and
+            // that part may have produced output.
             write()
             guard count > 0 else { break }
             total += count

@@ -6,7 +6,7 @@ public enum BarrierOutcome: Hashable, Sendable {
     case accepted
     /// The call needs no work, so respond with success. It is a duplicate, or it would undo something that never ran.
     case skipped
-    /// The handler declined the call. Nothing is recorded, so a later call to undo it has nothing to do.
+    /// The `accept` closure returned false. Nothing is recorded, so a later compensation or cancel is skipped.
     case declined
     /// The call is invalid or out of order, such as an action after its compensation. Nothing is recorded.
     case rejected(BarrierError)

@@ -7,11 +7,11 @@ public struct BranchCall: Codable, Hashable, Sendable, CustomStringConvertible {
 
     /// The ID of the saga or the try-confirm-cancel transaction.
     public var transactionID: String
-    /// The name of the step or branch. Together with `transactionID`, it identifies duplicate calls. So if one handler
-    /// protects two separate pieces of work with `barrier`, each needs its own name.
+    /// The name of the step or branch. `barrier` uses this name and `transactionID` to detect duplicate calls. If a
+    /// handler calls `barrier` for two separate pieces of work, use a different name for each piece.
     public var branch: String
     public var operation: SagaOperation
-    /// The caller's `SagaContext.fencingToken`, or 0 if it has none. The barrier does not need it.
+    /// The caller's `SagaContext.fencingToken`, or 0 if there is none. `SQLConnection.barrier` ignores this value.
     public var fencingToken: Int64
 
     public init(_ operation: SagaOperation, transactionID: String, branch: String, fencingToken: Int64 = 0) {

@@ -16,11 +16,11 @@ extension SagaStore {
 
     var gate: (any SagaGate)? { gating.withLock { $0.gate } }
 
-    /// Returns up to `limit` due sagas that this coordinator may run. `gate` rejects the sagas of other partitions.
-    /// Rejected sagas may fill the front of the queue, so this method keeps fetching until it has enough.
+    /// Returns up to `limit` due sagas that this coordinator may run. `gate` rejects the sagas of other partitions. The
+    /// oldest due sagas may all be rejected, so this method keeps fetching until it has enough.
     ///
-    /// - Parameter due: returns the IDs of the oldest due sagas, given how many are wanted. Returning fewer means that
-    ///   no more are due.
+    /// - Parameter due: a closure that takes a count, and returns the IDs of that many due sagas, oldest first. It must
+    ///   return fewer IDs only if no more sagas are due.
     func admit(_ limit: Int, by gate: any SagaGate, in connection: any SQLConnection, due: (Int) throws -> [String])
         throws -> [(id: String, pass: (any SagaPass)?)]
     {

@@ -1,6 +1,6 @@
 /// Consecutive attempts of a step that have failed with the same error. Times are in milliseconds since 1970.
 package struct FailedAttempts: Hashable, Sendable, Codable {
-    /// The maximum number of such series that are kept per step: the first series, and the most recent ones.
+    /// The maximum number of `FailedAttempts` values per step. Beyond it, the first and the most recent ones are kept.
     static let maxKept: Int = 8
 
     package let isCompensation: Bool

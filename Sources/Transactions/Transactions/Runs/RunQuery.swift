@@ -3,7 +3,7 @@ import ApusSQL
 /// A search for runs, newest first. A run must meet every condition that is set.
 package struct RunQuery: Sendable, Codable {
     static let maxLimit: Int = 200
-    /// The maximum number of rows that a search scans, unless it is restricted to unfinished runs.
+    /// The maximum number of rows that one search scans. A search for only unfinished runs is exempt from this limit.
     static let maxScannedRows: Int = 50_000
     /// The maximum number of unfinished runs that one search decodes to find their status.
     static let maxDecodedRows: Int = 1_000

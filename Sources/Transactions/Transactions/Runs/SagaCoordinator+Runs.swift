@@ -101,8 +101,8 @@ extension SagaCoordinator: RunEngine {
         case .cancel:
             if let obstacle = definition?.obstacle(for: record) { throw record.needsOtherVersion(obstacle) }
             if definition == nil {
-                // This program does not define the saga, so it could not undo any step. But no step needs undoing, or
-                // `record.apply` would have thrown. So the saga can end now.
+                // This program does not define the saga, so `record.apply` would have thrown if any step needed
+                // undoing. There is nothing to undo, so end the saga now.
                 record.phase = .compensated
                 record.endedAt = clock.wall()
             }
@@ -139,7 +139,8 @@ extension SagaCoordinator: RunEngine {
         return all.sorted { $0.record.at < $1.record.at }
     }
 
-    /// Returns whether a resharding is copying this saga to or from another database. Operators do not see such rows.
+    /// Returns whether `row` is a saga that a resharding is copying between databases. Such rows are hidden from
+    /// operators. `gate.enter` returns nil for a saga that is being moved or that belongs to another partition.
     private func isCopy(_ row: SQLRow) throws -> Bool {
         guard let gate = store.gate, gate.isMoving else { return false }
         let pass: (any SagaPass)? = gate.enter(try gate.key(of: row))

@@ -82,7 +82,7 @@ extension SagaRecord {
             steps[index].isUncertain = mayHaveRun
             steps[index].end(.failed, at: now)
             let explainsWhyStuck: Bool = wasStuck && steps[index].error != nil
-            // Do not overwrite the reason why the saga was stuck, because `SagaExecution.readCrashes` looks for it.
+            // Keep the reason why the saga was stuck. `SagaExecution.readCrashes` may need it to reset the crash count.
             if !explainsWhyStuck { steps[index].error = Self.cancellation }
         }
         phase = .compensating

@@ -18,13 +18,14 @@ extension TwoPhaseCoordinator {
     /// Runs `body`, and then commits its work in either all of the databases or none of them.
     ///
     /// The call returns once the commit decision is on disk and each database has committed. If a database does not
-    /// respond within `callTimeout`, background recovery commits it later. Cancellation interrupts neither commit nor
-    /// rollback.
+    /// respond within `callTimeout`, background recovery commits the work there later. Cancellation interrupts neither
+    /// commit nor rollback.
     ///
     /// - Parameter body: can be retried (see `Settings.retry`), so it must have no effects outside the databases.
-    /// - Throws: the error of `body`, `CancellationError`, or `SQLError`, such as `cannotPrepare`, or `interrupted`
-    ///   after `Settings.timeout`. After an error nothing is committed, unless the code is `outcomeUnknown`. That code
-    ///   means that the log became unavailable while writing the decision. Recovery then commits all branches or none.
+    /// - Throws: the error of `body`, `CancellationError`, or `SQLError`. The `SQLError` codes include `cannotPrepare`,
+    ///   and `interrupted` once `Settings.timeout` has passed. After any error but `outcomeUnknown`, nothing is
+    ///   committed. `outcomeUnknown` means that the `log` database became unavailable while the commit decision was
+    ///   being written. Recovery then commits in all of the databases or in none.
     public func transaction<T: Sendable>(
         _ body: @escaping @Sendable (TwoPhaseTransaction) async throws -> T
     ) async throws -> T {
@@ -123,9 +124,9 @@ extension TwoPhaseCoordinator {
                 if let isLive = try? await self.log.commit(decisions, in: run) {
                     if isLive { return true }
                     self.giveUp(run)
-                    // The log no longer accepts this coordinator's writes, but an earlier try may have stored the
-                    // decision. If the decision is there, the transaction is committed. If it is not, the outcome is
-                    // unknown, because recovery may have carried it out and deleted it.
+                    // This coordinator may no longer write to the log, but an earlier attempt may have succeeded. If
+                    // the log has the decision, the transaction is committed. Otherwise the outcome is unknown, because
+                    // recovery deletes a decision after carrying it out.
                     return try await !self.log.view(of: decisions.map(\.branch)).decided.isEmpty
                 }
                 try await self.time.sleep(for: Self.decisionRetryInterval)

@@ -108,7 +108,8 @@ public final class TwoPhaseCoordinator: Service {
         (self.owner, self.settings, self.time, self.logger) = (owner, settings, time, logger.lateBound)
     }
 
-    /// Recovers each database independently until shutdown or cancellation. Failures appear in `status`, not as errors.
+    /// Commits or rolls back the prepared transactions that were left behind, until shutdown or cancellation. Each
+    /// database is handled independently. Failures are reported in `status`, and are not thrown.
     public func run() async throws {
         monitor.markStarted()
         await cancelWhenGracefulShutdown {
@@ -118,8 +119,8 @@ public final class TwoPhaseCoordinator: Service {
         }
     }
 
-    /// Returns this coordinator's registration in the decision log, creating one if needed. After that, an earlier
-    /// coordinator with the same `owner` can no longer commit.
+    /// Returns this coordinator's registration in the decision log, and registers the coordinator first if needed.
+    /// Registering prevents any earlier coordinator with the same `owner` from committing.
     func currentRun() async throws -> TwoPhaseRun {
         if let run = state.withLock({ $0.run }) { return run }
         return try await within(settings.callTimeout, "the log") {

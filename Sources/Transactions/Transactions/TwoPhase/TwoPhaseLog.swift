@@ -1,12 +1,12 @@
 import ApusSQL
 
-/// Stores the decisions to commit, with one row per participating database, so that each can be recovered
-/// independently.
+/// Stores the commit decisions of two-phase transactions. A decision has one row per participating database, so that
+/// each database can be recovered independently.
 ///
 /// A coordinator must register here before it can store decisions. Each registration gets a number, called a "run".
 /// Recovery revokes ("evicts") the registration of a coordinator that seems to be dead.
 struct TwoPhaseLog: Sendable {
-    /// The decision to commit one branch. The branch may have been committed already.
+    /// A stored decision to commit one database's part of a transaction (a branch). It may already be carried out.
     struct Decision: Sendable {
         let branch: String
         let database: String
@@ -25,10 +25,10 @@ struct TwoPhaseLog: Sendable {
     /// The maximum number of decisions or branches that one recovery pass handles.
     static let batch = 1_000
 
-    // The foreign key and the UNIQUE constraint exist only for locking. Recovery evicts a coordinator by clearing its
-    // `run` column, and must not miss a decision that this coordinator is just inserting. In PostgreSQL, the foreign
-    // key makes that insert lock the coordinator's row (`FOR KEY SHARE`). The lock blocks changes to UNIQUE columns,
-    // and thus the eviction.
+    // The foreign key and the UNIQUE constraint exist only for locking in PostgreSQL. Recovery evicts a coordinator by
+    // clearing its `run` column. The eviction must wait while the coordinator inserts a decision, or recovery could
+    // miss the decision. The foreign key makes the insert lock the coordinator's row (`FOR KEY SHARE`). Such a lock
+    // blocks updates only of UNIQUE columns, which is why `run` is UNIQUE.
     static let migrations = [
         SQLMigration("1 log", group: "apus.two-phase") { connection in
             let statements: [SQLQuery] = [
@@ -105,8 +105,8 @@ struct TwoPhaseLog: Sendable {
             let (named, identity): (SQLQuery, String) = (
                 "database_name = \(name) AND database_identity", identity ?? ""
             )
-            // `others` are decisions for an earlier database with the same name. Only the first `batch` rows are
-            // returned, and `ORDER BY` makes sure that they are the same rows each time.
+            // `others` holds the decisions for an earlier database with the same name. The query has a row limit, so
+            // `ORDER BY` is needed to get the same rows each time.
             let others = try Self.decisions(where: "\(named) <> \(identity) ORDER BY branch", in: connection)
             return try Self.decisions(where: "\(named) = \(identity)", in: connection) + others
         }

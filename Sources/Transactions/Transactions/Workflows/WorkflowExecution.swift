@@ -108,7 +108,7 @@ struct WorkflowExecution: Sendable {
             let delay =
                 damage != nil
                 ? worker.settings.stuckRetryInterval : Task.isCancelled ? .zero : worker.settings.pollInterval
-            // The release runs in a new task so that it works after cancellation. If it fails, the claim just expires.
+            // Release the claim in a new task, since this task may be cancelled. An unreleased claim simply expires.
             _ = await Task {
                 try await worker.store.release(claim, until: worker.moment(after: delay), stuckBecause: damage)
             }.result

@@ -8,7 +8,7 @@ package protocol WorkflowGate: Sendable {
     func execute(_ id: String, _ body: () async -> Void) async
     /// Called in the transaction that creates the run `id`, so that the gate can store its own data about the run.
     func didInsert(_ id: String, in connection: any SQLConnection) throws
-    /// Returns the idempotency key to use for a workflow step, given the key that the worker generated for it.
+    /// Returns the idempotency key to use for a workflow step. `step` is the default key that the worker generated.
     func idempotencyKey(for step: String) -> String
 }
 

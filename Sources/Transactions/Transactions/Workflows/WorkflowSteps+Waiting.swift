@@ -83,7 +83,8 @@ extension WorkflowSteps {
         throw interrupt(verified(.startsOver(input: SagaStore.text(next))))
     }
 
-    /// Shortens an overlong ID. The result must be the same in every version, so that a replay finds its children.
+    /// Shortens a child workflow's ID if it is too long. Never change this algorithm, because a replay of the parent
+    /// workflow must compute the same ID to find the child.
     private static func fitted(_ id: String) -> String {
         guard id.utf8.count > WorkflowStore.maxNameBytes else { return id }
         let hash = id.utf8.reduce(UInt64(0)) { hash, byte in

@@ -29,8 +29,8 @@ struct WorkflowStore: Sendable {
     /// The clock for due times. It is protected against a system clock that is set back, and is kept in step with the
     /// other workers through the database.
     var clock: SteadyClock?
-    /// A random ID for this process. When the worker's code cannot continue a run, it marks the run with this ID and
-    /// skips it. A restart may bring new code. It also brings a new ID, so the worker then tries those runs again.
+    /// A random ID for this process. If the worker's code cannot continue a run, the worker marks the run with this ID
+    /// and skips the run. After a restart the ID is different, so the run is tried again, possibly with new code.
     let process: String = UUID().uuidString
 
     /// The prefixes of the errors that another version of the code may fix. Keep the LIKE patterns in `claim` in sync.
@@ -90,8 +90,8 @@ struct WorkflowStore: Sendable {
         if let problem = violation(ofName: name) { throw WorkflowError(.invalid, "\(role) \(problem)") }
     }
 
-    /// Returns the SQL condition for runs whose claim expires after `time`. The expiry is stored in `due_at_ms`. Adding
-    /// 0 keeps SQLite from using that column's index. With the index, it would scan every ended or delayed run too.
+    /// Returns the SQL condition for runs whose claim expires after `time`. `due_at_ms` holds the claim's expiry. The
+    /// `+ 0` stops SQLite from using the index on `due_at_ms`, which would scan all ended and delayed runs too.
     static func isClaimed(after time: Int64) -> SQLQuery { "owner IS NOT NULL AND due_at_ms + 0 > \(time)" }
 
     /// Claims up to `limit` due runs of the workflows in `names`, oldest first.
@@ -101,7 +101,8 @@ struct WorkflowStore: Sendable {
     ///
     /// - Parameters:
     ///   - active: runs that this worker is still executing. They are not claimed, even if a clock jump made them due.
-    ///   - skippedBefore: a time. If this worker skipped a run at or before that time, it may claim the run again.
+    ///   - skippedBefore: the cutoff time for skipped runs. A run that was skipped at or before it can be claimed
+    ///     again.
     /// - Returns: the claims, and when the next run is due.
     func claim(
         _ names: [String], except active: Set<String>, limit: Int, at now: Int64, until expiry: Int64,
@@ -223,9 +224,9 @@ struct WorkflowStore: Sendable {
         }
     }
 
-    /// Deletes up to `limit` runs that ended before `time`, and returns their number. A child run is kept until its
-    /// parent has ended or started over. Signals that were consumed before `time` are deleted too, and with them their
-    /// idempotency keys.
+    /// Deletes up to `limit` runs that ended before `time`, and returns how many were deleted. A child run is kept
+    /// until its parent has ended or started over. Also deletes the signals that were consumed before `time`, including
+    /// their idempotency keys.
     func purge(before time: Int64, limit: Int) async throws -> Int {
         try await database.purge(
             "apus_workflow_signals", keys: ["run", "number"], by: "taken_at_ms", where: "taken_at_ms < \(time)")

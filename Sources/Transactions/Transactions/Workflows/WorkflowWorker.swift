@@ -29,7 +29,8 @@ public final class WorkflowWorker: Service {
         public var stuckRetryInterval: Duration = .seconds(60)
         /// The retention period of ended runs, and of the idempotency keys of consumed signals.
         public var retention: Duration = .seconds(7 * 86_400)
-        /// The history limit. A run that reaches it, or `maxHistoryBytes`, gets stuck at its next `WorkflowSteps` call.
+        /// The maximum number of events in a run's history. A run whose history has reached this limit or
+        /// `maxHistoryBytes` becomes stuck at its next `WorkflowSteps` call.
         public var maxHistoryEvents = 10_000
         public var maxHistoryBytes = 16 << 20
         /// The maximum size of the JSON of an input, a result or a signal.

@@ -8,8 +8,8 @@ enum LegacyMessage {
     struct Identity: Codable {
         var site: String
         var index: Int
-        /// Whether the endpoint supports TLS; nil in older releases. The legacy protocol is tried only after TLS has
-        /// failed. So if this is true, an attacker may be forcing a downgrade, and the connecting site disconnects.
+        /// Whether the endpoint supports TLS; nil in older releases. A site tries the legacy protocol only after TLS
+        /// has failed. If `speaksTLS` is true, that failure may be a downgrade attack, so the site disconnects.
         var speaksTLS: Bool?
     }
 

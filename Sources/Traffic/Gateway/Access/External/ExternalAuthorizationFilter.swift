@@ -67,7 +67,7 @@ struct ExternalAuthorizationFilter: RequestFilter {
                 check.reserves($0.name) && request.header($0.name) == nil
             }
         }
-        // `MeshRequest` uses the request's real host, and ignores `X-Forwarded-Host`, which a client could forge.
+        // `MeshRequest` takes the host from the URL or `Host`. It ignores `X-Forwarded-Host`, which could be forged.
         var described = MeshRequest(request)
         described.sourceAddress = request.provenClientAddress
         return ExternalCheck.Subject(described, scheme: request.isSecure ? "https" : "http", headers: headers)

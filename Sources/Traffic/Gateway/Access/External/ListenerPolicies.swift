@@ -61,7 +61,8 @@ private struct PolicyFilter: RequestFilter {
             if read.isChanged { request.edit(HeadEdits(target: read.normalized + (read.query.map { "?\($0)" } ?? ""))) }
             path = read
         }
-        // Istio's `remoteIpBlocks` rule reads the client's address from `X-Forwarded-For`, so put the address there.
+        // Istio's `remoteIpBlocks` rule reads the client's address from `X-Forwarded-For`. Replace that header with the
+        // verified address, for the policy check only.
         var client = MeshVerdict.Admission()
         client.removedHeaders = ["x-forwarded-for"]
         client.addedHeaders = [.init(name: "x-forwarded-for", value: request.provenClientAddress)]

@@ -3,8 +3,8 @@ import ApusHTTP
 import ApusPrimitives
 import ApusTraffic
 
-/// Turns the instances of a cluster into the endpoints of one pool, by adding their mesh identities, their addresses
-/// and their health. It runs when the pool reloads, not for each request.
+/// Turns a service's instances into the endpoints of a connection pool. It resolves host names to IP addresses, and
+/// adds each endpoint's mesh identity and health. This happens when the pool reloads, not for each request.
 final class EndpointLocator {
     private let plan: UpstreamCluster
     private let worker: Worker

@@ -16,7 +16,7 @@ final class NameCache: Sendable {
     private static let maxIdle: TimeAmount = .seconds(60)
 
     private struct Entry {
-        /// The sorted addresses from the last successful lookup. It is nil until the first lookup has ended.
+        /// The sorted result of the last successful lookup; nil during the first lookup, and empty if all have failed.
         var addresses: [IPAddress]?
         var error: String?
         /// When the last lookup ended; nil while a lookup is running.
