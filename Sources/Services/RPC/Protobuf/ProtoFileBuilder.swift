@@ -5,8 +5,10 @@ struct ProtoFileBuilder {
     typealias Field = Google_Protobuf_FieldDescriptorProto
 
     private var file = Google_Protobuf_FileDescriptorProto()
-    /// The name of each type in the file, keyed by the type's structure, so that equal types are defined once.
-    private var known: [String: String] = [:]
+    /// The messages in the file, so that equal types are defined once.
+    private var messages: [(shape: ProtobufShape.Pointer, name: String)] = []
+    /// The name of each enum in the file, keyed by its Swift name and its cases.
+    private var enumerations: [String: String] = [:]
     private var taken: Set<String>
     private var imports: Set<String> = []
     /// The name of the imported `.proto` file that defines each protoc-generated message, by full message name.
@@ -85,12 +87,12 @@ struct ProtoFileBuilder {
     // MARK: Messages
 
     private mutating func message(_ shape: ProtobufShape.Pointer) -> String {
-        // `key` is used to check whether this message was emitted before. It leaves out the fields of nested messages,
-        // because messages can contain each other in a cycle.
-        let key = "\(shape.pointee.name):" + shape.pointee.fields.map(\.layout).joined(separator: ",")
-        if let name = known[key] { return name }
+        for known in messages {
+            var compared: Set<[ProtobufShape.Pointer]> = []
+            if Self.areEqual(known.shape, shape, compared: &compared) { return known.name }
+        }
         let name = name(for: shape.pointee.name)
-        known[key] = name
+        messages.append((shape, name))
         let position = file.messageType.count
         file.messageType.append(.with { $0.name = name })
         var message = Google_Protobuf_DescriptorProto()
@@ -103,6 +105,26 @@ struct ProtoFileBuilder {
         }
         file.messageType[position] = message
         return name
+    }
+
+    /// Returns whether two messages have the same name and fields, at every depth. Messages can contain each other in a
+    /// cycle, so a pair that is already in `compared` is not compared again.
+    private static func areEqual(
+        _ first: ProtobufShape.Pointer, _ second: ProtobufShape.Pointer, compared: inout Set<[ProtobufShape.Pointer]>
+    ) -> Bool {
+        guard first.pointee.name == second.pointee.name else { return false }
+        guard compared.insert([first, second]).inserted else { return true }
+        return first.pointee.fields.elementsEqual(second.pointee.fields) { one, other in
+            guard (one.name, one.number, one.form) == (other.name, other.number, other.form),
+                one.isOptional == other.isOptional
+            else { return false }
+            let one: ProtobufField = one.element?.pointee ?? one
+            let other: ProtobufField = other.element?.pointee ?? other
+            // The cases of a string enum do not matter, because the file declares such a field as a plain string.
+            if one.form == .text, other.form == .text { return one.schema.word == other.schema.word }
+            guard let inner = one.message, let otherInner = other.message else { return one.schema == other.schema }
+            return areEqual(inner, otherInner, compared: &compared)
+        }
     }
 
     private mutating func add(_ field: ProtobufField, to message: inout Google_Protobuf_DescriptorProto) {
@@ -172,10 +194,10 @@ struct ProtoFileBuilder {
         guard !numbers.isEmpty, numbers.count == enumeration.cases.count, enumeration.rawValue != .string else {
             return nil
         }
-        let key = "enum \(enumeration.name):\(enumeration.names) \(numbers)"
-        if let name = known[key] { return name }
+        let key = "\(enumeration.name):\(enumeration.names) \(numbers)"
+        if let name = enumerations[key] { return name }
         let name = name(for: enumeration.name, suffix: "Enum")
-        known[key] = name
+        enumerations[key] = name
         // In protobuf, the values of all enums in a package share one namespace, so prefix each with its enum's name.
         let prefix = ProtoText.upperSnake(name)
         var values = zip(numbers, enumeration.names).map { (number: $0, name: "\(prefix)_\(ProtoText.upperSnake($1))") }
@@ -192,13 +214,6 @@ struct ProtoFileBuilder {
                 }
             })
         return name
-    }
-}
-
-extension ProtobufField {
-    fileprivate var layout: String {
-        let inner = form == .map ? message!.pointee.fields.map(\.layout).joined(separator: "/") : schema.word
-        return "\(number) \(name) \(form) \(inner) \(isOptional)"
     }
 }
 

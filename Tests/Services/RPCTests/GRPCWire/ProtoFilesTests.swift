@@ -68,6 +68,51 @@ import Testing
         var second: Second
     }
 
+    enum Carts {
+        struct Item: Codable, Sendable { var count: Int }
+        enum Kind: Int, Codable, CaseIterable, Sendable { case open, closed }
+        enum State: String, Codable, CaseIterable, Sendable { case full }
+    }
+    enum Notes {
+        struct Item: Codable, Sendable { var text: String }
+        enum Kind: Int, Codable, CaseIterable, Sendable { case draft, sent }
+        enum State: String, Codable, CaseIterable, Sendable { case read }
+    }
+    struct Request<Value: Codable & Sendable>: Codable, Sendable { var value: Value }
+
+    private func definitions<First: Codable & Sendable, Second: Codable & Sendable>(_: First.Type, _: Second.Type)
+        throws -> Google_Protobuf_FileDescriptorProto
+    {
+        let service = RPCService("test.Both") { service in
+            service.on(RPCMethod<First, Second>("test.Both.Call")) { _ in throw Problem.internalError() }
+        }
+        let set = try Google_Protobuf_FileDescriptorSet(serializedBytes: ProtoFiles([service]).descriptors)
+        return try #require(set.file.first { $0.name == "test.proto" })
+    }
+
+    @Test func `messages with the same name stay apart if the types inside them differ`() throws {
+        for (file, members) in [
+            (try definitions(Request<Carts.Item>.self, Request<Notes.Item>.self), ["count", "text"]),
+            (try definitions(Request<[[Carts.Item]]>.self, Request<[[Notes.Item]]>.self), ["count", "text"]),
+            (try definitions(Request<[Int: Carts.Item]>.self, Request<[Int: Notes.Item]>.self), ["count", "text"]),
+            (try definitions([Carts.Item].self, [Notes.Item].self), ["count", "text"]),
+            (try definitions(Request<Carts.Kind>.self, Request<Notes.Kind>.self), ["KIND_OPEN", "KIND_ENUM_DRAFT"]),
+        ] {
+            let method = file.service[0].method[0]
+            #expect(method.inputType != method.outputType)
+            let names = file.messageType.flatMap(\.field).map(\.name) + file.enumType.flatMap(\.value).map(\.name)
+            #expect(Set(names).isSuperset(of: members), "\(names)")
+        }
+    }
+
+    struct Folder: Codable, Sendable { var files: [File], hidden: [File] }
+    struct File: Codable, Sendable { var parents: [Folder] }
+
+    @Test func `equal messages are defined once, even if they contain each other`() throws {
+        #expect(try definitions(Folder.self, File.self).messageType.map(\.name) == ["Folder", "File"])
+        #expect(try definitions(Request<Carts.State>.self, Request<Notes.State>.self).messageType.count == 1)
+    }
+
     @Test(.tags(.system)) func `types may have any names`() async throws {
         let one = RPCService("User") { service in
             service.on(RPCMethod<User, Group>("User.Join")) { Group(line: .init(from: 0, to: 0), user: $0) }
