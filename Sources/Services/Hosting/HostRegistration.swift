@@ -90,7 +90,8 @@ struct HostRegistration: Service {
             if mesh == nil { metadata[LocalEndpoint.metadataKey] = local?.token }
         }
         let advertised: String = host.settings.advertisedHost ?? reachable(address)
-        // Other machines cannot reach a loopback address. Record this machine's ID, so that they skip this instance.
+        // A loopback address works only on this machine. `localNetwork` is unique to this machine, so clients elsewhere
+        // can tell from it that they must skip this instance.
         if host.settings.sharedRegistry != nil, SocketAddress.isLoopback(advertised) {
             metadata[ServiceInstance.networkKey] = ServiceInstance.localNetwork
         }

@@ -68,9 +68,8 @@ extension SagaCoordinator {
         }
         let isFromOtherVersion: Bool = record.steps.map(\.name) != saga.records.map(\.name)
         guard isFromOtherVersion else { return false }
-        // The version that started the saga may have had fewer fields, so compare only the fields that it stored. The
-        // guard above is needed because two different requests from the same version could differ only in an optional
-        // field.
+        // The version that started the saga may have had fewer fields, so compare only the fields that it stored.
+        // Within one version that would be wrong, because a request with an extra optional field would pass as a retry.
         let stored = JSONFragment(accepted: record.state[...])
         return isOriginal(JSONFragment(accepted: json[...]).restricted(toMembersOf: stored).source)
     }

@@ -17,8 +17,8 @@ extension SharedPolling {
         }
     }
 
-    /// Waits until `table` needs attention. That is when a run is scheduled, executing or stuck, or when an ended run
-    /// is older than `retention` and can be purged.
+    /// Waits until the periodic maintenance has something to check or delete in `table`: a run that is scheduled,
+    /// executing or stuck, or an ended run that is older than `retention`.
     func waitForMaintenance(of table: String, retention: Duration, by clock: SteadyClock) async {
         await wait { schema in
             let name: String = "\(schema).\(table)"

@@ -124,8 +124,8 @@ package struct DataFolder {
         }
     }
 
-    /// Checks, before a new member is created, for an unfinished migration: etcd's data were moved to `<path>.etcd` (or
-    /// `.etcd2` and so on), but were never restored into this directory.
+    /// Checks for an unfinished migration from etcd. Call it only if this directory has no member yet. A migration
+    /// moves etcd's data to `<path>.etcd` (or `.etcd2` and so on), so finding them there means that it was interrupted.
     ///
     /// - Throws: `ControlPlaneError` `.badData`, whose message says what to do.
     func checkIsCarriedOver(for settings: ControlPlaneSettings) throws(ControlPlaneError) {

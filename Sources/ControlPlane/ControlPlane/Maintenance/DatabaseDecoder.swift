@@ -70,9 +70,8 @@ struct DatabaseDecoder {
             // Drop the deletion records (tombstones) that are older than etcd's last finished compaction.
             history: history.filter { !$0.isDeletion || $0.kv.modRevision.rawValue >= compacted }, leases: leases,
             compacted: Revision(finished), minimumLeaseTTLSeconds: Self.minimumLeaseTTLSeconds)
-        // Complete a compaction that etcd had scheduled but not finished. The store's revision comes from the newest
-        // remaining record, so it can be too low if etcd has already removed newer tombstones. Therefore also raise the
-        // store's revision to at least `scheduled`.
+        // Complete a compaction that etcd had scheduled but not finished. Also raise the store's revision to at least
+        // `scheduled`. etcd had reached that revision, but may already have deleted the records that show it.
         if scheduled > finished { try machine.store.compact(advancingTo: Revision(scheduled)) }
         machine.auth = auth
         machine.alarms = alarms

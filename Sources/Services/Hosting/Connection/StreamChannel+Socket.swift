@@ -24,8 +24,8 @@ extension StreamChannel {
     func connect0(to: SocketAddress, promise: EventLoopPromise<Void>?) { decline(promise) }
     func triggerUserOutboundEvent0(_ event: Any, promise: EventLoopPromise<Void>?) { decline(promise) }
 
-    // NIO calls these two methods for events that reach the end of the pipeline. They are empty because an earlier
-    // handler has already passed all input to the request's task.
+    // NIO calls these two methods for data and errors that reach the end of the pipeline. They are empty because the
+    // pipeline's handlers have already dealt with both.
     func channelRead0(_ data: NIOAny) {}
     func errorCaught0(error: any Error) {}
 

@@ -1,6 +1,6 @@
 import NIOCore
 
-/// The encoded input or output of a call. Each RPC protocol supplies its own encoding.
+/// The bytes of a received message, in some RPC protocol. It can also encode a reply in that same protocol.
 protocol RPCPayload: Sendable {
     /// The encoded size, which is checked against a method's input limit. It is 0 by default.
     var byteCount: Int { get }

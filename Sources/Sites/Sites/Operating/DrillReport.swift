@@ -20,9 +20,8 @@ public struct DrillReport: Sendable, Codable {
     /// How long the site took to replicate all its changes after the operator's command. When a drill is ended, this
     /// includes catching up with the other sites. It is nil on timeout, and for a simulated outage (`.fail`).
     public var copiedMilliseconds: Int64?
-    /// The data keys whose replication the drill has delayed. For a simulated outage (`.fail`), this lists the site's
-    /// unreplicated keys at its latest report. For any other drill command, this lists the keys that were unreplicated
-    /// when the command was issued.
+    /// The data keys whose replication was delayed. In a simulated outage (`.fail`), these are the keys that the site
+    /// cannot replicate. In other drills, they are the keys that still awaited replication when the drill began.
     public var delayed: [Keys] = []
     /// The data keys that were still not replicated when the drill command finished or timed out.
     public var uncopied: [Keys] = []

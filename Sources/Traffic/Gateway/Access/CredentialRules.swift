@@ -58,7 +58,7 @@ public struct CredentialRules: Hashable, Sendable {
     /// The required scopes. The token or key must have all of them.
     public var scopes: [String]
     public var apiKeyHeader = "x-api-key"
-    /// The token claims to pass to the service. Each key is a header name, and its value is the name of a claim.
+    /// Headers that pass a token's claims on to the service. Each key is a header name, and its value is a claim name.
     public var claimHeaders: [String: String] = [:]
 
     public init(issuers: [Issuer] = [], apiKeys: [APIKey] = [], scopes: [String] = []) {

@@ -57,7 +57,7 @@ struct ClientState: Hashable {
 
     var takesRequests: Bool { phase == .idle || phase == .head }
 
-    /// Whether the gateway has finished producing the response. Any remaining output is waiting for the client.
+    /// Whether no response is being produced now. The gateway may still be sending buffered output to the client.
     var waitsForOutput: Bool { phase == .idle || phase == .discarding || phase == .lingering }
 
     mutating func bytesArrived(at now: NIODeadline) {

@@ -19,7 +19,7 @@ final class ConnectionRouter {
     private var targets: [Int: RouteTarget] = [:]
     private let challenges: ACMEChallenges?
 
-    /// Returns nil if the gateway uses no TCP routes, server name checks or ACME, so that requests skip this step.
+    /// Returns nil if no router is needed, because the gateway uses no TCP routes, server name checks or ACME.
     init?(_ routing: Routing, worker: Worker) {
         challenges = worker.settings.acme == nil ? nil : worker.core.acme.challenges
         for listener in worker.settings.allListeners {

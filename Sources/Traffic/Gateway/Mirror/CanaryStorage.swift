@@ -73,8 +73,8 @@ final class CanaryStorage: Sendable {
                 if own.supersedes(stored) { try await write(JSONCoding.encode(own)) }
             } catch {
                 failure = "\(canary.id): \(error)"
-                // If the read failed, do not mark the canary as loaded: the saved state might say that the canary was
-                // stopped. Ignore "permission denied", because a gateway without permission does not use the store.
+                // If the read failed, clear `isRead`, which keeps traffic away from the canary: the unread state might
+                // say that it was stopped. "Permission denied" only means that this gateway does not use the store.
                 if !hasRead, (error as? CoordinationError)?.code.rawValue != "permission denied" { isRead = false }
             }
         }

@@ -31,9 +31,9 @@ extension RouteTable {
         let (other, ownRoute): (RuleTable.Rule, TrafficRoute) = (rules.rules[index], traffic[own.route])
         let isSameService: Bool = traffic[other.route].clusters.contains(where: ownRoute.clusters.contains)
         guard isSameService, traffic[other.route].pathRewrite == nil else { return nil }
-        // A route that rewrites `/public` to `/api` publishes `/api` on purpose. So skip the access checks of a rule
-        // that matches `/api` itself, but keep the checks of a narrower rule, such as one for `/api/admin`. A regex
-        // rewrite has no fixed target, so in that case skip only a rule that matches `/`.
+        // If the own route rewrites `/public` to `/api`, then `target` is `/api`, and it is published on purpose. So
+        // return nil if the `other` rule covers all of `target` or `/`. A narrower rule, such as `/api/admin`, still
+        // applies. For a regex rewrite, `target` is empty.
         let target: [UInt8] = ownRoute.pathAtService(own.match.path)?.bytes ?? []
         let isExposedOnPurpose: Bool = [target, Array("/".utf8)].contains {
             $0.withUnsafeBytes(other.match.path.matches)

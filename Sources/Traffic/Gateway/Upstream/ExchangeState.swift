@@ -49,7 +49,7 @@ struct ExchangeState: Hashable {
     }
 
     private(set) var phase = Phase.connecting
-    /// The number of attempts so far, which `maxAttempts` limits. Some reconnects to the same instance are not counted.
+    /// The number of attempts that count towards `maxAttempts`.
     private(set) var attempts = 0
     /// Whether all of the body received so far is buffered for a retry.
     private(set) var canReplay = true

@@ -12,6 +12,6 @@ protocol UpstreamLink: AnyObject {
     func flush()
     /// Resumes reading the response, after a slow client has caught up.
     func resumeReading()
-    /// Cancels the request at the instance. The exchange gets no further calls.
+    /// Cancels the request at the instance. After this, the link makes no more callbacks to its `Exchange`.
     func close()
 }

@@ -13,17 +13,18 @@ public enum BarrierOutcome: Hashable, Sendable {
 }
 
 extension SQLConnection {
-    /// Filters duplicate and out-of-order calls from a batch, with one read and at most two writes.
+    /// Carries out a batch of calls, except for duplicate and out-of-order ones. It needs one read and up to two
+    /// writes.
     ///
     /// ```swift
     /// let outcomes = try connection.barrier(each: debits.map(\.call)) { index in balances.take(debits[index]) }
     /// ```
     ///
     /// The result is the same as if each call ran `barrier(_:)` in its own transaction, in order. Several calls may
-    /// belong to the same saga step or TCC branch. The database needs `Barrier.migrations`.
+    /// belong to the same saga step or try-confirm-cancel branch. The database needs `Barrier.migrations`.
     ///
-    /// - Parameter accept: is called with the index of each call that passes the filter, and carries out that call.
-    ///   Return false to decline a saga action or a TCC try. Compensations, confirms and cancels must succeed.
+    /// - Parameter accept: gets the index of each call that must be carried out, and does the call's work. Return false
+    ///   to decline a saga action or a try. Compensations, confirms and cancels must succeed.
     /// - Returns: one outcome for each call.
     /// - Throws: `SQLError`, and what `accept` throws.
     public func barrier(

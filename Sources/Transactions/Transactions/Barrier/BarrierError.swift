@@ -11,9 +11,9 @@ public struct BarrierError: Error, Hashable, Sendable, CustomStringConvertible {
         /// The call arrived too late, and must not run. It is a saga action that follows its own compensation, or the
         /// first phase of a try-confirm-cancel that follows its cancel.
         public static let late = Code(rawValue: "late")
-        /// The calls of a branch form a sequence that no coordinator sends: a confirm without a try, both a confirm and
-        /// a cancel, or a mix of saga and TCC operations. The cause is either that two transactions share an ID, or
-        /// that the barrier's row was lost.
+        /// The call contradicts the earlier calls for the same step: a confirm without a try, both a confirm and a
+        /// cancel, or a mix of saga and try-confirm-cancel operations. Either two transactions share an ID, or the
+        /// database has lost the record of an earlier call.
         public static let contradiction = Code(rawValue: "contradiction")
         /// An ID or the operation is missing or malformed.
         public static let invalidCall = Code(rawValue: "invalidCall")

@@ -6,7 +6,7 @@ import ApusSQL
 /// A coordinator must register here before it can store decisions. Each registration gets a number, called a "run".
 /// Recovery revokes ("evicts") the registration of a coordinator that seems to be dead.
 struct TwoPhaseLog: Sendable {
-    /// A stored decision to commit one database's part of a transaction (a branch). It may already be carried out.
+    /// A stored decision to commit one database's part of a transaction. That commit may have happened already.
     struct Decision: Sendable {
         let branch: String
         let database: String

@@ -15,7 +15,7 @@ final class TwoPhaseParticipant: Sendable {
         (self.name, self.database) = (name, database)
     }
 
-    /// The `preparingIdentity` that the database last reported; nil until it has responded once.
+    /// The unique ID that the database last reported for itself; nil until it has responded once.
     var lastIdentity: String? { knownIdentity.withLock { $0 } }
 
     func identity() async throws -> String {

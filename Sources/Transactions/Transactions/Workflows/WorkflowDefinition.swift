@@ -6,8 +6,8 @@ struct WorkflowDefinition: Sendable {
         case completed(output: String)
         case failed(String)
         case startsOver(input: String)
-        /// The run is waiting, and no longer occupies a worker. A replay in a test also ends this way, at the end of
-        /// the history.
+        /// The run is waiting, and no longer occupies a worker. A test that replays a recorded run also gets this
+        /// result if the recording ends before the workflow does.
         case parked
         /// The worker is stopping, and another worker may continue the run immediately.
         case yields

@@ -25,7 +25,7 @@ public final class WorkflowSteps {
     private let execution: WorkflowExecution?
     private let end: (WorkflowDefinition.Pass) -> Void
     private let isEnded: Bool
-    /// The history events that have not been replayed yet. The results of `changed(_:)` are kept in `changes` instead.
+    /// The history events that have not been replayed yet, apart from version markers, which are in `changes`.
     private var recorded: ArraySlice<Event>
     private var changes: [String: Bool] = [:]
     private var occurrences: [String: Int] = [:]
