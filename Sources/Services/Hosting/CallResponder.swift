@@ -79,9 +79,9 @@ final class CallResponder: MethodMiddleware {
                 "detail": "\(problem.detail ?? "")",
             ])
         ended(in: span, status: problem.status, problem.detail, since: start)
-        // Pass a `GRPCError` on unchanged, to keep its details. But if the error is marked as "not started, safe to
-        // retry", send `problem` instead. The mark describes a call that the handler made, and our client would wrongly
-        // conclude that the handler itself never ran.
+        // Return a `GRPCError` unchanged, to keep its details, unless `isBeforeWork` is set. That flag means that an
+        // outgoing call of the handler never started. If the flag reached our client, the client would wrongly conclude
+        // that the handler never ran, and that a retry is safe.
         return error is GRPCError && !problem.isBeforeWork ? error : problem
     }
 

@@ -19,8 +19,8 @@ struct HostRegistration: Service {
     func run() async throws {
         let partition: PartitionAnnouncement? = host.settings.partition
         defer { partition?.set(.stopped, of: host.name) }
-        // At shutdown, a host that serves a partition marks its registry entry as draining and lets it expire. But a
-        // shared registry client would renew the entry for ever, so in that case remove the entry at the very end.
+        // A partition's host does not deregister at shutdown, but leaves its entry to expire. `sharedRegistry` can
+        // outlive this host and would keep renewing the entry, so deregister when `run` returns.
         let entry = ServiceInstance(service: host.name, id: host.id, host: "", port: 0)
         defer {
             if partition != nil, host.settings.sharedRegistry != nil { Task { try? await registry.deregister(entry) } }
@@ -90,8 +90,8 @@ struct HostRegistration: Service {
             if mesh == nil { metadata[LocalEndpoint.metadataKey] = local?.token }
         }
         let advertised: String = host.settings.advertisedHost ?? reachable(address)
-        // A loopback address works only on this machine. `localNetwork` is unique to this machine, so clients elsewhere
-        // can tell from it that they must skip this instance.
+        // A loopback address works only on this machine, so tag the instance with the machine's ID, `localNetwork`.
+        // Clients whose own `localNetwork` is different skip the instance.
         if host.settings.sharedRegistry != nil, SocketAddress.isLoopback(advertised) {
             metadata[ServiceInstance.networkKey] = ServiceInstance.localNetwork
         }

@@ -34,10 +34,10 @@ extension HostSettings {
         return settings
     }
 
-    /// The default of `maxConcurrentRequests` in an `App`.
+    /// The default value of `maxConcurrentRequests` in an `App`.
     ///
-    /// If `maxConcurrentRequests` is set below this value, in-process calls go through the admission queue too.
-    /// Otherwise they bypass the queue.
+    /// This value is also a threshold. Calls from within the same process normally bypass the admission queue. They go
+    /// through the queue only if `maxConcurrentRequests` is lower than this value.
     package static let applicationConcurrency: Int = 1_024
     static let waitingRequests: ClosedRange<Int> = 0...1_000_000
     static let connections = 1...1_000_000

@@ -267,7 +267,7 @@ final class ServiceResponder: Sendable {
     private func response(_ problem: Problem, to request: Request, context: ServiceContext) -> Response {
         var problem = problem
         if problem.instance == nil { problem.instance = "urn:trace:\(context.trace.traceID)" }
-        // Log a traced 5xx at `.notice`, because whoever reads the trace will look for the problem's detail in the log.
+        // A reader of a sampled trace will look in the log for the `detail` of a 5xx, and `.debug` is usually off.
         context.logger.log(
             level: problem.status >= 500 && context.trace.isSampled && TelemetryRecorder.isOn ? .notice : .debug,
             "rejected",

@@ -62,10 +62,10 @@ extension ServiceClient {
         }
     }
 
-    /// Sets the `failedService` of a 5xx `Problem` to `service`, unless it is already set.
+    /// Sets the `failedService` of a 5xx `Problem` to `service`, unless the problem already names a failed service.
     ///
-    /// For a call between partitions, this also sets the header `apus-failed-service` if `service` itself failed. The
-    /// header tells this instance's callers that another partition is at fault, so they do not blame this instance.
+    /// If `failedService` is `service` and the call went from one partition to another, the problem also gets the
+    /// header `apus-failed-service`. Our own callers then blame the other partition instead of this instance.
     @inline(never)
     func blaming(_ service: String, for error: any Error) -> any Error {
         guard var problem = error as? Problem, problem.status >= 500 else { return error }

@@ -39,8 +39,8 @@ extension ServiceClient {
         var last: Problem?
         while let lease = try pick(for: call) {
             var outcome = EndpointTable.Outcome.ignored
-            // A half-open circuit breaker allows only a few trial calls at a time. This stream may be a trial call, and
-            // may run for days. Record `.ignored` now, so that the breaker can allow another trial call.
+            // A half-open circuit breaker has only a few permits for trial calls, and a stream could hold one for days.
+            // Recording `.ignored` releases this stream's permit now, without counting a success or a failure.
             endpoints.withLock { $0.record(lease, .ignored, at: time.now()) }
             defer { finish(lease, outcome) }
             do {

@@ -90,8 +90,8 @@ struct LinkProber: Sendable {
                 return wasSilent
             }
             if endsSilence || pulse.hasChange != false { network.activity.wake() }
-            // The endpoint responded after a silence, and on a new connection (this is its first response). Older
-            // connections are probably stalled by TCP's retransmission backoff, so replace the one used for calls.
+            // The endpoint had stopped responding, and has now responded on a new connection. The older connection that
+            // `link` uses for calls is probably still stalled by TCP's retransmission backoff, so replace it.
             if endsSilence, connection.responses == 1 { link.renew() }
         } catch {
             let isCurrent = state.withLock { state in

@@ -97,8 +97,8 @@ extension SiteNetwork {
 }
 
 extension Problem {
-    /// A copy that blames "other-site" for a 5xx in the `apus-failed-service` header. If the header kept the name of
-    /// the remote service that failed, a local service with the same name would be blamed.
+    /// A copy whose `failedServiceHeader` is "other-site" if the status is 5xx. Otherwise, a failure of the "orders"
+    /// service at another site would be blamed on this site's "orders" service.
     fileprivate var causedByOtherSite: Problem {
         var problem: Problem = self
         if status >= 500 { problem.headers[ServiceResponse.failedServiceHeader] = "other-site" }

@@ -18,8 +18,8 @@ public final class SiteNetwork: Service {
     struct State {
         var health: SiteHealth
         var drill: SiteDrill?
-        /// Responses to health probes update `drill`, unless the probe was sent at or before this time and so may be
-        /// outdated. It is `.distantFuture` while this process hosts the `SiteEndpoint`, which sets `drill` directly.
+        /// The response to a health probe sent at or before this time may be outdated, so it does not update `drill`.
+        /// The time is `.distantFuture` while this process hosts the `SiteEndpoint`, which sets `drill` directly.
         var ignoresDrillsUntil = MonotonicTime(nanoseconds: .min)
         /// The error of each endpoint whose last probe failed.
         var failures: [DoorID: String] = [:]

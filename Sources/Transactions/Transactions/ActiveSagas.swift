@@ -92,8 +92,8 @@ struct ActiveSagas: Sendable {
 
 /// Reservations for `SagaCoordinator.withCapacity`, which makes its caller wait until a slot is free for a new saga.
 extension ActiveSagas {
-    /// Whether a `withCapacity` call may proceed now. It is always true if the coordinator is stopping or not running,
-    /// because waiting would not help. `session` is even while the coordinator is not running.
+    /// Whether `withCapacity` may proceed, because a slot is free and no stored saga is waiting for one. This is also
+    /// true if the coordinator is stopping or not running (`session` is even), because waiting would not help.
     private var hasCapacity: Bool { !hasBacklog && room > reservations || isStopping || session % 2 == 0 }
 
     mutating func reserve(evenIfFull: Bool) -> Bool {

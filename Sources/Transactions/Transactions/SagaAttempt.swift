@@ -39,8 +39,8 @@ final class SagaAttempt: Sendable {
             fencingToken: saga.fencingToken)
         context.writes = SagaWrite.Collector(list: execution.writes, ticket: work.ticket)
         if role == .timer || role == .signal {
-            // `waiting.now` decides whether the step times out. Read the clock here, before the attempt looks up the
-            // signal. Otherwise a signal that arrives after the lookup but before the deadline could be missed.
+            // Read the clock before `receiveSignal` looks for the signal. In the opposite order, the signal could
+            // arrive just after the lookup, the deadline could then pass, and the step would wrongly time out.
             context.waiting = .init(since: step.startedAt ?? 0, now: coordinator.clock.now())
             context.waiting.lead = coordinator.clock.lead
         }
@@ -145,8 +145,8 @@ final class SagaAttempt: Sendable {
             switch outcome {
             case .waits, .unreadable, .failed(_, .retry), .notSent: return outcome
             case .succeeded, .aborted, .failed:
-                // The step has ended without its signal, for example because it timed out. Make the store reject later
-                // signals. If one has just arrived, run the step again to receive it.
+                // The step has stopped waiting for a signal, such as after a timeout. `close` makes the store reject
+                // later signals. It returns false if one just arrived, and `.waits` then reruns the step.
                 let isClosed = try await coordinator.store.close(signal: step, for: context.sagaID)
                 return isClosed ? outcome : .waits(reason: "the signal has just come", pause: .zero)
             }

@@ -17,9 +17,9 @@ extension SagaCoordinator {
         monitor.markStarted()
         defer { metrics.stopped() }
         await withGracefulShutdownHandler {
-            // An application may pause the coordinator by cancelling `run`, and then call `run` again during a shutdown
-            // to finish the open sagas. The loop below normally does not start during a shutdown, so `wasPaused` allows
-            // one iteration.
+            // `wasPaused` is true if the application cancelled an earlier `run` and now calls `run` again during a
+            // shutdown. The loop then runs one session even though `isStopping` is true, so that the open sagas can
+            // finish.
             var wasPaused: Bool = active.withLock { $0.isStopping && $0.hasRun }
             while exchange(&wasPaused, with: false) || !isStopping, !Task.isCancelled {
                 do {
@@ -46,8 +46,8 @@ extension SagaCoordinator {
 
     var isStopping: Bool { active.withLock { $0.isStopping } }
 
-    /// The time until which a coordinator that is shutting down works as usual to finish its sagas; nil if no shutdown
-    /// has begun. This first phase lasts only a third of `shutdownTimeout`, so that little new work is picked up.
+    /// When the first phase of a shutdown ends; nil if no shutdown has begun. In that phase, the coordinator tries to
+    /// finish its sagas. It also still starts due sagas, so the phase is limited to a third of `shutdownTimeout`.
     private var finishingEnd: MonotonicTime? {
         active.withLock { $0.stoppingSince }.map { $0 + settings.shutdownTimeout / 3 }
     }

@@ -65,8 +65,8 @@ final class SagaDefinition: Sendable {
             let hasCompensation: Bool = step.compensation != nil
             simulator.declare(part)
             return Operation(step, of: saga.name) { attempt in
-                // A simulation may cancel the saga here only if the saga can still roll back (`canCancel`). A step with
-                // no compensation must also be on its first attempt, since earlier attempts cannot be undone.
+                // The simulator may cancel the saga only where a rollback is possible (`canCancel`). Never cancel at a
+                // retry of a step that has no compensation, because nothing can undo the earlier attempts.
                 let isCancellable: Bool = canCancel && (hasCompensation || attempt.work.attempt == 1)
                 let role: PartRole = isCancellable ? .cancellableStep(hasCompensation: hasCompensation) : .work
                 return try await simulator.run(part, as: role, for: attempt.context.sagaID) { try await coded(attempt) }
@@ -91,7 +91,7 @@ final class SagaDefinition: Sendable {
             return nil
         } catch {
             let isNeeded: Bool = !record.neededSteps.isEmpty
-            // Report the error only if another program version could help: steps remain, and the state is valid JSON.
+            // This version cannot decode the state. Another one can help only if steps remain and the JSON is valid.
             guard isNeeded, SagaState.isJSON(record.state) else { return nil }
             return SagaState.unreadableState(record.state, of: name, error: error)
         }
@@ -121,8 +121,8 @@ final class SagaDefinition: Sendable {
         { attempt in
             var state: State = try attempt.state()
             // Save only this step's changes, to keep the fields written by a parallel step or another program version.
-            // To find the changes, encode the state before and after the step. Do not compare with the stored JSON: an
-            // unchanged `Set` may be encoded in a different order there, and would look changed.
+            // The changes are the differences between `before` and `changed`. The stored JSON (`attempt.work.state`)
+            // cannot serve as `before`, because it may list an unchanged `Set` in a different order.
             let before = merges || !attempt.hasOwnState ? try SagaState.encode(state) : nil
             try await body(&state, attempt.context)
             let changed = try SagaState.encode(state)

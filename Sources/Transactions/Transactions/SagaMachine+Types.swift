@@ -12,8 +12,8 @@ extension SagaMachine {
         /// The name of the matching confirm step; nil unless this is the try step of a try-confirm-cancel sequence.
         var confirmStep: String?
 
-        /// Returns whether this plan can run `step`, which an older version of the saga's code may have stored. The
-        /// role must be the same, except that a step stored without a role may now be a `.try` or a `.confirm`.
+        /// Returns whether this plan can run `step`. An older version of the saga may have stored that step. Both must
+        /// have the same `role`, except that a `.try` or `.confirm` plan also fits a step with no role.
         func fits(_ step: SagaStepRecord, of record: SagaRecord) -> Bool {
             // A try step needs its matching confirm step, which a saga stored by an older version may lack.
             if let confirmStep, !record.steps.contains(where: { $0.name == confirmStep }) { return false }
@@ -56,8 +56,8 @@ extension SagaMachine {
         case finished(ticket: Int, Outcome)
         /// The coordinator is shutting down: begin no further attempt, and stop once the progress is saved.
         case stopRequested
-        /// Forces a save at the next `finished` event. The finished step has database writes, which must be committed
-        /// in the same transaction as the saga's record.
+        /// Makes the next `finished` event save the saga. This is sent when a step has database writes of its own,
+        /// because those writes must be committed in the same transaction as the saga's record.
         case saveRequested
         /// Another coordinator has taken over the saga.
         case claimLost

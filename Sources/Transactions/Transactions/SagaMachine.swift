@@ -243,9 +243,9 @@ struct SagaMachine: Sendable {
         case .aborted(let reason, _) where record.steps[index].mustEnd:
             backOff(work, because: reason, decision: .retry, at: now, using: &random)
         case .aborted(let reason, let isFinal):
-            // A step that is marked uncertain is compensated, because it may have had an effect. `isFinal` says whether
-            // the aborted step certainly has no effect. If `isFinal` is nil, only a `.try` step is uncertain, because a
-            // delayed request could still reserve something.
+            // `isFinal` is true if the aborted step can never take effect. If it still might, set `isUncertain`, so
+            // that the step is compensated. By default, only the `.try` step of a try-confirm-cancel still might: a
+            // delayed duplicate of its request could reserve a resource after the abort.
             let isCertain: Bool = isFinal ?? (record.steps[index].role != .try)
             if !isCertain { record.steps[index].isUncertain = true }
             fail(index, because: reason, at: now)

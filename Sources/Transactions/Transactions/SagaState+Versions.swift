@@ -16,8 +16,8 @@ extension SagaState {
     {
         if stored == before { return after }
         let merged: [UInt8] = applying(after, from: before, to: stored)
-        // `merged` keeps stored fields that this version does not encode, such as the old key of a renamed property. A
-        // custom decoder might read such a field and restore an outdated value. If so, return `after` instead.
+        // `merged` may keep an obsolete field, such as the old key of a renamed property. A custom decoder could read
+        // an outdated value from that field. So use `merged` only if it decodes to the same state as `after`.
         return merged == after || decodesAlike(merged, after, as: type) ? merged : after
     }
 
@@ -68,8 +68,8 @@ extension SagaCoordinator {
         }
         let isFromOtherVersion: Bool = record.steps.map(\.name) != saga.records.map(\.name)
         guard isFromOtherVersion else { return false }
-        // The version that started the saga may have had fewer fields, so compare only the fields that it stored.
-        // Within one version that would be wrong, because a request with an extra optional field would pass as a retry.
+        // Ignore the fields that `stored` lacks, because the version that started the saga may not have had them. This
+        // needs the guard above: within one version, an extra optional field means a new request, not a retry.
         let stored = JSONFragment(accepted: record.state[...])
         return isOriginal(JSONFragment(accepted: json[...]).restricted(toMembersOf: stored).source)
     }
@@ -103,15 +103,15 @@ extension JSONFragment {
         return .object(sorted.map { (name: $0.key, value: $0.value) })
     }
 
-    /// Returns the array `after`, adding back the stored fields that this program version does not know.
+    /// Applies a saga step's change to this stored array, keeping the fields that this program version does not know.
     ///
-    /// - `self` is the stored array, which has the unknown fields.
-    /// - `before` is the stored array without the unknown fields. A saga step has changed `before` into `after`.
+    /// For example, `self` is `[{a:1, x:9}]`, and `x` is unknown. The step reads `[{a:1}]` (`before`), and appends an
+    /// element to get `[{a:1}, {a:2}]` (`after`). The result is `[{a:1, x:9}, {a:2}]`.
     ///
-    /// An element that the step has changed does not get its unknown fields back.
+    /// An element that the step has modified loses its unknown fields.
     private func changedArray(from before: JSONFragment, to after: JSONFragment) -> JSONFragment {
         var originals: [ArraySlice<UInt8>: ArraySlice<JSONFragment>] = [:]
-        // Pair the elements of `self` and `before` by position. Skip mismatched pairs, which a reordered `Set` causes.
+        // Skip a pair of unrelated elements. An array that encodes a `Set` may have another order in `before`.
         for (stored, known) in zip(elements, before.elements) where stored.includes(known) {
             originals[known.bytes, default: []].append(stored)
         }

@@ -72,10 +72,10 @@ extension SagaStep {
         }
     }
 
-    /// Returns the time at which a timer must next check whether it has reached `end`. Normally that is `end` itself.
+    /// Returns when the timer should next wake up. Normally `waiting.lead` is 0, and the result is `end`.
     ///
-    /// If the system clock was set back, `end` may include a delay of `waiting.lead`. Correcting the clock would remove
-    /// that delay. To notice a correction, the timer checks once a minute from `end - waiting.lead` on.
+    /// If the system clock was set back an hour, `waiting.lead` is an hour, and `end` may be an hour later as a result.
+    /// Someone may correct the clock, which moves `end` earlier again. So the timer wakes every minute in that hour.
     private static func nextCheck(before end: Int64, _ waiting: SagaContext.Waiting) -> Int64 {
         min(end, max(end - waiting.lead, waiting.now + recheckMilliseconds))
     }

@@ -171,8 +171,8 @@ final class SagaStore: Sendable {
                 ORDER BY due_at_ms LIMIT 1
                 """)
             try clock.synchronize(in: connection, isNeeded: next != nil)
-            // No saga is due later in `times`. If `times` is a limited range, have the caller search again at its end,
-            // because a saga may be due after that.
+            // The query ignored sagas that are due after `times.upperBound`. So if `next` is nil and `times` is
+            // limited, return that bound as the time of the next search.
             guard let next else { return (claimed, times == DueWindow.all ? nil : times.upperBound) }
             guard gate?.isMoving == true else { return (claimed, next) }
             return (claimed, max(next, now + Self.movingIntervalMilliseconds))

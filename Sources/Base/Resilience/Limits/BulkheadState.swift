@@ -93,8 +93,8 @@ struct BulkheadState<Waiter: Sendable>: Sendable {
         discardSample()
     }
 
-    /// Forgets the time of the last release, so that the interval until the next release is not measured. These
-    /// intervals predict how long a call must wait, but are meaningful only while all permits are in use.
+    /// Leaves the time between the last permit release and the next one out of the average `releaseInterval`. That
+    /// average predicts how long a call must wait, so it should cover only periods when all permits are in use.
     mutating func discardSample() {
         lastReleased = nil
     }

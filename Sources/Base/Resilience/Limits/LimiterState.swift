@@ -36,8 +36,8 @@ struct LimiterState: Sendable {
     mutating func giveBack(_ count: Int, _ rate: LimitRate, due: MonotonicTime, at now: MonotonicTime) {
         // With a negative limit, `take` reserves nothing, and only returns how long a new call would have to wait.
         let endOfQueue: MonotonicTime = now + .nanoseconds(take(1, rate, at: now, limit: -1))
-        // A valid reservation is never due later than a new call would be. Ignore one that is due later: it is invalid,
-        // or was made under earlier settings.
+        // Permits are reserved in time order, so `due` should not be after `endOfQueue`. If it is, ignore the
+        // reservation: it is invalid, or was made before the settings changed.
         guard due <= endOfQueue else { return }
         cancelled.add(count, due: due, at: now)
     }

@@ -139,8 +139,8 @@ public struct QuotaShares: Sendable {
         }
         let raised = min(target, stored + max(total - taken, 0))
         if raised > stored, !isClose || stored == 0 { return .raise(to: raised) }
-        // An earlier write that got no response could still arrive and change the share. That write succeeds only if
-        // the share's revision is unchanged. So write the same share again, which changes the revision.
+        // If `revisionInDoubt` is set, an earlier write got no response and could still be applied. Write `stored`
+        // again to prevent that. This changes the share's revision, so the store will reject the earlier write.
         return revisionInDoubt == nil ? nil : .raise(to: stored)
     }
 

@@ -78,8 +78,8 @@ extension ConcurrencyLimit {
             number: probes, limit: max(Int(estimate / 2), configuration.minimumLimit), loaded: latency, last: latency)
     }
 
-    /// Takes the result of a probe: `median`, the latency while the limit was temporarily halved. If `median` differs
-    /// much from the previous measurement, the limit may be halved again. Otherwise `median` becomes the `baseline`.
+    /// Ends a probe, which halves the limit to measure the latency without queueing. The measured `median` normally
+    /// becomes the `baseline`. If the latency is still changing, another probe may halve the limit again instead.
     private mutating func endProbe(_ probe: Probe, _ median: Duration?, at now: MonotonicTime) {
         guard window.dropShare < 0.5, let median, let loaded = probe.loaded, let last = probe.last else {
             // Keep the old `baseline` if at least half of the requests were dropped, or a latency was not measured.
@@ -87,7 +87,7 @@ extension ConcurrencyLimit {
             return settle(baseline, at: now)
         }
         let foundQueue: Bool = median.seconds < last.seconds * Self.improvement
-        // The limit doubles (`isRising`) until it is high enough to cause queueing. The probe found a queue, so stop.
+        // While `isRising` is true, the limit keeps doubling. Stop the doubling, since requests are already queueing.
         if targetLatency > .zero, foundQueue { isRising = false }
         let isUnsettled: Bool = foundQueue || exceeds(median, last)
         let isWellWithinTarget: Bool = median * configuration.tolerance < targetLatency

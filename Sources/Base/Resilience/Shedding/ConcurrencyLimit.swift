@@ -58,8 +58,8 @@ public struct ConcurrencyLimit: Sendable {
         var limit: Int
         /// The latency under the normal limit, before the probe began.
         let loaded: Duration?
-        /// The latency just before the probe's latest halving of the limit. It equals `loaded` until the second
-        /// halving.
+        /// The latency under the previous limit. A probe may halve `limit` several times, and measures the latency each
+        /// time. For the first measurement, `last` equals `loaded`.
         let last: Duration?
     }
 

@@ -124,8 +124,8 @@ package struct DataFolder {
         }
     }
 
-    /// Checks for an unfinished migration from etcd. Call it only if this directory has no member yet. A migration
-    /// moves etcd's data to `<path>.etcd` (or `.etcd2` and so on), so finding them there means that it was interrupted.
+    /// Throws if a migration from etcd moved the old data to `<path>.etcd` (or `.etcd2` and so on), but did not write
+    /// the new data to `path`. Call it only if `path` has no data, as a finished migration also keeps the old data.
     ///
     /// - Throws: `ControlPlaneError` `.badData`, whose message says what to do.
     func checkIsCarriedOver(for settings: ControlPlaneSettings) throws(ControlPlaneError) {

@@ -70,8 +70,8 @@ struct DatabaseDecoder {
             // Drop the deletion records (tombstones) that are older than etcd's last finished compaction.
             history: history.filter { !$0.isDeletion || $0.kv.modRevision.rawValue >= compacted }, leases: leases,
             compacted: Revision(finished), minimumLeaseTTLSeconds: Self.minimumLeaseTTLSeconds)
-        // Complete a compaction that etcd had scheduled but not finished. Also raise the store's revision to at least
-        // `scheduled`. etcd had reached that revision, but may already have deleted the records that show it.
+        // etcd did not finish its compaction at revision `scheduled`, so finish it here. etcd may already have removed
+        // the newest records from `history`, so the store's revision may first have to advance to `scheduled`.
         if scheduled > finished { try machine.store.compact(advancingTo: Revision(scheduled)) }
         machine.auth = auth
         machine.alarms = alarms

@@ -262,8 +262,8 @@ final class WatchHub: @unchecked Sendable {
                 let bytes = sendResponse(next, on: stream)
                 guard WatchResponseBytes.isLarge(bytes, share: shareBytes) else { continue }
                 responseBytes.hold(bytes, for: stream)
-                // A large response counts against the shared memory budget until the stream's full buffer drains. If
-                // the buffer is not full, no drain notification will come, so return the bytes to the budget now.
+                // The bytes held in `responseBytes` are normally released by `hasRoom(_:)`, a callback that runs when a
+                // full stream buffer drains. If the buffer is not full, that callback will not run, so release now.
                 if stream.recheckRoom(shareBytes) { responseBytes.release(stream) }
             }
         }
@@ -345,8 +345,8 @@ final class WatchHub: @unchecked Sendable {
         return .now() + .nanoseconds(interval + .random(in: 0...interval / 10))
     }
 
-    /// Returns whether the watch has sent all events up to `revision`. The result is always true for a watch that has
-    /// ended. Otherwise it is false if the watch's start revision is greater than `revision`.
+    /// Returns whether the watch has sent all events up to `revision`. A watch that has ended (`watcher` is nil) counts
+    /// as synced. An active watch that starts after `revision` does not.
     private func isSynced(_ watch: WatchStream.Watch, on stream: WatchStream, at revision: Revision) -> Bool {
         guard let watcher = watch.watcher else { return true }
         return watch.start <= revision && stream.unsent.isEmpty && set.progress(of: watcher) == revision

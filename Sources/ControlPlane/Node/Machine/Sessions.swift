@@ -31,9 +31,9 @@ struct Sessions: Hashable, Sendable {
 
     /// Opens the session `id` for a node. `applied` is how far that node had applied the log when it asked.
     mutating func open(_ id: UInt64, knowing applied: LogIndex, at index: LogIndex) {
-        // A delayed duplicate request must not reopen an evicted session, or that session's commands could be applied
-        // twice. The IDs of evicted sessions are not kept. So ignore any request that may predate the last use of an
-        // evicted session, which is the case if `applied` is below `forgottenThrough`.
+        // If `applied` is below `forgottenThrough`, this request may be a delayed duplicate for a session that has
+        // since been evicted. Evicted IDs are not kept, so ignore all such requests. Reopening an evicted session could
+        // apply its commands twice.
         guard table[id] == nil, applied >= forgottenThrough else { return }
         if table.count >= Self.limit, let oldest = table.min(by: { Self.before($0, $1) }) {
             table[oldest.key] = nil

@@ -4,7 +4,7 @@ import DequeModule
 struct WriteQueue: Sendable {
     private struct Pending {
         let sequence: UInt64
-        /// The last log index that this write makes durable. Removing entries from the log's end can lower the index.
+        /// The last log index that this write makes durable. `truncated(from:)` lowers it if that entry is removed.
         var lastIndex: LogIndex
         let issuedTick: UInt64
         let chunk: SnapshotChunk?

@@ -74,7 +74,7 @@ struct ReadQueue: Sendable {
     }
 
     /// Records that a majority acknowledged the heartbeats up to `round`, and returns the reads that waited for them.
-    /// - Parameter oldest: a tick. Heartbeats sent before it are too old to extend the read lease, and are forgotten.
+    /// - Parameter oldest: heartbeats sent before this tick are too old to extend the read lease, and are discarded.
     mutating func confirmed(through round: UInt64, oldest: UInt64) -> [Round] {
         while let start = starts.first, start.round <= round || start.tick < oldest {
             if start.round <= round { confirmedTick = start.tick }

@@ -86,7 +86,7 @@ extension Raft {
         guard isVoteUnwritten || writtenCommit < durableCommit else { return nil }
         if isVoteUnwritten { voteSequence = sequence }
         isVoteUnwritten = false
-        // This write stores the commit index. Until the next tick, a higher commit index alone triggers no new write.
+        // Allow at most one write per tick that stores only the commit index. The next tick sets this flag again.
         isCommitWriteDue = false
         writtenCommit = max(writtenCommit, durableCommit)
         return HardState(term: term, votedFor: votedFor, commitIndex: writtenCommit)

@@ -3,8 +3,8 @@ import ApusPrimitives
 /// Counts the bytes that a server buffers for its clients: incomplete requests, and unread responses. A budget is
 /// shared by all connections of a server, and can be shared by several servers.
 public final class GRPCMemoryBudget: Sendable {
-    /// The limit on `usedBytes`, above which further bytes are rejected. The total can exceed this limit by up to one
-    /// message per connection.
+    /// The soft limit on `usedBytes`. Above the limit, `check(_:)` rejects 1 MiB or more, but accepts smaller amounts.
+    /// Each connection can overshoot the limit by about one message.
     public let limitBytes: Int
     private let used = Locked(0)
 

@@ -124,8 +124,8 @@ final class Admission: Sendable {
         if let retry = connection?.retry, retry.client == client, retry.time > start {
             try await time.sleep(until: min(retry.time, halfway))
         }
-        // The queue serves client IDs round-robin, and all critical requests share the ID 0. A critical request thus
-        // does not wait behind its client's normal requests. A flood of critical requests cannot starve other clients.
+        // Clients take turns in the queue. Critical requests all queue as one extra client, with the ID 0. So they skip
+        // their own client's backlog, but even a flood of them gets only one turn per round.
         if terms.priority >= .normal,
             let permit = try await permit(of: terms.priority == .critical ? 0 : client, until: deadline, on: time)
         {

@@ -17,8 +17,8 @@ struct DirectRoutes: Sendable {
         }
     }
 
-    /// Returns whether the request may bypass Hummingbird's request loop, because it matches none of the excluded
-    /// routes in `others`. A percent-encoded path might match one of them, so it does not bypass the loop.
+    /// Returns true if the request matches no route in `others`, and so may bypass Hummingbird's request loop. A path
+    /// with a `%` escape counts as a match, because the decoded path might match.
     func contains(_ head: HTTPRequest) -> Bool {
         guard let patterns = others[head.method == .head ? "GET" : head.method.rawValue[...]] else { return true }
         let path: String = URI(head.path ?? "").path

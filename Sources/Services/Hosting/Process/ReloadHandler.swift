@@ -37,8 +37,8 @@ public final class ReloadHandler: Service {
         self.init(name, isWatched: false, action: action)
     }
 
-    /// - Parameter isWatched: whether other code also reloads the configuration when its files change. If true, this
-    ///   handler does not publish its reload result as a metric, because that result could be out of date.
+    /// - Parameter isWatched: whether a file watcher also reloads this configuration. If true, the handler publishes no
+    ///   success metric, because the watcher's reloads would not update that metric.
     package init(_ name: String, isWatched: Bool, action: @escaping @Sendable () async throws -> Void) {
         self.name = name
         self.isWatched = isWatched

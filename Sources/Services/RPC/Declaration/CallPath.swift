@@ -52,11 +52,11 @@ extension RPCSignature {
 }
 
 extension RPCService {
-    /// A copy of this service that rejects calls through a gateway that hides (blocks) the path `/internal`.
+    /// A copy of this service that rejects calls from a gateway, provided that the gateway blocks the path `/internal`.
     ///
-    /// The gateway lists its hidden paths in each request, and the copy checks "/internal/Service/Method" against them.
-    /// `GatewaySettings` hides `/internal` by default. The `apus gateway` command needs the setting `hide: /internal`.
-    /// A gateway route that names a method's REST path still exposes that method.
+    /// Each call is checked against the gateway's rules as if its path were "/internal/Service/Method".
+    /// `GatewaySettings` blocks `/internal` by default, but the `apus gateway` command needs `hide: /internal`. A
+    /// method is still reachable if the gateway has an explicit route for the method's REST path.
     package var internalOnly: RPCService {
         replacingBodies { method, body in
             let paths = [CallPath(method: "POST", path: "/internal/\(method.service)/\(method.method)", isREST: false)]

@@ -70,8 +70,8 @@ package struct GatewayRules: Sendable {
         let first = list.first { rule, regex in
             guard rule.methods.isEmpty || rule.methods.contains(call.method) else { return false }
             if let regex { return path.withUnsafeBytes(regex.matches) }
-            // A call must pass with both its REST path ("/cart") and its RPC path ("/Cart/Add"). Ignore a rule for "/"
-            // on the RPC path. Otherwise the rules "allow /cart, deny /" would reject the allowed call.
+            // Rules for "/" apply only to REST paths. Otherwise "allow /cart, deny /" would block the method at
+            // "/cart", because its RPC path, "/Cart/Add", is checked too and would match "deny /".
             guard call.isREST || rule.path.count > 1 else { return false }
             let foldsCase = call.isREST && !rule.isAllowed
             guard path.starts(with: rule.path, by: { $0 == $1 || foldsCase && $0 | 0x20 == $1 | 0x20 }) else {

@@ -21,8 +21,8 @@ public struct GoInterface: Codable, Sendable {
         registry.withLock { $0.add(type, name) }
     }
 
-    /// Sets `value` to nil. The gob decoder calls this initializer only for nil, or for a value that is not an
-    /// interface. With other formats, `value` always decodes as nil, because they do not record its concrete type.
+    /// Always sets `value` to nil, because formats such as JSON do not record the value's concrete type. The gob format
+    /// does record the type, and its decoder reads non-nil interface values without calling this initializer.
     public init(from decoder: any Decoder) throws { value = nil }
 
     public func encode(to encoder: any Encoder) throws {

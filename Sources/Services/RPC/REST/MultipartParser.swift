@@ -20,10 +20,10 @@ package struct MultipartParser {
     private let maxParts: Int
     private var state: State = .preamble
     private var parts: Int = 0
-    /// The unparsed input. Except while a part's headers are parsed, it starts with two extra bytes that are not data.
+    /// The unparsed input. Unless `state` is `.head`, the first two bytes are padding and are never returned as data.
     ///
-    /// The extra bytes are initially a CRLF. `delimiter` begins with a CRLF, so it could not otherwise match a boundary
-    /// at the very start of the body or of a part's content.
+    /// At the start of the body or of a part's content, the padding is a CRLF. This lets a boundary in that position
+    /// match `delimiter`, which is "\r\n--" followed by the boundary.
     private var buffer: ByteBuffer = ByteBuffer(string: "\r\n")
     /// The number of leading bytes in `buffer` that have been searched without a match.
     private var searched: Int = 0

@@ -23,8 +23,8 @@ final class SchemaRecorder {
     }
 
     @TaskLocal private static var hasMetClass: Locked<Bool>?
-    /// Whether a schema lists an enum's cases even if the enum is not `CaseIterable`. Keep it false for protobuf.
-    /// Existing `.proto` files declare these enums as integers, and true would change them to protobuf enums.
+    /// Whether to also list the cases of enums that are not `CaseIterable`. Keep this false when generating `.proto`
+    /// files, or fields that existing files declare as integers would become protobuf enums.
     @TaskLocal static var findsAllCases: Bool = false
 
     /// Returns whether `type` and everything that it decodes are value types; false if that cannot be determined.
@@ -51,8 +51,8 @@ final class SchemaRecorder {
         } catch let error as TypeSchema.Unknown {
             throw TypeSchema.Unknown(place: "\(recorder.name).\(error.place)", reason: error.reason)
         } catch {
-            // Decoding failed before all fields were seen, and an unseen field could be a class. Record that a class
-            // was found, so that `hasOnlyValues` returns false.
+            // `init(from:)` threw, so the type may have fields that `recorder` never saw. One of those fields could be
+            // a class. To be safe, set `hasMetClass`, which makes `hasOnlyValues` return false.
             Self.hasMetClass?.withLock { $0 = true }
             let example = (type as? any SchemaExample.Type)?.schemaExample
             guard example != nil || recorder.schema == .array(.json) && !needsValue else {
@@ -67,7 +67,7 @@ final class SchemaRecorder {
     private var result: TypeSchema { schema ?? .structure(.init(name: name, fields: fields)) }
 
     /// Returns the schema and a sample value of a `RawRepresentable` type, or nil if they cannot be determined. The
-    /// type may reject the raw values 0 and "", so one of its known cases is preferred as the sample.
+    /// sample is a known case if possible, because `init(rawValue:)` may reject a placeholder such as 0 or "".
     private static func enumeration<Value: RawRepresentable>(
         _ type: Value.Type, _ around: [ObjectIdentifier]
     ) throws(TypeSchema.Unknown) -> (TypeSchema, (any Decodable)?)? {

@@ -147,9 +147,9 @@ struct MirroredApplication: Sendable {
 
     /// Returns the value to store locally for a setting from another site. Only config files need adjusting.
     ///
-    /// A config file's serial number is the time of its last edit, by this machine's clock. If a service sees that
-    /// number go down, it assumes data loss and writes its cached copy back. So an incoming file always gets a higher
-    /// serial number than the local file, and a higher version number too.
+    /// A file's `serial` is the time of its last edit, by this machine's clock. The incoming `serial` and `version` are
+    /// raised above those of the local file. A service that saw `serial` decrease would assume that the store had lost
+    /// data, and would overwrite the file with its cached copy.
     private func localized(_ setting: SharedSetting, at entry: Bytes, _ now: SharedClock.Reading) throws -> Bytes? {
         guard var incoming = configFile(setting.value, at: entry) else { return setting.value }
         let old = configFile(values.entries[entry]?.value, at: entry)

@@ -20,13 +20,12 @@ public struct DrillReport: Sendable, Codable {
     /// How long the site took to replicate all its changes after the operator's command. When a drill is ended, this
     /// includes catching up with the other sites. It is nil on timeout, and for a simulated outage (`.fail`).
     public var copiedMilliseconds: Int64?
-    /// The data keys whose replication was delayed. In a simulated outage (`.fail`), these are the keys that the site
-    /// cannot replicate. In other drills, they are the keys that still awaited replication when the drill began.
+    /// The data keys that the site had not yet replicated when the drill command was sent. For a simulated outage
+    /// (`.fail`), in which the site cannot replicate, this list is the same as `uncopied` instead.
     public var delayed: [Keys] = []
     /// The data keys that were still not replicated when the drill command finished or timed out.
     public var uncopied: [Keys] = []
-    /// The keys that the site was last known not to have replicated. It is empty unless the site has stopped
-    /// responding.
+    /// If the site has stopped responding, the unreplicated keys from its last report. Otherwise the list is empty.
     public var lost: [Keys] = []
     /// The conditions that were unmet at the timeout; empty if the drill is complete.
     public var waitingFor: [String] = []

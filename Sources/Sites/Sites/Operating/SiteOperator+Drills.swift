@@ -50,8 +50,8 @@ extension DrillReport {
     ///   - elapsed: the time since the command was sent, which the report shows to the user.
     fileprivate mutating func take(_ survey: SiteSurvey, sinceOrder: Duration, elapsed: Duration) {
         guard let status = survey[site]?.status else {
-            // The site is unreachable, so its unreplicated keys count as lost. Take the keys from a report that another
-            // site has received since the command. Without such a report, use the last known list, `uncopied`.
+            // `site` is unreachable, so its unreplicated keys count as lost. `lastReport` lists those keys, as `site`
+            // last told another site. If that report is missing or older than the drill command, use `uncopied`.
             let kept = survey[site]?.lastReport.flatMap { $0.ageMilliseconds < sinceOrder.milliseconds ? $0 : nil }
             lost = kept?.report.uncopied ?? uncopied
             return waitingFor = ["\(site) no longer responds"]

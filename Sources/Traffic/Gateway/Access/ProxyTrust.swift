@@ -20,8 +20,8 @@ struct ProxyTrust {
     /// Whether any access policy has `trustedProxies`. If none has, every route trusts the same peers.
     var listsProxies: Bool { !proxies.isEmpty }
 
-    /// Returns whether `peer` is a trusted proxy. A peer with a mutual TLS identity is always trusted. Other peers need
-    /// `trustForwarded`, and are checked against the `trustedProxies` of `access`, or else against those of all routes.
+    /// Returns whether `peer` is a trusted proxy. A mutual TLS identity is enough. Otherwise `trustForwarded` must be
+    /// on, and `peer` must be in `trustedProxies`, if any are set. A list in `access` overrides those of all routes.
     func trusts(_ peer: Peer, on access: AccessPolicy? = nil) -> Bool {
         if peer.mutual?.identity != nil { return true }
         guard isEnabled, !proxies.isEmpty else { return isEnabled }

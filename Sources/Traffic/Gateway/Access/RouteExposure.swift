@@ -88,10 +88,10 @@ final class RouteExposure {
         }
     }
 
-    /// Returns whether the service behind the route `own` needs to know the restrictions of the route `other`.
+    /// Returns whether the `apus-gateway-rules` header for the route `own` must include the rules of the route `other`.
     ///
-    /// This is true if `other` does not rewrite paths, or if both routes share a service. It is also true if `other`
-    /// restricts a specific path (`/admin`, but not `/`), because two services might be one server under two names.
+    /// `other` is left out only if it rewrites paths and shares no service with `own`. Even then, a restriction on a
+    /// specific path (`/admin`, but not `/`) is included, because both routes might still lead to the same server.
     private static func isRelevant(_ other: TrafficRoute, path: TextMatch, isRestricted: Bool, to own: TrafficRoute)
         -> Bool
     {
@@ -133,7 +133,7 @@ extension GatewayRulesHeader.Rule {
 }
 
 extension TextMatch {
-    /// True for any exact path, and for a prefix longer than `/`. False for a regular expression, as it has no `bytes`.
+    /// True for an exact path or a prefix such as `/admin`. False for the catch-all prefix `/` and for any regex.
     fileprivate var isSpecific: Bool { kind == .exact || bytes.count > 1 }
 }
 

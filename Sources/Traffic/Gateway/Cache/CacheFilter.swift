@@ -63,8 +63,8 @@ struct CacheFilter: RequestFilter {
         guard request.head.method == .get, left > .zero, waits < Self.maxWaits, !control.has("no-cache"),
             control.seconds("max-age") != 0
         else { return forward(request, lookup) }
-        // One request fetches the response while the others wait for it to be cached. A conditional request may get a
-        // 304 without a body, so it fetches for the others only if the 304 can refresh a cached response.
+        // On a cache miss, one request fetches the response while the others wait. A conditional request may get a 304,
+        // which has no body to share. So it fetches for the others only if a 304 can refresh a cached copy.
         let isConditional: Bool = Self.conditions.contains { request.header($0) != nil }
         let canRefreshStoredCopy: Bool = lookup.stored?.conditions.isEmpty == false
         let mayFetch: Bool = !isConditional || canRefreshStoredCopy

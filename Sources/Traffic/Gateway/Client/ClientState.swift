@@ -57,7 +57,7 @@ struct ClientState: Hashable {
 
     var takesRequests: Bool { phase == .idle || phase == .head }
 
-    /// Whether no response is being produced now. The gateway may still be sending buffered output to the client.
+    /// Whether the connection is idle or its response is finished. Buffered output may still be waiting to be sent.
     var waitsForOutput: Bool { phase == .idle || phase == .discarding || phase == .lingering }
 
     mutating func bytesArrived(at now: NIODeadline) {

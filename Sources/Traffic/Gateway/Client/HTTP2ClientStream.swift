@@ -76,8 +76,8 @@ final class HTTP2ClientStream: Downstream {
     private func outputMoves(at now: NIODeadline) -> Bool {
         guard request == nil || !isWritable else { return false }
         let limit = request?.stallTimeout ?? drainTimeout ?? connection.worker.timeouts.stall
-        // Any change in `position` means progress. If this stream waits for its flow-control window, `position` is the
-        // size of its send queue. Otherwise `position` is the number of bytes sent on the whole connection.
+        // `hasMoved` only needs a number that changes when the client reads. If this stream's flow-control window is
+        // used up, use the stream's queue size. Otherwise use the total bytes sent on the connection.
         let position = connection.http2.bytesAwaitingWindow(of: id) ?? connection.http2.dequeuedBytes
         return unsentWatch.hasMoved(to: position, at: now, within: limit)
     }

@@ -12,8 +12,8 @@ final class FilterTasks: Sendable {
         cancellations.withLock { $0[id] = { promise.fail(CancellationError()) } }
         Task {
             let value = await work()
-            // At shutdown, `abandon` empties `cancellations` before the event loop stops. So the loop is running if
-            // `id` is still there. Call `execute` under the lock, so that the loop cannot stop after that check.
+            // `execute` must not be called on a stopped event loop. Shutdown first calls `abandon`, which takes this
+            // lock and removes `id`. So the loop cannot stop between the `guard` and `execute`.
             cancellations.withLock {
                 guard $0.removeValue(forKey: id) != nil else { return }
                 promise.futureResult.eventLoop.execute { promise.succeed(value) }

@@ -73,8 +73,8 @@ final class CanaryStorage: Sendable {
                 if own.supersedes(stored) { try await write(JSONCoding.encode(own)) }
             } catch {
                 failure = "\(canary.id): \(error)"
-                // If the read failed, clear `isRead`, which keeps traffic away from the canary: the unread state might
-                // say that it was stopped. "Permission denied" only means that this gateway does not use the store.
+                // A canary gets no traffic until its state has been read once, since it may have been stopped.
+                // "Permission denied" counts as a read, because it means that this gateway does not use the store.
                 if !hasRead, (error as? CoordinationError)?.code.rawValue != "permission denied" { isRead = false }
             }
         }

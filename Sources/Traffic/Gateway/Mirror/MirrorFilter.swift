@@ -47,8 +47,8 @@ final class MirrorFilter: RequestFilter {
 private final class MirroredExchange: ExchangeObserver {
     private let filter: MirrorFilter
     private let request: Request
-    /// Copies of the request's head, taken before later filters can add credentials that the mirror must not see.
-    /// `current` includes the edits of earlier filters. `received` is the original head, or nil if it was not edited.
+    /// The request's head, copied in `init` so that the mirror never sees credentials that are added afterwards.
+    /// `current` includes the filters' edits so far. `received` is what the client sent, or nil if there are no edits.
     private let heads: (current: RequestHead, received: RequestHead?)
     private let title: String
     private var body: ByteBuffer? = ByteBuffer()

@@ -22,8 +22,8 @@ final class Request {
     var forwarded: ForwardedClient?
     /// The request ID. It is generated lazily, when a configured header first needs it.
     var id: String?
-    /// Filters that run before the rest of the route's filters. A filter is put here to run again once the body has
-    /// arrived. If the request could also match other routes, the access checks of those routes are put here too.
+    /// Filters to run before the route's remaining filters: a filter that is waiting for the request body, and the
+    /// access checks of other routes that the request might mean, such as the route `/admin` for the path `/ADMIN`.
     var extraFilters: [any RequestFilter] = []
     /// Builds the `apus-gateway-rules` header, which tells the service which paths are restricted; nil in a sidecar.
     var exposure: RouteExposure?
@@ -46,8 +46,8 @@ final class Request {
     var downstream: (any Downstream)?
     var exchange: Exchange?
     var observers: [any ExchangeObserver] = []
-    /// How many of the last `observers` are not shown the response. An observer is muted if it has already seen a
-    /// response that was then replaced. All observers are muted once the connection has become a tunnel.
+    /// The number of observers, at the end of `observers`, that are not shown the response. When a response is
+    /// replaced, the observers that saw the original are muted. A tunnel has no HTTP body, so it mutes all observers.
     var mutedObservers = 0
     var replacement: LocalReply?
     /// The status of the response; 0 until the response has begun.

@@ -28,14 +28,14 @@ extension RouteTable {
                 others.append(route)
             }
         }
-        // `view` is another way in which a service might interpret the request. Adds the access checks of the rule that
-        // matches `view`. If no rule matches and `needsRoute` is true, marks the request for rejection.
+        // `view` is the request as a service might read it, such as `/a/b` for `/a//b`. The request must also pass the
+        // access checks of the rule for `view`. If there is no such rule and `needsRoute` is true, sets `isUnrouted`.
         func checkStrictly(_ view: RequestView, needsRoute: Bool = true) {
             if case .rule(let other) = rules.match(view) { addChecks(other) } else if needsRoute { isUnrouted = true }
         }
-        // A service may ignore case, and so treat `/ADMIN` as `/admin`. This function therefore adds the access checks
-        // of the rule that matches when case is ignored. That rule is skipped if it comes later in the table than the
-        // request's own rule (`index`), because a later rule is only a fallback, such as a catch-all.
+        // Adds the access checks of the rule that matches `view` when case is ignored, because a service may treat
+        // `/ADMIN` as `/admin`. Only a rule that comes before the request's own rule counts (`other < index`). Later
+        // rules are only fallbacks, such as a catch-all.
         func checkLeniently(_ view: RequestView) {
             if case .rule(let other)? = guardedRules?.match(view), other < index { addChecks(other) }
             guard guardedRules != nil, view.path.contains(where: { ASCII.lowercase($0) != $0 }) else { return }
@@ -69,8 +69,8 @@ extension RouteTable {
                 checkAllPaths($0, strictly: true)
             }
         }
-        // A service may treat `/a;v=1` as `/a`, so `/a` normally needs a route too (`isUnrouted`). Make an exception if
-        // the matched rule explicitly has a `;` in its path, unless a header overrides the request's method.
+        // A service may treat `/a;v=1` as `/a`, so the request is normally rejected if `/a` has no route. Allow it if
+        // the matched rule (`own`) itself has a `;` in its path, and no header overrides the method.
         if isUnrouted, own.match.path.bytes.contains(UInt8(ascii: ";")), overrides.isEmpty { isUnrouted = false }
         guard !isUnrouted, !others.contains(where: { guards[$0].rejectsAll }) else {
             return .reply(.forbiddenReading, route: own.route)

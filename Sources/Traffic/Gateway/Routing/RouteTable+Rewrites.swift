@@ -31,9 +31,9 @@ extension RouteTable {
         let (other, ownRoute): (RuleTable.Rule, TrafficRoute) = (rules.rules[index], traffic[own.route])
         let isSameService: Bool = traffic[other.route].clusters.contains(where: ownRoute.clusters.contains)
         guard isSameService, traffic[other.route].pathRewrite == nil else { return nil }
-        // If the own route rewrites `/public` to `/api`, then `target` is `/api`, and it is published on purpose. So
-        // return nil if the `other` rule covers all of `target` or `/`. A narrower rule, such as `/api/admin`, still
-        // applies. For a regex rewrite, `target` is empty.
+        // Suppose that `ownRoute` rewrites `/public` to `/api`. That exposes `/api`, the `target`, on purpose. So
+        // ignore `other` if it is a rule for `/api` or `/`, but not if it is a narrower rule, such as `/api/admin`. If
+        // the rewrite uses a regex, `target` is empty.
         let target: [UInt8] = ownRoute.pathAtService(own.match.path)?.bytes ?? []
         let isExposedOnPurpose: Bool = [target, Array("/".utf8)].contains {
             $0.withUnsafeBytes(other.match.path.matches)

@@ -13,8 +13,8 @@ struct RoutingPath {
 
     /// The path as nginx matches it: decoded, with slashes merged and dot segments resolved.
     let bytes: [UInt8]
-    /// Two more decoded forms of the path to try when routing. Both keep repeated slashes. The first decodes `%2F` to
-    /// `/`, and the second to `escapedSlash`. The array is empty if the path has a `.` or `..` segment.
+    /// The decoded path with repeated slashes kept, in two forms that routing also tries. For `/a//b%2Fc`, they are
+    /// `/a//b/c` and `/a//b\0c` (see `escapedSlash`). The array is empty if the path has a `.` or `..` segment.
     let literal: [[UInt8]]
     /// Whether servers may split the path differently, because it has `%2F`, `//`, `..`, a backslash or the like.
     let isIrregular: Bool
@@ -46,7 +46,7 @@ struct RoutingPath {
             || decoded.contains { $0 < ASCII.space || $0 == Self.backslash }
     }
 
-    /// Returns whether `reading`, a decoded path, has the same non-empty segments as the normalized path `bytes`.
+    /// Returns whether the decoded path `reading` equals `bytes`, treating `//` as `/`, and `\` in `bytes` as `/`.
     func isEquivalent(to reading: [UInt8]) -> Bool {
         Self.merged(Self.matchable(reading)) == Self.merged(Self.withSlashes(bytes))
     }

@@ -125,8 +125,8 @@ struct ExchangeState: Hashable {
             phase = .finished
             return .truncate
         case (.connecting, _):
-            // A failure to replace a connection that the instance closed does not count towards `maxAttempts`. If
-            // `resendsForFree` is set, `resend()` has already subtracted this attempt.
+            // `isReconnecting` means that the instance closed a connection, and this attempt to reconnect failed. Do
+            // not count the attempt. With `resendsForFree`, `resend()` has already subtracted it.
             if isReconnecting, !resendsForFree, attempts > 1 { attempts -= 1 }
             isReconnecting = false
             guard attempts < maxAttempts, retriesConnects else { return noInstanceAvailable() }

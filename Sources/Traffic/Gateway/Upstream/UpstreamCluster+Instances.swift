@@ -68,7 +68,7 @@ extension UpstreamCluster.Keepalive {
             (TCP_KEEPCNT, probes.map { Int64($0) }),
         ]
         for case (let name, let value?) in options {
-            // Linux accepts only times of 1 to 32,767 seconds. The number of probes was checked when it was parsed.
+            // Clamp the times to Linux's range of 1 to 32,767 seconds. The parser has already validated `probes`.
             _ = bootstrap.channelOption(
                 .tcpOption(.init(rawValue: name)), value: .init(clamping: min(max(1, Int(value)), 32_767)))
         }

@@ -13,8 +13,8 @@ public enum BarrierOutcome: Hashable, Sendable {
 }
 
 extension SQLConnection {
-    /// Carries out a batch of calls, except for duplicate and out-of-order ones. It needs one read and up to two
-    /// writes.
+    /// Runs `accept` for each call in a batch, except for duplicate and out-of-order calls. The whole batch takes one
+    /// database read and up to two writes, not counting the work of `accept`.
     ///
     /// ```swift
     /// let outcomes = try connection.barrier(each: debits.map(\.call)) { index in balances.take(debits[index]) }
@@ -23,8 +23,8 @@ extension SQLConnection {
     /// The result is the same as if each call ran `barrier(_:)` in its own transaction, in order. Several calls may
     /// belong to the same saga step or try-confirm-cancel branch. The database needs `Barrier.migrations`.
     ///
-    /// - Parameter accept: gets the index of each call that must be carried out, and does the call's work. Return false
-    ///   to decline a saga action or a try. Compensations, confirms and cancels must succeed.
+    /// - Parameter accept: does the work of the call at the given index in `calls`. It may return false to decline a
+    ///   saga action or a `.try` call. It must return true for a compensation, a confirm or a cancel.
     /// - Returns: one outcome for each call.
     /// - Throws: `SQLError`, and what `accept` throws.
     public func barrier(

@@ -101,8 +101,8 @@ extension SagaCoordinator: RunEngine {
         case .cancel:
             if let obstacle = definition?.obstacle(for: record) { throw record.needsOtherVersion(obstacle) }
             if definition == nil {
-                // This program does not define the saga, so `record.apply` would have thrown if any step needed
-                // undoing. There is nothing to undo, so end the saga now.
+                // No step needs undoing, so end the saga now. Without a `definition`, the earlier call of
+                // `record.apply` rejects the cancellation of any saga that has steps to undo.
                 record.phase = .compensated
                 record.endedAt = clock.wall()
             }

@@ -82,7 +82,7 @@ extension SagaRecord {
             steps[index].isUncertain = mayHaveRun
             steps[index].end(.failed, at: now)
             let explainsWhyStuck: Bool = wasStuck && steps[index].error != nil
-            // Keep the reason why the saga was stuck. `SagaExecution.readCrashes` may need it to reset the crash count.
+            // Do not overwrite a stuck saga's error. If it reports repeated crashes, `readCrashes` resets their count.
             if !explainsWhyStuck { steps[index].error = Self.cancellation }
         }
         phase = .compensating

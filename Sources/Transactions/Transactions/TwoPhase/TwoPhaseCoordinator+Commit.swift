@@ -124,9 +124,9 @@ extension TwoPhaseCoordinator {
                 if let isLive = try? await self.log.commit(decisions, in: run) {
                     if isLive { return true }
                     self.giveUp(run)
-                    // This coordinator may no longer write to the log, but an earlier attempt may have succeeded. If
-                    // the log has the decision, the transaction is committed. Otherwise the outcome is unknown, because
-                    // recovery deletes a decision after carrying it out.
+                    // The log has revoked `run`, but an earlier attempt may have written the decision. If the decision
+                    // is in the log, the transaction is committed. A missing decision proves nothing: recovery may
+                    // already have committed the transaction and deleted the decision.
                     return try await !self.log.view(of: decisions.map(\.branch)).decided.isEmpty
                 }
                 try await self.time.sleep(for: Self.decisionRetryInterval)

@@ -107,8 +107,8 @@ extension TwoPhaseCoordinator {
         let (own, active) = state.withLock { ($0.run, $0.active) }
         let now = time.now()
         var doubtful: [(name: String, run: TwoPhaseRun)] = []
-        // `watched` collects the branches that are reported but not ended here. First add those whose commit decision
-        // is for a different database that once had this name. This connection cannot commit them.
+        // `watched` lists the branches to report, but not to commit or roll back. A decision with another `identity`
+        // belongs to a database that has since been replaced, so its branch cannot be committed here.
         var watched = ((try? decided.get()) ?? []).filter { $0.identity != found.identity }.map(\.branch)
         for name in found.branches {
             guard let id = TwoPhaseID(branch: name, besides: run) else { continue }

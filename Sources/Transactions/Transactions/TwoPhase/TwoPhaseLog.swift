@@ -25,10 +25,10 @@ struct TwoPhaseLog: Sendable {
     /// The maximum number of decisions or branches that one recovery pass handles.
     static let batch = 1_000
 
-    // The foreign key and the UNIQUE constraint exist only for locking in PostgreSQL. Recovery evicts a coordinator by
-    // clearing its `run` column. The eviction must wait while the coordinator inserts a decision, or recovery could
-    // miss the decision. The foreign key makes the insert lock the coordinator's row (`FOR KEY SHARE`). Such a lock
-    // blocks updates only of UNIQUE columns, which is why `run` is UNIQUE.
+    // Recovery revokes a coordinator's right to commit by setting its `run` to NULL. That update must wait while the
+    // coordinator inserts a decision, or recovery could miss the decision. REFERENCES and UNIQUE exist only to make
+    // PostgreSQL wait. REFERENCES makes the insert lock the coordinator's row (`FOR KEY SHARE`). That lock blocks an
+    // update only if the updated column is UNIQUE.
     static let migrations = [
         SQLMigration("1 log", group: "apus.two-phase") { connection in
             let statements: [SQLQuery] = [

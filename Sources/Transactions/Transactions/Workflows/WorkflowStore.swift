@@ -96,13 +96,11 @@ struct WorkflowStore: Sendable {
 
     /// Claims up to `limit` due runs of the workflows in `names`, oldest first.
     ///
-    /// If a worker's code cannot replay a run, the worker requeues the run and skips it for a while. This gives workers
-    /// with another version of the code a chance to claim the run.
-    ///
     /// - Parameters:
     ///   - active: runs that this worker is still executing. They are not claimed, even if a clock jump made them due.
-    ///   - skippedBefore: the cutoff time for skipped runs. A run that was skipped at or before it can be claimed
-    ///     again.
+    ///   - skippedBefore: applies to runs that this worker requeued because its code could not replay them. Such a run
+    ///     is claimed again only if it was requeued at or before this time. The delay gives workers with another
+    ///     version of the code a chance to claim the run.
     /// - Returns: the claims, and when the next run is due.
     func claim(
         _ names: [String], except active: Set<String>, limit: Int, at now: Int64, until expiry: Int64,

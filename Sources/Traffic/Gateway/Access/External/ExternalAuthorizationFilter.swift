@@ -67,7 +67,7 @@ struct ExternalAuthorizationFilter: RequestFilter {
                 check.reserves($0.name) && request.header($0.name) == nil
             }
         }
-        // `MeshRequest` takes the host from the URL or `Host`. It ignores `X-Forwarded-Host`, which could be forged.
+        // The host in `described` comes from the URL or `Host`, never from `X-Forwarded-Host`, which can be forged.
         var described = MeshRequest(request)
         described.sourceAddress = request.provenClientAddress
         return ExternalCheck.Subject(described, scheme: request.isSecure ? "https" : "http", headers: headers)
