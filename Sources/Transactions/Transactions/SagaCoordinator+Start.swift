@@ -63,8 +63,8 @@ extension SagaCoordinator {
 
     /// Creates a saga, but lets the caller write it to the database.
     ///
-    /// - Parameter commit: is given a closure that builds the saga's INSERT statement. It either commits that statement
-    ///   and returns nil, or returns a reason for not creating the saga.
+    /// - Parameter commit: calls `insertion` to get the saga's INSERT statement, commits the statement, and returns
+    ///   nil. To create no saga, `commit` returns a reason instead.
     package func start<State, Reason>(
         _ saga: Saga<State>, id: String, state: State,
         committing commit: (_ insertion: @escaping @Sendable () -> SQLQuery) async throws -> Reason?

@@ -111,7 +111,7 @@ extension JSONFragment {
     /// An element that the step has modified loses its unknown fields.
     private func changedArray(from before: JSONFragment, to after: JSONFragment) -> JSONFragment {
         var originals: [ArraySlice<UInt8>: ArraySlice<JSONFragment>] = [:]
-        // Skip a pair of unrelated elements. An array that encodes a `Set` may have another order in `before`.
+        // Pair the elements by position. Skip a pair that does not match, which happens if a `Set` was reordered.
         for (stored, known) in zip(elements, before.elements) where stored.includes(known) {
             originals[known.bytes, default: []].append(stored)
         }

@@ -49,7 +49,7 @@ extension SagaStore {
 
 extension SagaStatus {
     /// - Parameter known: the names of the sagas that this program has registered. Any other saga is shown as stuck
-    ///   once it has been due for `SagaStore.stuckAfterMilliseconds`. Pass nil to skip this check.
+    ///   once it is overdue by `SagaStore.stuckAfterMilliseconds`. Pass nil to skip this check.
     init(_ row: SQLRow, known: Set<String>?, at now: Int64) throws {
         let stored = SagaPhase(rawValue: try row.decode("phase")) ?? .stuck
         let obstacle: String? = stored.isFinal ? nil : try SagaStore.obstacle(of: row, known: known, at: now)

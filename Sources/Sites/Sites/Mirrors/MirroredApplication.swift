@@ -12,7 +12,7 @@ struct MirroredApplication: Sendable {
     private struct Step {
         let entry: Bytes
         var record: SettingRecord
-        /// The value to write, if the change comes from another site.
+        /// Another site's change that must be written to the local store; nil if there is none.
         var incoming: SharedSetting?
     }
 

@@ -17,11 +17,11 @@ public struct DrillReport: Sendable, Codable {
     public var previousDrillMilliseconds: Int64?
     /// The time until all other responding sites saw the site's new `SiteCondition`; nil on timeout.
     public var agreedMilliseconds: Int64?
-    /// How long the site took to replicate all its changes after the operator's command. When a drill is ended, this
-    /// includes catching up with the other sites. It is nil on timeout, and for a simulated outage (`.fail`).
+    /// How long the site took to replicate all its changes after the drill command. For a command that ends a drill,
+    /// this includes catching up with the other sites. It is nil on timeout, and for a simulated outage (`.fail`).
     public var copiedMilliseconds: Int64?
     /// The data keys that the site had not yet replicated when the drill command was sent. For a simulated outage
-    /// (`.fail`), in which the site cannot replicate, this list is the same as `uncopied` instead.
+    /// (`.fail`), the list is taken when the command finishes.
     public var delayed: [Keys] = []
     /// The data keys that were still not replicated when the drill command finished or timed out.
     public var uncopied: [Keys] = []

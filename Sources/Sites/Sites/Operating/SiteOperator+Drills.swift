@@ -50,8 +50,8 @@ extension DrillReport {
     ///   - elapsed: the time since the command was sent, which the report shows to the user.
     fileprivate mutating func take(_ survey: SiteSurvey, sinceOrder: Duration, elapsed: Duration) {
         guard let status = survey[site]?.status else {
-            // `site` is unreachable, so its unreplicated keys count as lost. `lastReport` lists those keys, as `site`
-            // last told another site. If that report is missing or older than the drill command, use `uncopied`.
+            // `site` is unreachable, so its unreplicated keys count as lost. Prefer the last report that it sent to
+            // another site, if that is newer than the drill command. Otherwise use the keys from our own last survey.
             let kept = survey[site]?.lastReport.flatMap { $0.ageMilliseconds < sinceOrder.milliseconds ? $0 : nil }
             lost = kept?.report.uncopied ?? uncopied
             return waitingFor = ["\(site) no longer responds"]

@@ -118,7 +118,7 @@ struct ClientState: Hashable {
                 linger(at: now)
             }
         case .idle:
-            linger(at: now)  // No request is open: this is the connection limit's 503, or `ClientHandler.drain`.
+            linger(at: now)  // No request is open, because the connection was rejected or is being drained.
         case .discarding, .lingering, .closed: break
         }
     }

@@ -18,7 +18,7 @@ struct RoutingPath {
     let literal: [[UInt8]]
     /// Whether servers may split the path differently, because it has `%2F`, `//`, `..`, a backslash or the like.
     let isIrregular: Bool
-    /// The path with slashes merged and dot segments resolved. `%2F` and `%2E` are decoded; other escapes are kept.
+    /// The path after decoding only `%2F` and `%2E`, and then merging slashes and resolving dot segments.
     private let escaped: [UInt8]
 
     /// Normalizes the path `sent`. Returns nil if it needs no normalization, as is the case for nearly every path.

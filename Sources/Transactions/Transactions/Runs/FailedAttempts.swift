@@ -1,6 +1,6 @@
 /// Consecutive attempts of a step that have failed with the same error. Times are in milliseconds since 1970.
 package struct FailedAttempts: Hashable, Sendable, Codable {
-    /// The maximum length of a step's `[FailedAttempts]`. A full list keeps its first entry and drops the second.
+    /// The maximum length of a step's `[FailedAttempts]`. The first entry and the newest ones are kept.
     static let maxKept: Int = 8
 
     package let isCompensation: Bool

@@ -76,8 +76,8 @@ extension SagaRecord {
             }
         }
         for index in open where steps[index].phase == .running || steps[index].hasCompensation {
-            // A step that is stored as pending may in fact be running, because not every start is saved. So it is
-            // compensated too, provided that this version of the program defines the step (`plans`).
+            // Setting `isUncertain` gets the step compensated. Even a pending step may be running, because not every
+            // start is saved. But a pending step that this version does not define (in `plans`) is left alone.
             let mayHaveRun: Bool = steps[index].phase != .pending || plans[steps[index].name] != nil
             steps[index].isUncertain = mayHaveRun
             steps[index].end(.failed, at: now)

@@ -32,7 +32,7 @@ struct TwoPhaseDoubts {
         }
     }
 
-    /// Records a branch that may still be prepared, because it could not be ended.
+    /// Records a branch whose commit or rollback has failed, and which may therefore remain in the prepared state.
     mutating func suspect(_ branch: String, _ fate: TwoPhaseStatus.Fate, at now: MonotonicTime) {
         doubts[branch, default: Doubt(since: now)].fate = fate
     }

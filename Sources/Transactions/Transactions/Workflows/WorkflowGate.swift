@@ -1,6 +1,6 @@
 package import ApusSQL
 
-/// Decides which workflow runs a worker may execute, given that a resharding can move runs to another database.
+/// Tells a worker whether it may execute a workflow run, because a resharding can move the run to another database.
 package protocol WorkflowGate: Sendable {
     /// Returns a permit that keeps the run in this database; nil if the run is being moved or is in another database.
     func enter(_ id: String) -> (any SagaPass)?

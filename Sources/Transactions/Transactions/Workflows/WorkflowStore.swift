@@ -223,8 +223,8 @@ struct WorkflowStore: Sendable {
     }
 
     /// Deletes up to `limit` runs that ended before `time`, and returns how many were deleted. A child run is kept
-    /// until its parent has ended or started over. Also deletes the signals that were consumed before `time`, including
-    /// their idempotency keys.
+    /// until its parent ends or starts over, which clears the child's `parent` column. Also deletes the signals that
+    /// were consumed before `time`, including their idempotency keys.
     func purge(before time: Int64, limit: Int) async throws -> Int {
         try await database.purge(
             "apus_workflow_signals", keys: ["run", "number"], by: "taken_at_ms", where: "taken_at_ms < \(time)")
