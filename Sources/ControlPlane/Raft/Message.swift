@@ -20,8 +20,8 @@ public struct Message: Hashable, Sendable {
         /// Receivers may then grant their vote even though they have recently heard from that leader.
         case voteRequest(lastIndex: LogIndex, lastTerm: Term, isTransfer: Bool)
         case vote(granted: Bool)
-        /// Asks whether the receiver would vote for the sender in the message's `term`. No node changes its own term
-        /// for a pre-vote (Ongaro's dissertation, section 9.6).
+        /// Asks whether the receiver would vote for the sender in the message's `term`. Neither node adopts that term
+        /// because of this request (Ongaro's dissertation, section 9.6).
         case preVoteRequest(lastIndex: LogIndex, lastTerm: Term)
         case preVote(granted: Bool)
         /// AppendEntries (Raft paper, section 5.3).

@@ -32,7 +32,7 @@ public struct RaftOptions: Hashable, Sendable {
     /// log.
     public var trailingEntries = 5_000
     /// The bytes of applied entries to keep in memory, so that slow followers can catch up without a snapshot. Trimming
-    /// starts when the in-memory log exceeds twice this size. A leader keeps all entries that a follower still lacks.
+    /// starts when the in-memory log exceeds twice this size. On a leader, it spares entries that a follower lacks.
     public var trailingBytes = 4 << 20
     /// The maximum number of linearizable reads that wait for confirmation.
     public var maximumPendingReads = 65_536

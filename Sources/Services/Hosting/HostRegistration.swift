@@ -90,7 +90,7 @@ struct HostRegistration: Service {
             if mesh == nil { metadata[LocalEndpoint.metadataKey] = local?.token }
         }
         let advertised: String = host.settings.advertisedHost ?? reachable(address)
-        // A loopback address works only on this machine, so tag the instance with the machine's ID, `localNetwork`.
+        // A loopback address works only in this network namespace, so tag the instance with its ID, `localNetwork`.
         // Clients whose own `localNetwork` is different skip the instance.
         if host.settings.sharedRegistry != nil, SocketAddress.isLoopback(advertised) {
             metadata[ServiceInstance.networkKey] = ServiceInstance.localNetwork

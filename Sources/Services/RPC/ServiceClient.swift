@@ -32,8 +32,8 @@ public final class ServiceClient: Sendable {
     let meshClients = MeshHTTPClients()
     let isDirectoryRead: Atomic<Bool> = Atomic(false)
 
-    /// - Parameter http: the HTTP client for all calls except those over mutual TLS. It should not follow redirects.
-    ///   Nil selects a process-wide client with a connect timeout of one second.
+    /// - Parameter http: the client for plain HTTP calls; mutual TLS and other RPC protocols do not use it. It should
+    ///   not follow redirects. Nil selects a process-wide client with a connect timeout of one second.
     public init(
         directory: ServiceDirectory, http: HTTPClient? = nil,
         settings: ServiceClientSettings = ServiceClientSettings(), time: TimeSource = .continuous,

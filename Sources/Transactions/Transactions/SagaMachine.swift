@@ -47,8 +47,8 @@ struct SagaMachine: Sendable {
     /// The record as it is written to the database.
     ///
     /// After a crash, a rollback must compensate every step that may have run. To avoid a save before each step, this
-    /// copy marks several upcoming steps as "may have run" in advance. The in-memory `record` has no such marks. So
-    /// without a crash, a rollback compensates only the steps that really began.
+    /// copy marks several upcoming steps as "may have run" in advance. The in-memory `record` has no such marks. So a
+    /// rollback that this execution starts compensates only the steps that really began.
     var recordToSave: SagaRecord { record.marking(first: markedSteps) }
 
     /// - Parameter now: milliseconds since 1970.

@@ -74,7 +74,7 @@ extension SagaStep {
 
     /// Returns when the timer should next wake up. Normally `waiting.lead` is 0, and the result is `end`.
     ///
-    /// If the system clock was set back an hour, `waiting.lead` is an hour, and `end` may be an hour later as a result.
+    /// If the system clock was set back an hour, `waiting.lead` is an hour, and a date timer's `end` is an hour later.
     /// Someone may correct the clock, which moves `end` earlier again. So the timer wakes every minute in that hour.
     private static func nextCheck(before end: Int64, _ waiting: SagaContext.Waiting) -> Int64 {
         min(end, max(end - waiting.lead, waiting.now + recheckMilliseconds))

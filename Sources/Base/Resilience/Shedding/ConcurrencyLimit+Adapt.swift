@@ -1,7 +1,7 @@
 import ApusPrimitives
 
 extension ConcurrencyLimit {
-    /// The smallest factor by which `move(towards:)` scales the concurrency limit in response to high latency.
+    /// The smallest factor by which high latency scales the target limit in `move(towards:)`.
     private static let minGradient = 0.5
     /// The normal minimum interval between probes, as a multiple of the `baseline` latency. A probe briefly lowers the
     /// limit, to measure the latency without queueing.

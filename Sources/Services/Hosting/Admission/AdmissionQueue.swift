@@ -60,7 +60,7 @@ struct AdmissionQueue<Request: AnyObject> {
         let maxWait: Duration = remaining - min(max(remaining / 5, (limit.latency ?? .zero) * 2), remaining / 2)
         let own: Int = clients[client]?.count ?? 0
         let ahead: Int = servesNewest ? 0 : min(waiting, (own + 1) * clients.count)
-        // Reject the request if its estimated wait exceeds `maxWait`. Never reject it if the queue ahead is no longer
+        // Reject the request if its estimated wait exceeds `maxWait`. Skip this check if the queue ahead is no longer
         // than the concurrency limit, because the estimate can be much too high after the handlers have stalled.
         if let throughput, ahead > limit.limit, Double(ahead) > throughput * maxWait.seconds { return nil }
         var evicted: Request?

@@ -18,7 +18,7 @@ struct DirectRoutes: Sendable {
     }
 
     /// Returns true if the request matches no route in `others`, and so may bypass Hummingbird's request loop. A path
-    /// with a `%` escape counts as a match, because the decoded path might match.
+    /// with a `%` escape counts as matching any route of its method, because the decoded path might match.
     func contains(_ head: HTTPRequest) -> Bool {
         guard let patterns = others[head.method == .head ? "GET" : head.method.rawValue[...]] else { return true }
         let path: String = URI(head.path ?? "").path

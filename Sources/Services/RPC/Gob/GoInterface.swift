@@ -21,8 +21,8 @@ public struct GoInterface: Codable, Sendable {
         registry.withLock { $0.add(type, name) }
     }
 
-    /// Always sets `value` to nil, because formats such as JSON do not record the value's concrete type. The gob format
-    /// does record the type, and its decoder reads non-nil interface values without calling this initializer.
+    /// Always sets `value` to nil, because formats such as JSON do not record the value's concrete type. Gob records
+    /// it, and calls this initializer only if Go has sent nil, or a value that is not an interface.
     public init(from decoder: any Decoder) throws { value = nil }
 
     public func encode(to encoder: any Encoder) throws {

@@ -20,7 +20,7 @@ package struct MultipartParser {
     private let maxParts: Int
     private var state: State = .preamble
     private var parts: Int = 0
-    /// The unparsed input. Unless `state` is `.head`, the first two bytes are padding and are never returned as data.
+    /// The unparsed input. Unless `state` is `.head`, the first two bytes are padding, which the parser skips.
     ///
     /// At the start of the body or of a part's content, the padding is a CRLF. This lets a boundary in that position
     /// match `delimiter`, which is "\r\n--" followed by the boundary.

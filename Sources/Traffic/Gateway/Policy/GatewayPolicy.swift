@@ -18,8 +18,8 @@ package struct GatewayPolicy: Sendable {
     package var routes: [Route] = []
     /// The HTTP rules, by listener name.
     package var tables: [String: RuleTable] = [:]
-    /// The rules that route whole connections, by listener name. A rule uses the TLS server name (SNI) to select a TCP
-    /// route or an HTTP server. Most listeners have no such rules.
+    /// The rules that route whole connections, by listener name. A rule selects a TCP route or an HTTP server, either
+    /// for every connection or by TLS server name (SNI). Most listeners have no such rules.
     package var serverNames: [String: ServerNameTable] = [:]
     /// The default HTTP rules, for every listener that has no entry in `tables`. Only listeners with these default
     /// rules serve `/livez`, `/readyz` and `/metrics`.

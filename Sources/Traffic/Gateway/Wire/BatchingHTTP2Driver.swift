@@ -12,7 +12,7 @@ class BatchingHTTP2Driver: HTTP2Driver, BatchWriter {
         super.init(role: role, configuration: configuration, channel: channel)
     }
 
-    /// Schedules a batched write of this connection's output. Call this method before sending anything on `http2`.
+    /// Schedules a batched write for this event loop iteration. Call this method before sending anything on `http2`.
     final func willSend() {
         guard !hasBatch else { return }
         hasBatch = true

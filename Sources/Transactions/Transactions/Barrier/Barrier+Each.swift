@@ -13,8 +13,8 @@ public enum BarrierOutcome: Hashable, Sendable {
 }
 
 extension SQLConnection {
-    /// Runs `accept` for each call in a batch, except for duplicate and out-of-order calls. The whole batch takes one
-    /// database read and up to two writes, not counting the work of `accept`.
+    /// Runs `accept` for each call in a batch, unless it is invalid, a duplicate, out of order, or has nothing to undo.
+    /// The whole batch takes one database read and up to two writes, not counting the work of `accept`.
     ///
     /// ```swift
     /// let outcomes = try connection.barrier(each: debits.map(\.call)) { index in balances.take(debits[index]) }

@@ -19,8 +19,8 @@ extension SagaStore {
     /// Returns up to `limit` due sagas that this coordinator may run. `gate` rejects the sagas of other partitions. The
     /// oldest due sagas may all be rejected, so this method keeps fetching until it has enough.
     ///
-    /// - Parameter due: a closure that takes a count, and returns the IDs of that many due sagas, oldest first. It must
-    ///   return fewer IDs only if no more sagas are due.
+    /// - Parameter due: a closure that takes a count, and returns the IDs of at least that many sagas, in the order in
+    ///   which to run them. It must return fewer IDs only if no more sagas are due.
     func admit(_ limit: Int, by gate: any SagaGate, in connection: any SQLConnection, due: (Int) throws -> [String])
         throws -> [(id: String, pass: (any SagaPass)?)]
     {

@@ -77,7 +77,7 @@ extension SagaRecord {
         }
         for index in open where steps[index].phase == .running || steps[index].hasCompensation {
             // Setting `isUncertain` gets the step compensated. Even a pending step may be running, because not every
-            // start is saved. But a pending step that this version does not define (in `plans`) is left alone.
+            // start is saved. But a pending step that this version does not define (in `plans`) is not compensated.
             let mayHaveRun: Bool = steps[index].phase != .pending || plans[steps[index].name] != nil
             steps[index].isUncertain = mayHaveRun
             steps[index].end(.failed, at: now)

@@ -32,7 +32,7 @@ struct TwoPhaseDoubts {
         }
     }
 
-    /// Records a branch whose commit or rollback has failed, and which may therefore remain in the prepared state.
+    /// Records a branch that is not known to be committed or rolled back, and so may remain in the prepared state.
     mutating func suspect(_ branch: String, _ fate: TwoPhaseStatus.Fate, at now: MonotonicTime) {
         doubts[branch, default: Doubt(since: now)].fate = fate
     }
