@@ -140,7 +140,6 @@ import Testing
         #expect(box.pick() == .wait)
         box.balancer.set(2, .transientFailure)
         #expect(box.pick() == .fail)
-        #expect(box.balancer.overall == .transientFailure)
     }
 
     @Test func `whatever happens to the endpoints, a pick is ready`() {

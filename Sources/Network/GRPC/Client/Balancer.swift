@@ -80,11 +80,4 @@ struct Balancer {
         if states.contains(where: { $0 == .ready || $0 == .connecting }) { return [] }
         return Array(states.indices.filter { states[$0] == .idle }.prefix(1))
     }
-
-    var overall: State {
-        if states.contains(.ready) { return .ready }
-        if states.contains(.connecting) { return .connecting }
-        if states.contains(.idle) || states.isEmpty { return .idle }
-        return .transientFailure
-    }
 }

@@ -4,7 +4,7 @@ import NIOCore
 ///
 /// It has no half-closure: closing either direction ends the connection, after the other end has read what was written.
 // Safe: mutable state is accessed only on the event loop, to which the pipeline dispatches every call.
-final class MemoryChannel: Channel, ChannelCore, @unchecked Sendable {
+final class MemoryChannel: SocketlessChannel, @unchecked Sendable {
     /// The channel stops being writable while the other end has more than this many bytes that it has not read.
     static let maxUnreadBytes = 64 << 10
 
@@ -104,12 +104,11 @@ final class MemoryChannel: Channel, ChannelCore, @unchecked Sendable {
         pipeline.syncOperations.fireChannelWritabilityChanged()
     }
 
-    // MARK: Socket properties and unsupported operations
+    // MARK: Socket properties
 
     var parent: (any Channel)? { nil }
     var localAddress: SocketAddress? { address }
     var remoteAddress: SocketAddress? { address }
-    var _channelCore: any ChannelCore { self }
 
     func localAddress0() -> SocketAddress { address }
     func remoteAddress0() -> SocketAddress { address }
@@ -117,17 +116,4 @@ final class MemoryChannel: Channel, ChannelCore, @unchecked Sendable {
     func getOption<Option: ChannelOption>(_ option: Option) -> EventLoopFuture<Option.Value> {
         eventLoop.makeFailedFuture(ChannelError.operationUnsupported)
     }
-
-    func setOption<Option: ChannelOption>(_ option: Option, value: Option.Value) -> EventLoopFuture<Void> {
-        eventLoop.makeFailedFuture(ChannelError.operationUnsupported)
-    }
-
-    func register0(promise: EventLoopPromise<Void>?) { decline(promise) }
-    func bind0(to: SocketAddress, promise: EventLoopPromise<Void>?) { decline(promise) }
-    func connect0(to: SocketAddress, promise: EventLoopPromise<Void>?) { decline(promise) }
-    func triggerUserOutboundEvent0(_ event: Any, promise: EventLoopPromise<Void>?) { decline(promise) }
-    func channelRead0(_ data: NIOAny) {}
-    func errorCaught0(error: any Error) {}
-
-    private func decline(_ promise: EventLoopPromise<Void>?) { promise?.fail(ChannelError.operationUnsupported) }
 }

@@ -9,7 +9,7 @@ import NIOHTTPTypes
 
 /// Presents one HTTP/2 stream as a channel that reads the parts of a request and writes those of its response.
 // Safe: mutable state is accessed only on the event loop, to which the pipeline dispatches every call.
-final class StreamChannel: Channel, ChannelCore, @unchecked Sendable {
+final class StreamChannel: SocketlessChannel, @unchecked Sendable {
     let connection: any Channel
     let eventLoop: any EventLoop
     let limits: RequestGate.Limits

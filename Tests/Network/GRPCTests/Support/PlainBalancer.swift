@@ -21,7 +21,6 @@ struct PlainBalancer {
     }
 
     var states: [Balancer.State] { balancer.states }
-    var overall: Balancer.State { balancer.overall }
 
     func toConnect() -> [Int] { balancer.toConnect() }
 
