@@ -44,9 +44,8 @@ public struct ServiceResponse: Sendable {
     }
 
     func value<Value: Decodable>(from service: String) throws -> Value {
-        guard var problem else { return try decode() }
-        if problem.status >= 500 { problem.headers[Self.failedServiceHeader] = problem.failedService ?? service }
-        throw problem
+        guard let problem else { return try decode() }
+        throw problem.caused(by: problem.failedService ?? service)
     }
 
     var isUnprocessed: Bool { header(Self.unprocessedHeader) != nil }
@@ -64,6 +63,16 @@ public struct ServiceResponse: Sendable {
             if let value = header(name) { problem.headers[name] = value }
         }
         problem.isBeforeWork = isUnprocessed
+        return problem
+    }
+}
+
+extension Problem {
+    /// Returns a copy that names `service` in `ServiceResponse.failedServiceHeader`, if the status is 5xx. Gateways and
+    /// clients then do not retry the request, or count the failure against the instance that throws the copy.
+    public func caused(by service: String) -> Problem {
+        var problem: Problem = self
+        if status >= 500 { problem.headers[ServiceResponse.failedServiceHeader] = service }
         return problem
     }
 }

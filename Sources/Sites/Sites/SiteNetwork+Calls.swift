@@ -5,6 +5,10 @@ import ApusResilience
 import ApusSiteHealth
 
 extension SiteNetwork {
+    /// The failed service that a 5xx from `call` names. It replaces the name of any service that failed at the other
+    /// site, because the local service with that name would be blamed.
+    public static let otherSiteService: String = "other-site"
+
     /// Calls a method that `site` exposes, within the current `Deadline` or else `SiteSettings.callTimeout`.
     ///
     /// The call fails over to the site's next endpoint if it was not sent, or if the method is safe or idempotent. The
@@ -12,21 +16,21 @@ extension SiteNetwork {
     ///
     /// - Throws: `CancellationError`, the handler's `Problem`, or one of these: 404 for an unknown site, 501 for a
     ///   method that is not exposed, 504 at the deadline, and 503 if `site` is unreachable or a failure drill blocks
-    ///   the call. A 503 has `isBeforeWork` set if the call certainly did not start. A 5xx that `site` causes has the
-    ///   header `apus-failed-service: other-site`, so that load balancers do not blame a local instance that rethrows
-    ///   the error.
+    ///   the call. A 503 has `isBeforeWork` set if the call certainly did not start. Every 5xx has the header
+    ///   `apus-failed-service: other-site`, so that load balancers do not blame a local instance that rethrows it.
     public func call<Input, Output>(
         _ method: RPCMethod<Input, Output>, _ input: Input, at site: String
     ) async throws -> Output {
         guard map[site] != nil else { throw Problem.notFound("There is no site '\(site)'.") }
-        guard drill != .fail else { throw Problem.downForDrill(local ?? "").received }
         let deadline = Deadline.current ?? Deadline(after: settings.callTimeout, from: time.now())
         do {
+            guard drill != .fail else { throw Problem.downForDrill(local ?? "") }
             return try await deadline.run { try await callEndpoints(method, input, of: site) }
         } catch let error as ResilienceError where error.code == .deadlineExceeded {
-            throw Problem.timeout("The site \(site) did not respond before the deadline.").causedByOtherSite
+            throw Problem.timeout("The site \(site) did not respond before the deadline.")
+                .caused(by: Self.otherSiteService)
         } catch let problem as Problem {
-            throw problem.received.causedByOtherSite
+            throw problem.received.caused(by: Self.otherSiteService)
         }
     }
 
@@ -97,14 +101,6 @@ extension SiteNetwork {
 }
 
 extension Problem {
-    /// A copy whose `failedServiceHeader` is "other-site" if the status is 5xx. Otherwise, a failure of the "orders"
-    /// service at another site would be blamed on this site's "orders" service.
-    fileprivate var causedByOtherSite: Problem {
-        var problem: Problem = self
-        if status >= 500 { problem.headers[ServiceResponse.failedServiceHeader] = "other-site" }
-        return problem
-    }
-
     static func downForDrill(_ site: String) -> Problem {
         var problem = Problem.unavailable("The site \(site) is down for a drill.", policy: "site-drill")
         problem.headers[ServiceResponse.unprocessedHeader] = "1"

@@ -27,6 +27,7 @@ import Testing
             try await eventually { beside.drill == .fail }
             let call = try await problem { try await beside.call(RPCMethod<Int, Int>("Test.Any"), 1, at: "b") }
             #expect(call?.status == 503 && !beside.view.hasMajority)
+            #expect(call?.headers[ServiceResponse.failedServiceHeader] == "other-site")
 
             await world.stop("a")
             world.start("a")

@@ -100,13 +100,12 @@ struct SiteOrders: SharedOrders {
             throw problem
         } catch {
             try Task.checkCancellation()
-            let cause: String? = (error as? Problem)?.headers[ServiceResponse.failedServiceHeader]
             throw Problem(
                 "home-site-unavailable", status: 503, title: "Home Site Unavailable",
                 detail:
                     "The site \(other), which takes your orders, has not confirmed this one, and may have taken it. "
                     + "Retry with the same Idempotency-Key."
-            ).retrying(after: .seconds(1)).caused(by: cause)
+            ).retrying(after: .seconds(1)).caused(by: SiteNetwork.otherSiteService)
         }
         try await copies.publish(reply.copy)
         return reply.placement
@@ -181,15 +180,6 @@ struct SiteOrders: SharedOrders {
 
 extension SiteOrders.Reply {
     fileprivate var placement: OrderService.Placement { .init(order: copy.order, isNew: isNew, place: place) }
-}
-
-extension Problem {
-    /// Names `service` as the cause of this failure, so that gateways do not eject this instance because of it.
-    fileprivate func caused(by service: String?) -> Problem {
-        var problem: Problem = self
-        problem.headers[ServiceResponse.failedServiceHeader] = service
-        return problem
-    }
 }
 
 extension JSONValue {

@@ -25,11 +25,8 @@ extension ServiceClient {
                 response.headers[.failedService] = Self.otherPartition(of: service)
             }
             return response
-        } catch var problem as Problem {
-            if problem.status >= 500 {
-                problem.headers[ServiceResponse.failedServiceHeader] = Self.otherPartition(of: service)
-            }
-            throw problem
+        } catch let problem as Problem {
+            throw problem.caused(by: Self.otherPartition(of: service))
         }
     }
 }

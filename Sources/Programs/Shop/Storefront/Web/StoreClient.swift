@@ -60,10 +60,8 @@ struct StoreClient: Sendable {
             if Self.rejectsToken(response) { throw LoginRequiredError() }
             if let problem = response.problem { throw problem }
             return response
-        } catch var problem as Problem {
-            // The gateway then does not eject this instance for the failure of another service.
-            if problem.status >= 500 { problem.headers[ServiceResponse.failedServiceHeader] = part.rawValue }
-            throw problem
+        } catch let problem as Problem {
+            throw problem.caused(by: part.rawValue)
         }
     }
 
