@@ -45,4 +45,57 @@ import Testing
         #expect(error?.place == "Order.extra")
         #expect(throws: TypeSchema.Unknown.self) { try GobPlan.of(Order.self) }
     }
+
+    private enum Shop {
+        struct Item: Codable, Equatable { var price: Int, parts: [Stock.Item] }
+    }
+    private enum Stock {
+        struct Item: Codable, Equatable { var name: String, spares: [Item], usedIn: [Shop.Item] }
+    }
+
+    @Test func `types with one name can contain each other`() throws {
+        let screw = Stock.Item(name: "screw", spares: [], usedIn: [Shop.Item(price: 2, parts: [])])
+        let item = Shop.Item(price: 1, parts: [Stock.Item(name: "hinge", spares: [screw], usedIn: screw.usedIn)])
+        #expect(try ProtobufCodingTests.decode(Shop.Item.self, ProtobufCodingTests.encode(item)) == item)
+        #expect(try properties(along: ["parts", "spares"], of: Shop.Item.self) == [["name", "spares", "usedIn"]])
+        #expect(try properties(along: ["parts", "usedIn"], of: Shop.Item.self) == [["parts", "price"]])
+        #expect(throws: Never.self) { try GobWriter.encode(item, GobPlan.of(Shop.Item.self)) }
+    }
+
+    private enum Old {
+        struct Folder: Codable { var files: [File], hidden: [File] }
+        struct File: Codable { var parents: [Folder] }
+    }
+    private enum New {
+        struct Folder: Codable { var files: [File], owner: String }
+        struct File: Codable { var parents: [Folder] }
+    }
+
+    @Test func `OpenAPI keeps equal structures apart if they refer to different enclosing types`() throws {
+        #expect(
+            try properties(along: ["files", "parents"], of: Old.Folder.self, New.Folder.self)
+                == [["files", "hidden"], ["files", "owner"]])
+    }
+
+    @Test func `OpenAPI defines each type of a cycle once`() throws {
+        struct Request: Codable { var folder: Old.Folder }
+        var schemas = OpenAPISchemas()
+        for type in [Request.self, Old.Folder.self] as [any Decodable.Type] { _ = schemas.schema(try .of(type)) }
+        #expect(schemas.components.keys.sorted() == ["File2", "Folder", "Request"])
+    }
+
+    /// Describes `types` in one document, and follows the array properties in `path` from each of them.
+    private func properties(along path: [String], of types: any Decodable.Type...) throws -> [[String]] {
+        var schemas = OpenAPISchemas()
+        func members(_ value: JSONValue?) -> [String: JSONValue] {
+            if case .object(let all)? = value { all } else { [:] }
+        }
+        func properties(of reference: JSONValue?) throws -> [String: JSONValue] {
+            let name = try #require(members(reference)["$ref"]?.stringValue?.split(separator: "/").last)
+            return members(members(schemas.components[String(name)])["properties"])
+        }
+        return try types.map { schemas.schema(try .of($0)) }.map { root in
+            try path.reduce(properties(of: root)) { try properties(of: members($0[$1])["items"]) }.keys.sorted()
+        }
+    }
 }

@@ -79,12 +79,12 @@ extension Decimal: SchemaLeaf {
 
 /// A collection or optional. Its schema is computed from the schema of its element type.
 protocol SchemaContainer: Decodable {
-    static func schema(within around: [ObjectIdentifier]) throws(TypeSchema.Unknown) -> TypeSchema
+    static func schema(within around: [SchemaRecorder]) throws(TypeSchema.Unknown) -> TypeSchema
     static var empty: Self { get }
 }
 
 extension Array: SchemaContainer where Element: Decodable {
-    static func schema(within around: [ObjectIdentifier]) throws(TypeSchema.Unknown) -> TypeSchema {
+    static func schema(within around: [SchemaRecorder]) throws(TypeSchema.Unknown) -> TypeSchema {
         if Element.self == UInt8.self { return .bytes }
         return .array(try SchemaRecorder.schema(of: Element.self, within: around))
     }
@@ -92,14 +92,14 @@ extension Array: SchemaContainer where Element: Decodable {
 }
 
 extension Set: SchemaContainer where Element: Decodable {
-    static func schema(within around: [ObjectIdentifier]) throws(TypeSchema.Unknown) -> TypeSchema {
+    static func schema(within around: [SchemaRecorder]) throws(TypeSchema.Unknown) -> TypeSchema {
         .array(try SchemaRecorder.schema(of: Element.self, within: around))
     }
     static var empty: Set<Element> { [] }
 }
 
 extension Dictionary: SchemaContainer where Key: Decodable, Value: Decodable {
-    static func schema(within around: [ObjectIdentifier]) throws(TypeSchema.Unknown) -> TypeSchema {
+    static func schema(within around: [SchemaRecorder]) throws(TypeSchema.Unknown) -> TypeSchema {
         let key = try SchemaRecorder.schema(of: Key.self, within: around)
         switch key {
         case .string, .integer:
@@ -111,7 +111,7 @@ extension Dictionary: SchemaContainer where Key: Decodable, Value: Decodable {
 }
 
 extension Optional: SchemaContainer where Wrapped: Decodable {
-    static func schema(within around: [ObjectIdentifier]) throws(TypeSchema.Unknown) -> TypeSchema {
+    static func schema(within around: [SchemaRecorder]) throws(TypeSchema.Unknown) -> TypeSchema {
         try SchemaRecorder.schema(of: Wrapped.self, within: around)
     }
     static var empty: Wrapped? { nil }

@@ -2,22 +2,22 @@ import ApusPrimitives
 
 /// A decoder that infers a type's schema. It records each field that the type decodes, and supplies an empty value.
 final class SchemaRecorder {
-    private let name: String
-    /// The enclosing types, for detecting recursion.
-    private let around: [ObjectIdentifier]
+    private let type: any Decodable.Type
+    private var name: String
+    /// The recorders of the enclosing types, outermost first, for detecting recursion.
+    private let around: [SchemaRecorder]
     private var fields: [TypeSchema.Field] = []
     /// The schema of a type that decodes from a single-value or unkeyed container; nil for a type with keyed fields.
     private var schema: TypeSchema?
     /// The last key passed to `decodeNil`. If the type then decodes that key, the field is recorded as optional.
     fileprivate var mayBeNil: String?
 
-    private init(_ type: any Any.Type, within around: [ObjectIdentifier]) {
-        name = Self.name(of: type)
-        self.around = around + [ObjectIdentifier(type)]
+    private init(_ type: any Decodable.Type, within around: [SchemaRecorder]) {
+        (self.type, name, self.around) = (type, Self.name(of: type), around)
     }
 
     static func schema(
-        of type: any Decodable.Type, within around: [ObjectIdentifier]
+        of type: any Decodable.Type, within around: [SchemaRecorder]
     ) throws(TypeSchema.Unknown) -> TypeSchema {
         try learn(type, within: around, needsValue: false).0
     }
@@ -37,16 +37,20 @@ final class SchemaRecorder {
     /// Finds a type's schema by running its `init(from:)` on a fake decoder that records the requested fields. Also
     /// returns the resulting dummy value, which the `init(from:)` of an enclosing type needs in order to continue.
     private static func learn(
-        _ type: any Decodable.Type, within around: [ObjectIdentifier], needsValue: Bool = true
+        _ type: any Decodable.Type, within around: [SchemaRecorder], needsValue: Bool = true
     ) throws(TypeSchema.Unknown) -> (TypeSchema, (any Decodable)?) {
         if type is AnyClass { hasMetClass?.withLock { $0 = true } }
         if let leaf = TypeSchema.leaf(type) { return (leaf.schema, leaf.empty) }
         if let type = type as? any SchemaContainer.Type { return (try type.schema(within: around), type.empty) }
-        if let type = type as? any RawRepresentable.Type, let learned = try enumeration(type, around) { return learned }
-        if around.contains(ObjectIdentifier(type)), !needsValue { return (.reference(name(of: type)), nil) }
+        if let type = type as? any RawRepresentable.Type, let learned = enumeration(type) { return learned }
+        if !needsValue, let index = around.lastIndex(where: { $0.type == type }) {
+            // A reference means the innermost structure with that name, so rename any other type that would match it.
+            for inner in around[(index + 1)...] where inner.name == around[index].name { inner.name += "Inner" }
+            return (.reference(around[index].name), nil)
+        }
         let recorder = SchemaRecorder(type, within: around)
         do {
-            let value = try type.init(from: recorder)
+            let value = try recorder.record()
             return (recorder.result, value)
         } catch let error as TypeSchema.Unknown {
             throw TypeSchema.Unknown(place: "\(recorder.name).\(error.place)", reason: error.reason)
@@ -64,13 +68,20 @@ final class SchemaRecorder {
         }
     }
 
+    /// Runs `init(from:)`, and again if that changed `name`, because the recorded fields may refer to the old name.
+    private func record() throws -> any Decodable {
+        let oldName: String = name
+        let value: Result<any Decodable, any Error> = Result { try type.init(from: self) }
+        guard name != oldName else { return try value.get() }
+        (fields, mayBeNil) = ([], nil)
+        return try record()
+    }
+
     private var result: TypeSchema { schema ?? .structure(.init(name: name, fields: fields)) }
 
     /// Returns the schema and a sample value of a `RawRepresentable` type, or nil if they cannot be determined. The
     /// sample is a known case if possible, because `init(rawValue:)` may reject a placeholder such as 0 or "".
-    private static func enumeration<Value: RawRepresentable>(
-        _ type: Value.Type, _ around: [ObjectIdentifier]
-    ) throws(TypeSchema.Unknown) -> (TypeSchema, (any Decodable)?)? {
+    private static func enumeration<Value: RawRepresentable>(_ type: Value.Type) -> (TypeSchema, (any Decodable)?)? {
         guard let rawType = TypeSchema.leaf(Value.RawValue.self) else { return nil }
         let listed: [Any]? = (type as? any CaseIterable.Type).map { allCases(of: $0) }
         let cases: [Any] = listed ?? (findsAllCases ? TypeMetadata.cases(of: type).map { $0.value as Any } : [])
@@ -111,7 +122,7 @@ final class SchemaRecorder {
 
     fileprivate func value<Value: Decodable>(_ type: Value.Type, for key: any CodingKey) throws -> Value {
         do throws(TypeSchema.Unknown) {
-            let (schema, value) = try Self.learn(type, within: around)
+            let (schema, value) = try Self.learn(type, within: around + [self])
             add(key, schema, isOptional: mayBeNil == key.stringValue)
             return value as! Value
         } catch {
@@ -121,14 +132,14 @@ final class SchemaRecorder {
 
     fileprivate func optional(_ type: any Decodable.Type, for key: any CodingKey) throws {
         do throws(TypeSchema.Unknown) {
-            add(key, try Self.schema(of: type, within: around), isOptional: true)
+            add(key, try Self.schema(of: type, within: around + [self]), isOptional: true)
         } catch {
             throw error.within(key)
         }
     }
 
     fileprivate func single<Value: Decodable>(_ type: Value.Type) throws -> Value {
-        let (schema, value) = try Self.learn(type, within: around)
+        let (schema, value) = try Self.learn(type, within: around + [self])
         self.schema = schema
         return value as! Value
     }

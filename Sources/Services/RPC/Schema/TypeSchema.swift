@@ -23,7 +23,7 @@ public indirect enum TypeSchema: Hashable, Sendable {
     /// - Parameter key: `.string` or `.integer`.
     case dictionary(key: TypeSchema, value: TypeSchema)
     case structure(Structure)
-    /// A recursive reference to an enclosing structure, by name.
+    /// A recursive reference to the innermost enclosing structure that has this name.
     case reference(String)
 
     public struct Enumeration: Hashable, Sendable {
