@@ -77,11 +77,53 @@ import Testing
                 == [["files", "hidden"], ["files", "owner"]])
     }
 
-    @Test func `OpenAPI defines each type of a cycle once`() throws {
-        struct Request: Codable { var folder: Old.Folder }
+    private struct Team: Codable { var badges: [Badge], members: [Member] }
+    private struct Badge: Codable { var teams: [Team] }
+    private struct Member: Codable { var teams: [Team] }
+
+    @Test func `OpenAPI shares a component between methods that enter a cycle at different types`() throws {
         var schemas = OpenAPISchemas()
-        for type in [Request.self, Old.Folder.self] as [any Decodable.Type] { _ = schemas.schema(try .of(type)) }
-        #expect(schemas.components.keys.sorted() == ["File2", "Folder", "Request"])
+        for type in [Team.self, Member.self] as [any Decodable.Type] { _ = schemas.schema(try .of(type)) }
+        #expect(schemas.components.keys.filter { $0.hasPrefix("Badge") } == ["Badge"])
+    }
+
+    private enum Wire {
+        struct Node: Codable, Equatable { var name: String, children: [SchemaTests.Node] }
+    }
+    private struct Node: Codable, Equatable {
+        var wire: Wire.Node
+
+        init(_ name: String, _ children: [Node] = []) { wire = Wire.Node(name: name, children: children) }
+        init(from decoder: any Decoder) throws { wire = try decoder.singleValueContainer().decode(Wire.Node.self) }
+
+        func encode(to encoder: any Encoder) throws {
+            var container = encoder.singleValueContainer()
+            try container.encode(wire)
+        }
+    }
+
+    @Test func `a reference to a wrapper means the structure that it wraps`() throws {
+        let tree = Node("root", [Node("branch", [Node("leaf")])])
+        #expect(try ProtobufCodingTests.decode(Node.self, ProtobufCodingTests.encode(tree)) == tree)
+        #expect(try properties(along: ["children"], of: Node.self) == [["children", "name"]])
+    }
+
+    private enum Sales {
+        enum Kind: String, Codable { case gift }
+        struct Item: Codable { var kind: Kind?, boxes: [Box]? }
+    }
+    private enum Storage {
+        enum Kind: String, Codable { case spare }
+        struct Item: Codable { var kind: Kind?, boxes: [Box]? }
+    }
+    private struct Box: Codable { var items: [Storage.Item]?, owners: [Sales.Item]? }
+
+    @Test func `an invalid enum value lists the cases of its own type after a path through a cycle`() {
+        let body = #"{"boxes": [{"items": [{"boxes": [{"owners": [{"kind": "other"}]}]}]}]}"#
+        let problem = #expect(throws: Problem.self) {
+            try TypeSchema.listingCases { try JSONCoding.decode(Sales.Item.self, from: Array(body.utf8)) }
+        }
+        #expect(problem?.detail?.hasSuffix("must be one of: gift.") == true, "\(problem?.detail ?? "")")
     }
 
     /// Describes `types` in one document, and follows the array properties in `path` from each of them.

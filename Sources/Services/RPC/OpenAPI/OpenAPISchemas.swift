@@ -1,7 +1,7 @@
 /// A document's schemas (JSON Schema 2020-12). Structures and enums go under `components`, and the rest is inline.
 struct OpenAPISchemas {
     private(set) var components: [String: JSONValue] = [:]
-    private var keys: [[TypeSchema]: String] = [:]
+    private var keys: [TypeSchema: String] = [:]
     /// The component names that are taken. `problem` is ours, and the others are reserved by openapi-python-client.
     private var names: UniqueNames = UniqueNames(taken: ["problem", "client", "file", "response", "unset"])
     /// The structures that are currently being described, outermost first. A recursive `.reference` is looked up here.
@@ -23,7 +23,7 @@ struct OpenAPISchemas {
         case .array(let element): ["type": "array", "items": self.schema(element)]
         case .dictionary(_, let value): ["type": "object", "additionalProperties": self.schema(value)]
         case .structure(let structure): self.structure(structure)
-        case .reference(let name): around.lastIndex { $0.name == name }.map { enclosing(at: $0) } ?? [:]
+        case .reference(let name): around.last { $0.name == name }.map { self.structure($0) } ?? [:]
         }
     }
 
@@ -42,37 +42,23 @@ struct OpenAPISchemas {
 
     func reference(to key: String) -> JSONValue { ["$ref": .string("#/components/schemas/\(key)")] }
 
-    /// Returns a `$ref` to the component that `id` identifies. On first use, it calls `define` to build that component.
-    private mutating func component(_ id: [TypeSchema], _ name: String, define: (inout Self) -> JSONValue) -> JSONValue
+    /// Returns a `$ref` to the component for `schema`. On first use, it calls `define` to build that component.
+    private mutating func component(_ schema: TypeSchema, _ name: String, define: (inout Self) -> JSONValue)
+        -> JSONValue
     {
-        if let key = keys[id] { return reference(to: key) }
+        if let key = keys[schema] { return reference(to: key) }
         // `names.take` appends a number if the name is in use, since types in different modules may share a name.
         let key: String = names.take(name.unicodeScalars.map { $0.isASCII ? String($0) : "_" }.joined())
-        keys[id] = key
+        keys[schema] = key
         let definition: JSONValue = define(&self)
         components[key] = definition
         return reference(to: key)
     }
 
     private mutating func structure(_ structure: TypeSchema.Structure) -> JSONValue {
-        // Equal structures can refer to different enclosing types, such as `V1.Folder` and `V2.Folder`. They must not
-        // share a component, so `id` includes those types.
-        var id: [TypeSchema] = [.structure(structure)]
-        var names: Set<String> = id[0].outerReferences
-        for outer in around.reversed() where names.remove(outer.name) != nil {
-            id.append(.structure(outer))
-            names.formUnion(TypeSchema.structure(outer).outerReferences)
-        }
         around.append(structure)
         defer { around.removeLast() }
-        return component(id, structure.name) { $0.object(structure, without: []) }
-    }
-
-    private mutating func enclosing(at index: Int) -> JSONValue {
-        let all: [TypeSchema.Structure] = around
-        around.removeSubrange(index...)
-        defer { around = all }
-        return structure(all[index])
+        return component(.structure(structure), structure.name) { $0.object(structure, without: []) }
     }
 
     private static func integer(_ bits: Int, _ isSigned: Bool) -> JSONValue {
@@ -94,19 +80,7 @@ struct OpenAPISchemas {
             ? enumeration.cases.map { .string($0) } : enumeration.cases.compactMap { Int64($0) }.map { .integer($0) }
         guard !values.isEmpty, values.count == enumeration.cases.count else { return schema(enumeration.rawValue) }
         let definition: JSONValue = ["type": .string(isText ? "string" : "integer"), "enum": .array(values)]
-        return component([.enumeration(enumeration)], enumeration.name) { _ in definition }
-    }
-}
-
-extension TypeSchema {
-    /// The names in this schema's references to structures that are defined outside it.
-    fileprivate var outerReferences: Set<String> {
-        switch self {
-        case .reference(let name): [name]
-        case .array(let element), .dictionary(_, let element): element.outerReferences
-        case .structure(let own): Set(own.fields.flatMap(\.schema.outerReferences)).subtracting([own.name])
-        default: []
-        }
+        return component(.enumeration(enumeration), enumeration.name) { _ in definition }
     }
 }
 

@@ -9,6 +9,10 @@ final class SchemaRecorder {
     private var fields: [TypeSchema.Field] = []
     /// The schema of a type that decodes from a single-value or unkeyed container; nil for a type with keyed fields.
     private var schema: TypeSchema?
+    /// The type that was requested from the single-value container, if any.
+    private var wrapped: (any Decodable.Type)?
+    /// Whether `type` contains a reference to an enclosing type.
+    private var refersOutward: Bool = false
     /// The last key passed to `decodeNil`. If the type then decodes that key, the field is recorded as optional.
     fileprivate var mayBeNil: String?
 
@@ -44,16 +48,14 @@ final class SchemaRecorder {
         if let type = type as? any SchemaContainer.Type { return (try type.schema(within: around), type.empty) }
         if let type = type as? any RawRepresentable.Type, let learned = enumeration(type) { return learned }
         if !needsValue, let index = around.lastIndex(where: { $0.type == type }) {
-            // A reference means the innermost structure with that name, so rename any other type that would match it.
-            for inner in around[(index + 1)...] where inner.name == around[index].name { inner.name += "Inner" }
-            return (.reference(around[index].name), nil)
+            return (reference(to: around[index], through: around[(index + 1)...]), nil)
         }
         let recorder = SchemaRecorder(type, within: around)
         do {
             let value = try recorder.record()
             return (recorder.result, value)
         } catch let error as TypeSchema.Unknown {
-            throw TypeSchema.Unknown(place: "\(recorder.name).\(error.place)", reason: error.reason)
+            throw TypeSchema.Unknown(place: "\(name(of: type)).\(error.place)", reason: error.reason)
         } catch {
             // `init(from:)` threw, so the type may have fields that `recorder` never saw. One of those fields could be
             // a class. To be safe, set `hasMetClass`, which makes `hasOnlyValues` return false.
@@ -61,11 +63,23 @@ final class SchemaRecorder {
             let example = (type as? any SchemaExample.Type)?.schemaExample
             guard example != nil || recorder.schema == .array(.json) && !needsValue else {
                 throw TypeSchema.Unknown(
-                    place: recorder.name,
+                    place: name(of: type),
                     reason: "it does not decode from empty values; let it conform to SchemaExample")
             }
             return (recorder.result, example)
         }
+    }
+
+    /// Returns a reference to the enclosing type `target`. `path` has the types between `target` and the reference.
+    private static func reference(to target: SchemaRecorder, through path: ArraySlice<SchemaRecorder>) -> TypeSchema {
+        // A single-value wrapper has no structure of its own, so refer to the type that it wraps.
+        if let next = path.first, next.type == target.wrapped { return reference(to: next, through: path.dropFirst()) }
+        for inner in path {
+            inner.refersOutward = true
+            // References are resolved by name, innermost first. So a type with the target's name needs another name.
+            if inner.name == target.name { inner.name += "Inner" }
+        }
+        return .reference(target.name)
     }
 
     /// Runs `init(from:)`, and again if that changed `name`, because the recorded fields may refer to the old name.
@@ -77,7 +91,9 @@ final class SchemaRecorder {
         return try record()
     }
 
-    private var result: TypeSchema { schema ?? .structure(.init(name: name, fields: fields)) }
+    private var result: TypeSchema {
+        schema ?? .structure(.init(name: name, fields: fields, swiftType: refersOutward ? ObjectIdentifier(type) : nil))
+    }
 
     /// Returns the schema and a sample value of a `RawRepresentable` type, or nil if they cannot be determined. The
     /// sample is a known case if possible, because `init(rawValue:)` may reject a placeholder such as 0 or "".
@@ -139,6 +155,7 @@ final class SchemaRecorder {
     }
 
     fileprivate func single<Value: Decodable>(_ type: Value.Type) throws -> Value {
+        wrapped = type
         let (schema, value) = try Self.learn(type, within: around + [self])
         self.schema = schema
         return value as! Value

@@ -9,13 +9,16 @@ extension TypeSchema {
             // The error names the invalid field, such as "items[0].size", but not its enum type. To find the enum's
             // cases, follow that path through the schema of `Value`, one key at a time.
             let field: String = problem.extensions["field"]?.stringValue ?? ""
-            var outer: [String: TypeSchema] = [:]
+            var outer: [Structure] = []
             var schema: TypeSchema? = TypeSchema.withAllCases(Value.self)
             for key in field.split(whereSeparator: { ".[]".contains($0) }) {
                 // An enum has no members, so ignore any rest of the path.
                 if case .enumeration? = schema { break }
-                if case .reference(let name)? = schema { schema = outer[name] }
-                if case .structure(let structure)? = schema { outer[structure.name] = schema }
+                if case .reference(let name)? = schema, let index = outer.lastIndex(where: { $0.name == name }) {
+                    schema = .structure(outer[index])
+                    outer.removeSubrange(index...)
+                }
+                if case .structure(let structure)? = schema { outer.append(structure) }
                 schema = if case .array(let item)? = schema { item } else { RESTValue.member(String(key), of: schema) }
             }
             guard case .enumeration(let found)? = schema, !found.cases.isEmpty else { throw problem }
