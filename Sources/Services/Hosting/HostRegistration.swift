@@ -19,8 +19,8 @@ struct HostRegistration: Service {
     func run() async throws {
         let partition: PartitionAnnouncement? = host.settings.partition
         defer { partition?.set(.stopped, of: host.name) }
-        // A partition's host does not deregister at shutdown, but leaves its entry to expire. `sharedRegistry` can
-        // outlive this host and would keep renewing the entry, so deregister when `run` returns.
+        // A partition's host leaves its registry entry to expire once it has stopped. But a `sharedRegistry` can
+        // outlive the host and keep renewing the entry, so in that case the entry must be removed.
         let entry = ServiceInstance(service: host.name, id: host.id, host: "", port: 0)
         defer {
             if partition != nil, host.settings.sharedRegistry != nil { Task { try? await registry.deregister(entry) } }

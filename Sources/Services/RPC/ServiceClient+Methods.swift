@@ -64,8 +64,8 @@ extension ServiceClient {
 
     /// Sets the `failedService` of a 5xx `Problem` to `service`, unless the problem already names a failed service.
     ///
-    /// If `failedService` is `service` and the call went from one partition to another, the problem also gets the
-    /// header `apus-failed-service`. Our own callers then do not count the failure against this instance.
+    /// If this client belongs to a partition and routed the call to a partition of `service`, a failure there also gets
+    /// the header `apus-failed-service`. Our own callers then do not count the failure against this instance.
     @inline(never)
     func blaming(_ service: String, for error: any Error) -> any Error {
         guard var problem = error as? Problem, problem.status >= 500 else { return error }

@@ -68,8 +68,8 @@ public struct ServiceResponse: Sendable {
 }
 
 extension Problem {
-    /// Returns a copy that names `service` in `ServiceResponse.failedServiceHeader`, if the status is 5xx. Gateways and
-    /// clients then do not retry the request, or count the failure against the instance that throws the copy.
+    /// Blames another service for a 5xx, by setting `ServiceResponse.failedServiceHeader`. Callers then neither retry
+    /// the request nor count the failure against this instance. A problem with a lower status is returned unchanged.
     public func caused(by service: String) -> Problem {
         var problem: Problem = self
         if status >= 500 { problem.headers[ServiceResponse.failedServiceHeader] = service }

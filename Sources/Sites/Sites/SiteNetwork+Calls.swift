@@ -5,8 +5,8 @@ import ApusResilience
 import ApusSiteHealth
 
 extension SiteNetwork {
-    /// The failed service that a 5xx from `call` names. It replaces the name of any service that failed at the other
-    /// site, because the local service with that name would be blamed.
+    /// The value of the `apus-failed-service` header when `call` fails. A real name such as "orders" would make the
+    /// local gateway count another site's failure against the local "orders" instances.
     public static let otherSiteService: String = "other-site"
 
     /// Calls a method that `site` exposes, within the current `Deadline` or else `SiteSettings.callTimeout`.

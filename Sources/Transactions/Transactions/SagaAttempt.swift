@@ -145,8 +145,8 @@ final class SagaAttempt: Sendable {
             switch outcome {
             case .waits, .unreadable, .failed(_, .retry), .notSent: return outcome
             case .succeeded, .aborted, .failed:
-                // The step has stopped waiting for a signal, such as after a timeout. `close` makes the store reject
-                // later signals. It returns false if one just arrived, and `.waits` then reruns the step.
+                // The step ended without its signal, for example by a timeout, so have the store reject later signals.
+                // That fails if a signal has just arrived. Then return `.waits`, so that the step is retried with it.
                 let isClosed = try await coordinator.store.close(signal: step, for: context.sagaID)
                 return isClosed ? outcome : .waits(reason: "the signal has just come", pause: .zero)
             }

@@ -233,7 +233,8 @@ struct SagaMachine: Sendable {
             break
         case .succeeded(let changed):
             guard let merged = SagaState.merge(changed, from: work.state, into: record.state) else {
-                // A parallel step changed the same field. This result is dropped, so that the step runs again.
+                // A parallel step changed the same field, so drop this result and leave the step to run again. Its side
+                // effects have happened, which `isUncertain` records.
                 record.steps[index].isUncertain = true
                 return
             }

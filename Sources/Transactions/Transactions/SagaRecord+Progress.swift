@@ -40,7 +40,7 @@ extension SagaRecord {
     /// The earliest time at which an unfinished step became overdue; nil if none is overdue.
     var overdueAt: Int64? { steps.lazy.filter(\.mustEnd).compactMap(\.overdueAt).min() }
 
-    /// Retries or resolves the step `name` for an operator. Throws `notFound` or `wrongPhase` if that is impossible.
+    /// Retries the step `name`, or marks it as done, at an operator's request. Throws `notFound` or `wrongPhase`.
     mutating func apply(_ intervention: SagaStepRecord.Intervention, to name: String) throws(SagaError) {
         guard let index = steps.firstIndex(where: { $0.name == name }) else {
             let names = steps.map(\.name).joined(separator: ", ")

@@ -68,8 +68,9 @@ extension SagaCoordinator {
         }
         let isFromOtherVersion: Bool = record.steps.map(\.name) != saga.records.map(\.name)
         guard isFromOtherVersion else { return false }
-        // Ignore the fields that `stored` lacks, because the version that started the saga may not have had them. This
-        // needs the guard above: within one version, an extra optional field means a new request, not a retry.
+        // Another version started the saga, so the first request may have lacked fields that the second one has.
+        // Compare the two using only the fields of the stored state. Within one version, an extra field would make it a
+        // different request.
         let stored = JSONFragment(accepted: record.state[...])
         return isOriginal(JSONFragment(accepted: json[...]).restricted(toMembersOf: stored).source)
     }

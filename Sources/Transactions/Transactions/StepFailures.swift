@@ -7,7 +7,7 @@ import ApusResilience
 /// in which calls cannot be sent, because the service is unreachable or a local policy rejects the calls. All times are
 /// in milliseconds since 1970.
 struct StepFailures: Hashable, Sendable, Codable {
-    /// After this much outage, attempts that cannot be sent count as failures, unless the step has a deadline.
+    /// How long one outage may last before unsent attempts count as failures. With a step deadline, they never count.
     private static let maxFreeOutage: Duration = .seconds(60)
     /// The minimum backoff, before jitter, while calls cannot be sent. Without it, a policy with no backoff would spin.
     private static let minOutageInterval: Duration = .milliseconds(500)

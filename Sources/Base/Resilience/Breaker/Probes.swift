@@ -51,7 +51,8 @@ struct Probes: Sendable {
     mutating func start(at now: MonotonicTime) -> UInt64? {
         if isFull {
             guard timeUntilSlot(at: now) == .zero else { return nil }
-            // Take over the slot of the oldest running probe, if there is one. It has exceeded `timeout`.
+            // Replace the oldest running probe, which has exceeded `timeout`. Ended probes also fill slots, so there
+            // may be none to replace.
             if !started.isEmpty { overdue.append(started.removeFirst().id) }
             if overdue.count > Self.maxOverdue { overdue.removeFirst() }
         }

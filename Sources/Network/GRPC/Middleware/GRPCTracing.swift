@@ -1,8 +1,8 @@
 import ApusObservability
 
 /// Propagates W3C Trace Context, and records a span for each call. On a server, it continues the caller's trace, which
-/// handlers find in `TraceContext.current` and `GRPCRequestHead.trace`. On a client, it sends the context of a new
-/// child span of `TraceContext.active`.
+/// handlers find in `TraceContext.current` and `GRPCRequestHead.trace`. On a client, it sends a child of the task's
+/// innermost span (`TraceContext.active`), so a handler's own calls continue the trace.
 public struct GRPCTracing: GRPCServerMiddleware, GRPCClientInterceptor {
     /// Propagates the trace without recording spans, for calls that `ServiceHost` or `ServiceClient` already records.
     package static let carrying = GRPCTracing(records: false) { _ in true }

@@ -46,8 +46,7 @@ extension RequestGate {
     func close(context: ChannelHandlerContext, mode: CloseMode, promise: EventLoopPromise<Void>?) {
         // When Hummingbird closes the output side after its last response, end the connection gracefully.
         if mode == .output, exchange == nil { finish(context) }
-        // A graceful close has set `isFinishing` by now. Any other close means that the response was aborted or
-        // cancelled.
+        // Unless the connection is already ending (`isFinishing`), this close aborts or cancels a response.
         guard isFinishing else { return abort(context, promise: promise) }
         if mode != .output, lingeringSince == nil { expire(in: limits.lingerTimeout, context) }
         promise?.succeed()

@@ -54,7 +54,7 @@ extension RPCSignature {
 extension RPCService {
     /// A copy of this service that rejects calls from a gateway, provided that the gateway blocks the path `/internal`.
     ///
-    /// Each call is checked against the gateway's rules as if its path were "/internal/Service/Method".
+    /// A gateway sends its rules in a header, and the service checks them for the path "/internal/Service/Method".
     /// `GatewaySettings` blocks `/internal` by default, but the `apus gateway` command needs `hide: /internal`. A
     /// method is still reachable if the gateway has an explicit route for the method's REST path.
     package var internalOnly: RPCService {

@@ -149,8 +149,8 @@ extension RequestMatch {
 }
 
 extension TrafficRoute {
-    /// Translates a pattern of client paths into the pattern of the paths that the service receives after this route's
-    /// rewrite. Returns nil if that is unknown: the rewrite uses a regex, or a destination has a rewrite of its own.
+    /// Translates a pattern of client paths into the pattern of the paths that the service receives after rewriting.
+    /// Returns nil if the rewrite uses a regex, or if only the route's destinations have rewrites (`pathRewrites`).
     func pathAtService(_ path: TextMatch) -> TextMatch? {
         switch (pathRewrite, path.kind) {
         case (nil, _): pathRewrites.isEmpty ? path : nil

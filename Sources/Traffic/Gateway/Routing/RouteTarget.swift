@@ -3,7 +3,7 @@ import ApusPrimitives
 import ApusTraffic
 import NIOCore
 
-/// The destinations of one rule on one event loop, each with its chain of filters.
+/// The destinations to which one routing rule forwards requests. Each event loop has its own instance.
 final class RouteTarget {
     private let route: GatewayPolicy.Route
     private let match: RequestMatch

@@ -2,7 +2,7 @@ import ApusPrimitives
 import ApusTraffic
 import NIOCore
 
-/// The routing state that all event loops share: the policy, and the results of its canaries and mirrors.
+/// The routing state that all event loops share: the policy, and the current state of each canary and mirror.
 struct Routing: Sendable {
     typealias Now = @Sendable () -> MonotonicTime
 

@@ -46,7 +46,8 @@ struct RoutingPath {
             || decoded.contains { $0 < ASCII.space || $0 == Self.backslash }
     }
 
-    /// Returns whether the decoded path `reading` equals `bytes`, treating `//` as `/`, and `\` in `bytes` as `/`.
+    /// Returns whether `reading`, a decoded path as some server might see it, is the normalized path in `bytes`.
+    /// Repeated slashes are ignored, and a backslash in `bytes` counts as a slash.
     func isEquivalent(to reading: [UInt8]) -> Bool {
         Self.merged(Self.matchable(reading)) == Self.merged(Self.withSlashes(bytes))
     }

@@ -125,8 +125,8 @@ struct ExchangeState: Hashable {
             phase = .finished
             return .truncate
         case (.connecting, _):
-            // `isReconnecting` means that this was a resend after a closed connection or REFUSED_STREAM. Do not count
-            // the failed attempt. With `resendsForFree`, `resend()` has already subtracted it.
+            // A resend that could not even connect does not use up an attempt. (With `resendsForFree`, `resend()` has
+            // already decremented `attempts`.)
             if isReconnecting, !resendsForFree, attempts > 1 { attempts -= 1 }
             isReconnecting = false
             guard attempts < maxAttempts, retriesConnects else { return noInstanceAvailable() }

@@ -139,8 +139,8 @@ extension SagaCoordinator: RunEngine {
         return all.sorted { $0.record.at < $1.record.at }
     }
 
-    /// Returns whether `row` is a saga that a resharding is copying between databases. Such rows are hidden from
-    /// operators. `gate.enter` returns nil for a saga that is being moved or that belongs to another partition.
+    /// Returns whether to hide `row` from operators. During a resharding, a saga can be in two databases at once. Its
+    /// row here is hidden while it is being moved, or if another partition owns the saga.
     private func isCopy(_ row: SQLRow) throws -> Bool {
         guard let gate = store.gate, gate.isMoving else { return false }
         let pass: (any SagaPass)? = gate.enter(try gate.key(of: row))

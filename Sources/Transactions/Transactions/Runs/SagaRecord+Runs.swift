@@ -14,8 +14,8 @@ extension SagaRecord {
         case .retry where phase == .stuck:
             try requireResumption()
         case .retry where isSkipped:
-            // The flag `isSkipped` means that a process could not run the saga. Saving the record clears that flag, so
-            // the retry is useful even if no step is waiting. Ignore the error that `retryWaitingSteps` throws then.
+            // A process could not run this saga, and marked it as skipped. The caller saves the record after a retry,
+            // which removes the mark. So this retry must succeed even if no step is waiting.
             try? retryWaitingSteps(.init(kind: .retried, by: request.by, reason: request.reason, at: request.at))
         case .retry:
             try retryWaitingSteps(.init(kind: .retried, by: request.by, reason: request.reason, at: request.at))
@@ -82,7 +82,7 @@ extension SagaRecord {
             steps[index].isUncertain = mayHaveRun
             steps[index].end(.failed, at: now)
             let explainsWhyStuck: Bool = wasStuck && steps[index].error != nil
-            // Do not overwrite a stuck saga's error. If it reports repeated crashes, `readCrashes` resets their count.
+            // Keep a stuck saga's error: if it says that the saga kept crashing, the next run resets the crash count.
             if !explainsWhyStuck { steps[index].error = Self.cancellation }
         }
         phase = .compensating

@@ -7,8 +7,8 @@ import Logging
 import Metrics
 
 extension TwoPhaseCoordinator {
-    /// The branches that wait for a commit or rollback, with one entry per database, sorted by name. This property
-    /// makes no query, so it also works during an outage.
+    /// One entry for each database, sorted by name, about its prepared transactions that await a commit or rollback.
+    /// This property makes no query, so it also works during an outage.
     public var status: [TwoPhaseStatus] {
         let now = time.now()
         return participants.map { participant in
