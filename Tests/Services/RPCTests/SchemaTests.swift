@@ -90,22 +90,34 @@ import Testing
     private enum Wire {
         struct Node: Codable, Equatable { var name: String, children: [SchemaTests.Node] }
     }
-    private struct Node: Codable, Equatable {
-        var wire: Wire.Node
-
-        init(_ name: String, _ children: [Node] = []) { wire = Wire.Node(name: name, children: children) }
-        init(from decoder: any Decoder) throws { wire = try decoder.singleValueContainer().decode(Wire.Node.self) }
-
-        func encode(to encoder: any Encoder) throws {
-            var container = encoder.singleValueContainer()
-            try container.encode(wire)
-        }
-    }
+    private struct Node: Wrapper { var value: Wire.Node }
 
     @Test func `a reference to a wrapper means the structure that it wraps`() throws {
-        let tree = Node("root", [Node("branch", [Node("leaf")])])
+        let tree = ["leaf", "branch", "root"].reduce([]) { [Node(value: Wire.Node(name: $1, children: $0))] }[0]
         #expect(try ProtobufCodingTests.decode(Node.self, ProtobufCodingTests.encode(tree)) == tree)
         #expect(try properties(along: ["children"], of: Node.self) == [["children", "name"]])
+    }
+
+    private enum Wrappers {
+        struct Tree: Wrapper { var value: Wrapped.Tree? }
+        struct Graph: Wrapper { var value: Wrapped.Graph }
+        struct Forest: Wrapper { var value: [Wrapped.Plant] }
+        struct Lists: Wrapper { var value: [Lists] }
+    }
+    private enum Wrapped {
+        struct Tree: Codable, Equatable { var children: [Wrappers.Tree] }
+        struct Graph: Codable, Equatable { var children: [Wrappers.Graph], links: [Link] }
+        struct Link: Codable, Equatable { var target: Graph }
+        struct Plant: Codable, Equatable { var name: String, shoots: Wrappers.Forest? }
+    }
+
+    @Test func `a recursive wrapper can hold an optional or a collection`() throws {
+        #expect(try properties(along: ["children"], of: Wrappers.Tree.self) == [["children"]])
+        #expect(try !"\(TypeSchema.of(Wrappers.Graph.self))".contains("Inner"))
+        let shoots = Wrappers.Forest(value: [Wrapped.Plant(name: "shoot", shoots: nil)])
+        let forest = Wrappers.Forest(value: [Wrapped.Plant(name: "oak", shoots: shoots)])
+        #expect(try ProtobufCodingTests.decode(Wrappers.Forest.self, ProtobufCodingTests.encode(forest)) == forest)
+        #expect(throws: TypeSchema.Unknown.self) { try GobPlan.of(Wrappers.Lists.self) }
     }
 
     private enum Sales {
@@ -139,5 +151,21 @@ import Testing
         return try types.map { schemas.schema(try .of($0)) }.map { root in
             try path.reduce(properties(of: root)) { try properties(of: members($0[$1])["items"]) }.keys.sorted()
         }
+    }
+}
+
+/// A type that is encoded as the single value that it holds.
+private protocol Wrapper: Codable, Equatable {
+    associatedtype Value: Codable
+    var value: Value { get }
+    init(value: Value)
+}
+
+extension Wrapper {
+    init(from decoder: any Decoder) throws { self.init(value: try decoder.singleValueContainer().decode(Value.self)) }
+
+    func encode(to encoder: any Encoder) throws {
+        var container = encoder.singleValueContainer()
+        try container.encode(value)
     }
 }

@@ -9,10 +9,9 @@ final class SchemaRecorder {
     private var fields: [TypeSchema.Field] = []
     /// The schema of a type that decodes from a single-value or unkeyed container; nil for a type with keyed fields.
     private var schema: TypeSchema?
-    /// The type that was requested from the single-value container, if any.
+    /// The type that is being decoded from the single-value container, if any.
     private var wrapped: (any Decodable.Type)?
-    /// Whether `type` contains a reference to an enclosing type.
-    private var refersOutward: Bool = false
+    private var outerTypes: Set<ObjectIdentifier> = []
     /// The last key passed to `decodeNil`. If the type then decodes that key, the field is recorded as optional.
     fileprivate var mayBeNil: String?
 
@@ -48,7 +47,16 @@ final class SchemaRecorder {
         if let type = type as? any SchemaContainer.Type { return (try type.schema(within: around), type.empty) }
         if let type = type as? any RawRepresentable.Type, let learned = enumeration(type) { return learned }
         if !needsValue, let index = around.lastIndex(where: { $0.type == type }) {
-            return (reference(to: around[index], through: around[(index + 1)...]), nil)
+            // A single-value wrapper has no structure to refer to, so describe the type that it wraps.
+            if let wrapped = around[index].wrapped, index + 1 < around.count {
+                return (try schema(of: wrapped, within: around), nil)
+            }
+            for inner in around[(index + 1)...] {
+                inner.outerTypes.insert(ObjectIdentifier(type))
+                // References are resolved by name, innermost first. So an inner type with this name needs another one.
+                if inner.name == around[index].name { inner.name += "Inner" }
+            }
+            return (.reference(around[index].name), nil)
         }
         let recorder = SchemaRecorder(type, within: around)
         do {
@@ -70,18 +78,6 @@ final class SchemaRecorder {
         }
     }
 
-    /// Returns a reference to the enclosing type `target`. `path` has the types between `target` and the reference.
-    private static func reference(to target: SchemaRecorder, through path: ArraySlice<SchemaRecorder>) -> TypeSchema {
-        // A single-value wrapper has no structure of its own, so refer to the type that it wraps.
-        if let next = path.first, next.type == target.wrapped { return reference(to: next, through: path.dropFirst()) }
-        for inner in path {
-            inner.refersOutward = true
-            // References are resolved by name, innermost first. So a type with the target's name needs another name.
-            if inner.name == target.name { inner.name += "Inner" }
-        }
-        return .reference(target.name)
-    }
-
     /// Runs `init(from:)`, and again if that changed `name`, because the recorded fields may refer to the old name.
     private func record() throws -> any Decodable {
         let oldName: String = name
@@ -91,9 +87,7 @@ final class SchemaRecorder {
         return try record()
     }
 
-    private var result: TypeSchema {
-        schema ?? .structure(.init(name: name, fields: fields, swiftType: refersOutward ? ObjectIdentifier(type) : nil))
-    }
+    private var result: TypeSchema { schema ?? .structure(.init(name: name, fields: fields, outerTypes: outerTypes)) }
 
     /// Returns the schema and a sample value of a `RawRepresentable` type, or nil if they cannot be determined. The
     /// sample is a known case if possible, because `init(rawValue:)` may reject a placeholder such as 0 or "".
@@ -156,6 +150,7 @@ final class SchemaRecorder {
 
     fileprivate func single<Value: Decodable>(_ type: Value.Type) throws -> Value {
         wrapped = type
+        defer { wrapped = nil }
         let (schema, value) = try Self.learn(type, within: around + [self])
         self.schema = schema
         return value as! Value

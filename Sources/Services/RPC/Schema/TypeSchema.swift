@@ -40,9 +40,9 @@ public indirect enum TypeSchema: Hashable, Sendable {
         public let name: String
         /// The fields, in the order in which the type decodes them.
         public let fields: [Field]
-        /// Set if the structure refers to an enclosing type. For example, `V1.File` and `V2.File` may both refer to
+        /// The enclosing types that the fields refer to. For example, `V1.File` and `V2.File` may both refer to
         /// "Folder" and mean different types, so they must not compare as equal.
-        var swiftType: ObjectIdentifier?
+        var outerTypes: Set<ObjectIdentifier> = []
 
         /// Returns the field whose coding key has this name.
         public func field(named name: String) -> Field? { fields.first { $0.name == name } }
