@@ -5,7 +5,7 @@ import ApusResilience
 import ApusSiteHealth
 
 extension SiteNetwork {
-    /// The value of the `apus-failed-service` header when `call` fails. A real name such as "orders" would make the
+    /// The value of the `apus-failed-service` header in a 5xx from `call`. A real name such as "orders" would make the
     /// local gateway count another site's failure against the local "orders" instances.
     public static let otherSiteService: String = "other-site"
 

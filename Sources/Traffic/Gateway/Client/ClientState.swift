@@ -57,7 +57,7 @@ struct ClientState: Hashable {
 
     var takesRequests: Bool { phase == .idle || phase == .head }
 
-    /// Whether no response is in progress, so that the only output left is the buffered end of the last response.
+    /// Whether the connection is idle or its response is finished, so that at most some buffered output remains.
     var waitsForOutput: Bool { phase == .idle || phase == .discarding || phase == .lingering }
 
     mutating func bytesArrived(at now: NIODeadline) {

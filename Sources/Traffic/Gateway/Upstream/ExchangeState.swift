@@ -125,8 +125,8 @@ struct ExchangeState: Hashable {
             phase = .finished
             return .truncate
         case (.connecting, _):
-            // A resend that could not even connect does not use up an attempt. (With `resendsForFree`, `resend()` has
-            // already decremented `attempts`.)
+            // An attempt that `resend()` began does not count if it could not even connect. (With `resendsForFree`,
+            // `resend()` has already decremented `attempts`.)
             if isReconnecting, !resendsForFree, attempts > 1 { attempts -= 1 }
             isReconnecting = false
             guard attempts < maxAttempts, retriesConnects else { return noInstanceAvailable() }
