@@ -125,6 +125,16 @@ extension Problem {
         set { extensions["service"] = newValue.map(JSONValue.string) }
     }
 
+    package static let failedServiceHeader: String = "apus-failed-service"
+
+    /// Blames another service for a 5xx, by setting the header `apus-failed-service`. Callers then neither retry the
+    /// request nor count the failure against this instance. A problem with a lower status is returned unchanged.
+    public func caused(by service: String) -> Problem {
+        var problem: Problem = self
+        if status >= 500 { problem.headers[Self.failedServiceHeader] = service }
+        return problem
+    }
+
     private static func named(_ field: String?) -> [String: JSONValue] {
         field.map { ["field": .string($0)] } ?? [:]
     }

@@ -22,7 +22,7 @@ public struct ServiceResponse: Sendable {
     /// Suppose that A calls B, and B's call to C fails. B's response then names C, and A does not blame B. Nor does A
     /// retry, since retries at every level multiply the load on C. B omits the header if it could not reach C at all,
     /// as the fault may then be B's own.
-    public static let failedServiceHeader = "apus-failed-service"
+    public static let failedServiceHeader = Problem.failedServiceHeader
 
     /// The first header of that name, case-insensitively.
     public func header(_ name: String) -> String? {
@@ -63,16 +63,6 @@ public struct ServiceResponse: Sendable {
             if let value = header(name) { problem.headers[name] = value }
         }
         problem.isBeforeWork = isUnprocessed
-        return problem
-    }
-}
-
-extension Problem {
-    /// Blames another service for a 5xx, by setting `ServiceResponse.failedServiceHeader`. Callers then neither retry
-    /// the request nor count the failure against this instance. A problem with a lower status is returned unchanged.
-    public func caused(by service: String) -> Problem {
-        var problem: Problem = self
-        if status >= 500 { problem.headers[ServiceResponse.failedServiceHeader] = service }
         return problem
     }
 }
