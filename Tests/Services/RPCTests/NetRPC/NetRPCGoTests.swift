@@ -48,11 +48,34 @@ import Testing
     @Test func `Go decodes our gob`() async throws {
         let full = try GobSamples.stream(GoSide.Everything.full)
         let empty = try GobSamples.stream(GoSide.Everything())
-        func hexadecimal(_ bytes: [UInt8]) -> String {
-            bytes.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
-        }
-        let lines = try await GoProgram.run(["decode"], input: hexadecimal(full) + "\n" + hexadecimal(empty) + "\n")
+        let lines = try await GoProgram.run(["decode"], input: "\(full.hexDigits)\n\(empty.hexDigits)\n")
         #expect(lines.count == 2 && lines[0].hasSuffix("} true") && lines[1].hasSuffix("} false"))
         #expect(lines.last?.contains("\"Time\":\"0001-01-01T00:00:00Z\"") == true)
+    }
+
+    private struct Drawing: Codable { var shape: GoInterface, shapes: [GoInterface] }
+
+    @Test func `Go decodes our interface values`() async throws {
+        GoInterface.register(GoSide.Circle.self, as: "main.Circle")
+        let circle = GoInterface(GoSide.Circle(radius: 2))
+        let cases: [(type: String, value: any Encodable, expected: String)] = [
+            ("any", circle, "main.Circle{Radius:2}"),
+            ("any", GoInterface("x"), #""x""#),
+            ("any", GoInterface([1, 2]), "[]int{1, 2}"),
+            ("any", GoInterface(nil), "<nil>"),
+            (
+                "[]any", [circle, GoInterface(nil), GoInterface(7)],
+                "[]interface {}{main.Circle{Radius:2}, interface {}(nil), 7}"
+            ),
+            (
+                "Drawing", Drawing(shape: circle, shapes: [GoInterface(true)]),
+                "main.Drawing{Shape:main.Circle{Radius:2}, Shapes:[]interface {}{true}}"
+            ),
+        ]
+        let program = try ForeignProgram.go(
+            "Services/Peers/RPC/gobinterfaces", environment: ["GOFLAGS=", "GOTOOLCHAIN=local"])
+        let input = try cases.map { "\($0.type) \(try GobSamples.stream($0.value).hexDigits)\n" }.joined()
+        let output = try await ForeignProgram([program]).run(input: input)
+        #expect(output.split(separator: "\n").map(String.init) == cases.map(\.expected))
     }
 }

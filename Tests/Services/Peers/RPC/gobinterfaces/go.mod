@@ -1,0 +1,3 @@
+module apus/gobinterfaces
+
+go 1.24
