@@ -2,6 +2,7 @@ import ApusGRPC
 import ApusObservability
 import ApusPrimitives
 import ApusResilience
+import Foundation
 import NIOCore
 import SwiftProtobuf
 import TestSupport
@@ -156,6 +157,41 @@ import Testing
             #expect(await code("Make", ByteBuffer(integer: UInt32(4000))) == .ok)
             #expect(await code("Make", ByteBuffer(integer: UInt32(4001))) == .resourceExhausted)
             #expect(await code("Make", ByteBuffer(integer: UInt32(5001))) == .resourceExhausted)
+        }
+    }
+
+    /// The server keeps waiting for requests, so a client that waited for its reply would get `deadlineExceeded`.
+    @Test func `a client stream fails with an error that arises in the client`() async throws {
+        var limits = GRPCClientSettings()
+        limits.maxSendBytes = 100
+        try await withClient(client: limits) { client in
+            func code(_ body: (GRPCMessageWriter<Apus_Testing_Request>) async throws -> Void) async -> GRPCCode? {
+                await #expect(throws: GRPCError.self) {
+                    let _: Apus_Testing_Reply = try await client.clientStream(
+                        "apus.testing.Interop/Input", options: patient, body)
+                }?.code
+            }
+            #expect(await code { _ in throw GRPCError(.notFound, "another call failed") } == .notFound)
+            #expect(await code { try await $0.send(.with { $0.payload = .init(count: 101) }) } == .resourceExhausted)
+        }
+    }
+
+    @Test func `a client stream gets the result of a server that ends the call early`() async throws {
+        typealias Text = Google_Protobuf_StringValue
+        let service = GRPCService("test.Early") { service in
+            service.clientStream("Reply") { (_: GRPCMessages<Text>, _) in Text("enough") }
+            service.clientStream("Fail") { (_: GRPCMessages<Text>, _) -> Text in throw GRPCError(.aborted, "no") }
+        }
+        try await withClient([service]) { client in
+            func sendForever(to method: String) async throws -> Text {
+                try await client.clientStream("test.Early/\(method)", options: patient) { requests in
+                    while true { try await requests.send(Text("more")) }
+                }
+            }
+            let reply = try await sendForever(to: "Reply")
+            #expect(reply.value == "enough")
+            let error = await #expect(throws: GRPCError.self) { try await sendForever(to: "Fail") }
+            #expect(error?.code == .aborted)
         }
     }
 

@@ -32,7 +32,7 @@ extension GRPCClient {
         try await bidirectional(path, request: Request.self, reply: Reply.self, options: options) { call in
             do {
                 try await body(call.requests)
-            } catch let error as GRPCError {
+            } catch let error as GRPCError where call.attempts.hasEnded {
                 // The server may already have responded, and its status is more informative than the send error.
                 guard let reply = try await call.replies.next() else { throw error }
                 return reply

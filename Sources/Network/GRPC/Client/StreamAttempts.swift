@@ -91,6 +91,9 @@ final class StreamAttempts: Sendable {
         }
     }
 
+    /// Whether the current attempt is over, with success or with an error.
+    var hasEnded: Bool { state.withLock { $0.pipe }.state.withLock { $0.incomingEnd != nil } }
+
     var initialMetadata: GRPCMetadata {
         get async throws { try await ofAttempt { try await $0.began!.value } }
     }
