@@ -246,6 +246,22 @@ import Testing
         await server.stop()
     }
 
+    @Test func `an injected delay keeps the time that earlier filters were given`() async throws {
+        try await Harness.run { harness in
+            await harness.gateway.serving.withLock { $0[0] }.perform { worker in
+                let peer = Peer(GatewayListener(name: "test", port: 0))
+                let request = Request(from: peer, to: DetachedRequest(), isHTTP2: false, worker: worker, at: .now())
+                request.filterDelay = .seconds(5)
+                let due = request.due
+                _ = DelayFilter(delay: .seconds(2), share: 1).inspect(request)
+                #expect(request.due == due + .seconds(2))
+                for observer in exchange(&request.observers, with: []) {
+                    observer.finished(status: 0, isComplete: false)
+                }
+            }
+        }
+    }
+
     @Test func `a client that disconnects cancels its request`() async throws {
         let server = try await ScriptedServer.start { _ in .silence }
         try await Harness.run(servers: [server]) { harness in

@@ -16,7 +16,7 @@ struct DelayFilter: RequestFilter {
     func inspect(_ request: Request) -> Verdict {
         guard request.worker.draws(share) else { return .pass }
         let wait = Wait()
-        request.filterDelay = delay
+        request.filterDelay += delay
         wait.timer = request.loop.assumeIsolated().scheduleTask(in: delay) { request.resume(.pass) }
         request.observe(wait)
         return .later
