@@ -2,6 +2,7 @@ import ApusEtcdAPI
 import ApusGRPC
 import ApusKV
 import ApusPrimitives
+import TestSupport
 import Testing
 
 @testable import ApusControlPlane
@@ -49,6 +50,23 @@ import Testing
         book.encode(to: &writer)
         var reader = ByteReader(writer.bytes)
         #expect((try? AlarmTable(from: &reader)) == book)
+    }
+
+    @Test func `only the corrupt member keeps its alarm, even if it reports first`() async throws {
+        try await TestCluster.with(members: 3) { members in
+            let corrupt = try await members[0].server.member
+            let store = try await corrupt.read(linearizable: true) { $0.store }
+            // The members report only once the put has created this revision, so the wrong hash is the first report.
+            let revision = Revision(store.revision.rawValue + 1)
+            let wrong = HashCheck.Report(member: corrupt.id, compacted: store.compactedRevision, hash: 0)
+            _ = try await corrupt.propose(.alarm(.compareHashes(at: revision)))
+            _ = try await corrupt.propose(.alarm(.reportHash(wrong, at: revision)))
+            _ = try await members[0].put("a", "b")
+            try await eventually {
+                try await corrupt.read(linearizable: true) { $0.alarms.alarms }
+                    == [AlarmTable.Alarm(kind: .corrupt, member: corrupt.id)]
+            }
+        }
     }
 
     @Test func versionsToGoBackTo() throws {

@@ -53,6 +53,19 @@ struct CorruptionCheck: Service {
             .alarm(
                 .reportHash(
                     HashCheck.Report(member: memberID, compacted: store.compactedRevision, hash: hash), at: revision)))
+        try await clearFalseAlarms()
+    }
+
+    /// If a corrupt member reports first, the next member differs from it and gets an alarm although it is healthy.
+    /// This clears such alarms once a majority agrees. It uses ordinary commands, which older releases apply too.
+    private func clearFalseAlarms() async throws(EtcdError) {
+        let alarms: [AlarmTable.Alarm] = try await member.read(linearizable: false) { machine in
+            machine.alarms.alarms.filter { alarm in
+                alarm.kind == .corrupt
+                    && machine.alarms.hashCheck?.isInMajority(alarm.member, of: machine.cluster.members.count) == true
+            }
+        }
+        for alarm in alarms { _ = try await member.propose(.alarm(.deactivate(alarm))) }
     }
 
     static func hash(of store: KVStore, at revision: Revision) async throws(EtcdError) -> UInt32 {

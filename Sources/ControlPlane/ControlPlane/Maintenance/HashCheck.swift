@@ -32,6 +32,14 @@ struct HashCheck: Hashable, Sendable {
         return comparable.filter { $0.hash != best.hash }.map(\.member)
     }
 
+    /// Returns whether `member` agrees with a majority of the cluster, against a member that has another hash.
+    func isInMajority(_ member: UInt64, of memberCount: Int) -> Bool {
+        guard let own = reports.first(where: { $0.member == member }) else { return false }
+        let comparable: [Report] = reports.filter { $0.compacted == own.compacted }
+        let votes: Int = comparable.count { $0.hash == own.hash }
+        return votes * 2 > memberCount && votes < comparable.count
+    }
+
     func encode(to writer: inout ByteWriter) {
         writer.writeVariable(revision.rawValue)
         writer.writeVariable(UInt64(reports.count))
