@@ -94,7 +94,6 @@ public final class ChannelExecutor: TaskExecutor, @unchecked Sendable {
     }
 }
 
-/// The interface for the workers.
 extension ChannelExecutor {
     var isOver: Bool { over.load(ordering: .sequentiallyConsistent) }
 

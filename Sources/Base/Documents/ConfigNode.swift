@@ -1,6 +1,5 @@
 import ApusText
 
-/// A value of a YAML or JSON document.
 package struct ConfigNode: Sendable {
     package enum Kind: Sendable { case string, number, bool, null }
 

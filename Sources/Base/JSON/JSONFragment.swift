@@ -38,7 +38,6 @@ package struct JSONFragment: Sendable {
     /// The source text, for numbers, Booleans and values that are passed on as JSON.
     package var source: String { String(decoding: bytes, as: UTF8.self) }
 
-    /// The content of a string.
     package var string: String? {
         guard isString else { return nil }
         let content = bytes.dropFirst().dropLast()
@@ -67,7 +66,6 @@ package struct JSONFragment: Sendable {
         return members
     }
 
-    /// The elements of an array; empty for any other value.
     package var elements: [JSONFragment] {
         guard isArray else { return [] }
         var elements: [JSONFragment] = []

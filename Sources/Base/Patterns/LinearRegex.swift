@@ -36,7 +36,6 @@ package struct LinearRegex: Hashable, Sendable {
         names = parser.names
     }
 
-    /// Whether the whole text matches.
     package func matches(_ text: UnsafeRawBufferPointer) -> Bool {
         RegexMachine.run(program, on: text, from: 0, slots: 0, isWhole: true) != nil
     }

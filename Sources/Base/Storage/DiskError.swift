@@ -6,7 +6,6 @@
     import Glibc
 #endif
 
-/// A system call on a file that failed.
 package struct DiskError: Error, CustomStringConvertible {
     package static let sync = "sync"
 

@@ -16,14 +16,12 @@ package enum CombiningMarks {
     /// The end of an error message about text that exceeds `limit`.
     package static func excess(over limit: Int = maxRun) -> String { "more than \(limit) combining marks in a row" }
 
-    /// Returns whether `text` has more than `limit` combining marks in a row.
     package static func exceed(_ limit: Int = maxRun, in text: String) -> Bool {
         guard text.utf8.count > limit * minMarkBytes else { return false }
         var text = text
         return text.withUTF8 { exceed(limit, in: UnsafeRawBufferPointer($0)) }
     }
 
-    /// Returns whether the UTF-8 in `bytes` has more than `limit` combining marks in a row.
     package static func exceed(_ limit: Int = maxRun, in bytes: UnsafeRawBufferPointer) -> Bool {
         // Such a run covers one of the sampled bytes, so ASCII is passed over almost unread.
         let step = limit * minMarkBytes

@@ -1,6 +1,5 @@
 package import Foundation
 
-/// Percent-encoding in URLs and forms.
 package enum URLCoding {
     /// The characters that never need an escape (RFC 3986, 2.3).
     package static let unreserved: CharacterSet = CharacterSet(

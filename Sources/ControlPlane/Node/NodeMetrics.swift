@@ -59,7 +59,6 @@ final class NodeMetrics {
 
     func ticked(_ driver: Driver) { logBytes.record(driver.raft.logBytes) }
 
-    /// Records the latency from a proposal's arrival on the event loop until it is applied.
     func applied(_ waiter: ProposalWaiter, at time: NIODeadline) {
         latency.recordNanoseconds(Int64(time.uptimeNanoseconds) - Int64(waiter.arrivedAt))
     }

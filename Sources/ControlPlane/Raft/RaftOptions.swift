@@ -31,8 +31,9 @@ public struct RaftOptions: Hashable, Sendable {
     /// How many old entries to keep after a snapshot has covered them, so that slow followers can catch up from the
     /// log.
     public var trailingEntries = 5_000
-    /// The bytes of applied entries to keep in memory, so that slow followers can catch up without a snapshot. Trimming
-    /// starts when the in-memory log exceeds twice this size. On a leader, it spares entries that a follower lacks.
+    /// The bytes of applied entries to keep in memory, so that slow followers can catch up without a snapshot. When the
+    /// in-memory log exceeds twice this size, its oldest applied entries are dropped. A leader drops only the entries
+    /// that every follower already has.
     public var trailingBytes = 4 << 20
     /// The maximum number of linearizable reads that wait for confirmation.
     public var maximumPendingReads = 65_536

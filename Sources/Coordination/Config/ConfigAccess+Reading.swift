@@ -74,7 +74,6 @@ extension ConfigAccess {
             .values.flatMap(\.releases.values).map(\.path).filter { $0.scope.namespace == namespace }.sorted()
     }
 
-    /// Returns whether a namespace has any file or override.
     package func hasSettings(in namespace: String) throws -> Bool {
         try require([.read], in: namespace)
         let contents: ConfigMirror.Contents = try manager.contents

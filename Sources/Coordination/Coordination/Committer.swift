@@ -9,7 +9,6 @@ protocol Committer: Sendable {
     /// Revokes these leases, except those that were renewed or revoked in the meantime.
     func expire(_ leases: [LeaseID]) async throws
     func close() async
-    /// The error that has permanently stopped writes, if any.
     var failure: CoordinationError? { get }
 }
 

@@ -7,7 +7,6 @@ struct VanishedInstances: Sendable {
         let time: MonotonicTime
     }
 
-    /// The maximum number of losses to remember.
     static let capacity = 100_000
 
     private let rule: SelfPreservation

@@ -1,7 +1,6 @@
 import ApusPrimitives
 import Logging
 
-/// The connections to one replica, and its latest failure.
 struct PostgresReplica: Sendable {
     private struct State {
         var failed: ContinuousClock.Instant?

@@ -14,7 +14,6 @@ struct StoreReplica: Sendable {
         case diverged
     }
 
-    /// The maximum number of entries that one query reads.
     static let pageSize: Int = 512
 
     /// Its own clock stays at zero, because the times of leases are in their table.

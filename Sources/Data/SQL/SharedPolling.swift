@@ -3,7 +3,6 @@ package protocol SharedPolling: Sendable {
     /// Returns a boolean expression of PostgreSQL, in which each table is qualified with the given schema.
     typealias Condition = @Sendable (_ schema: String) -> SQLQuery
 
-    /// Whether the process has such a poll.
     var sharesPoll: Bool { get }
 
     /// Returns when a later poll has found the condition true or has failed, or when the task is cancelled.

@@ -40,7 +40,7 @@ extension HTTP2Headers {
         let message = withValue(of: .grpcMessage) { PercentCoding.decode(Array($0)) } ?? ""
         var error = GRPCError(code, message, metadata: metadata, reach: reach)
         if let text = string(.grpcRetryPushback) {
-            // A value that is not a number means "do not retry" (gRPC proposal A6).
+            // A negative or non-numeric delay means "do not retry" (gRPC proposal A6).
             error.retryPushback = .milliseconds(Int64(text) ?? -1)
         }
         if let bytes = withValue(of: .grpcStatusDetails, { Base64.standard.decode(allowingPadding: ArraySlice($0)) })

@@ -5,7 +5,6 @@ package import NIOSSL
 
 /// The address of a mail server, with the encryption and the login to use.
 public struct SMTPSettings: Sendable, CustomStringConvertible {
-    /// When to use STARTTLS.
     package enum StartTLS: String, Sendable { case auto, required, off }
 
     /// The port on which TLS begins immediately (RFC 8314).

@@ -32,7 +32,6 @@ final class BenchClient: Sendable {
 
     /// The read timeout, which is longer than the shop takes to respond with a timeout of its own.
     private static let silence = TimeAmount.seconds(30)
-    /// How long a request is retried.
     static let retryTimeout = Duration.seconds(60)
 
     private let addresses: [Address]

@@ -56,7 +56,7 @@ final class CallResponder: MethodMiddleware {
 
     @inline(never)
     private func newSpan() -> TraceContext {
-        // For a call over the network, the protocol's server has begun the span. An in-process call needs its own.
+        // An in-process call has no span yet, so start one. A network call uses the span that the RPC server started.
         var span = wire == Self.inProcess ? TraceContext.next() : TraceContext.current ?? .root()
         // For JSON-RPC, the current span covers a whole batch of unrelated calls. Start a new trace for each.
         if wire == "json-rpc" { span = .root() }
@@ -79,9 +79,9 @@ final class CallResponder: MethodMiddleware {
                 "detail": "\(problem.detail ?? "")",
             ])
         ended(in: span, status: problem.status, problem.detail, since: start)
-        // Return a `GRPCError` unchanged, to keep its details, unless `isBeforeWork` is set. That flag means that an
-        // outgoing call of the handler never started. If the flag reached our client, the client would wrongly conclude
-        // that the handler never ran, and that a retry is safe.
+        // Return a `GRPCError` unchanged to keep its details, unless it says "the call never started" (`isBeforeWork`).
+        // That error comes from a call that the handler made to another service. The handler itself did run, so its
+        // caller must not conclude that a retry is safe.
         return error is GRPCError && !problem.isBeforeWork ? error : problem
     }
 

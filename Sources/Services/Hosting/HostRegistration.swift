@@ -19,8 +19,8 @@ struct HostRegistration: Service {
     func run() async throws {
         let partition: PartitionAnnouncement? = host.settings.partition
         defer { partition?.set(.stopped, of: host.name) }
-        // A partition's host leaves its registry entry to expire once it has stopped. But a `sharedRegistry` can
-        // outlive the host and keep renewing the entry, so in that case the entry must be removed.
+        // A partition's host normally leaves its registry entry to expire. But a shared registry client
+        // (`sharedRegistry`) can outlive the host and keep renewing the entry. In that case, deregister on exit.
         let entry = ServiceInstance(service: host.name, id: host.id, host: "", port: 0)
         defer {
             if partition != nil, host.settings.sharedRegistry != nil { Task { try? await registry.deregister(entry) } }
@@ -90,8 +90,8 @@ struct HostRegistration: Service {
             if mesh == nil { metadata[LocalEndpoint.metadataKey] = local?.token }
         }
         let advertised: String = host.settings.advertisedHost ?? reachable(address)
-        // A loopback address works only in this network namespace, so tag the instance with its ID, `localNetwork`.
-        // Clients whose own `localNetwork` is different skip the instance.
+        // A loopback address works only in this network namespace. So store the namespace's ID (`localNetwork`) in the
+        // instance's metadata. Clients in other namespaces then skip the instance.
         if host.settings.sharedRegistry != nil, SocketAddress.isLoopback(advertised) {
             metadata[ServiceInstance.networkKey] = ServiceInstance.localNetwork
         }

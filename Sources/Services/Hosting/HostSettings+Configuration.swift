@@ -102,8 +102,8 @@ extension HostSettings {
         let name: (String) -> String
         var warnings: [String] = []
 
-        /// Returns the trimmed value, or nil if it is empty. It also returns nil for a value like `tcp://10.0.0.1:80`,
-        /// which Kubernetes puts in `NAME_PORT` for each of its services and which is not meant as a setting.
+        /// Returns the trimmed value, or nil if it is empty or is a Kubernetes service link instead of a setting. For
+        /// example, a Kubernetes service named `apus` causes `APUS_PORT=tcp://10.0.0.1:80` to be set.
         func text(_ key: String) -> String? {
             let text = config.string(forKey: ConfigKey([key]))?.trimmingCharacters(in: .whitespacesAndNewlines)
             guard let text, !text.isEmpty else { return nil }

@@ -70,9 +70,9 @@ public struct HostSettings: Sendable {
     /// The capacity of each request queue, 0 to 1,000,000; 0 turns queueing off. A request waits in a queue while the
     /// concurrency limit is reached, for as long as its deadline allows. Each queue serves clients round-robin.
     ///
-    /// There are separate queues for reads, for writes, for uploads and for each method of `rpcPort`. Each has its own
-    /// concurrency limit. For uploads, that limit is fixed at a quarter of `maxConcurrentRequests`. For the others, it
-    /// varies up to `maxConcurrentRequests`, and falls when the latency rises. A latency below 250 ms never lowers it.
+    /// With queueing, `maxConcurrentRequests` applies separately to reads, to writes and to each method of `rpcPort`.
+    /// Each of these has its own queue, and lowers its own limit when its latency rises above 250 ms. Uploads have a
+    /// queue too, with a fixed limit of a quarter of `maxConcurrentRequests`.
     public var maxWaitingRequests: Int = 0
     /// The rate limit, above which requests get 429 with Retry-After; nil for no limit.
     public var rateLimit: RateLimiter.Configuration?
@@ -81,8 +81,8 @@ public struct HostSettings: Sendable {
 
     /// The timeout of a request that has no deadline, and the upper bound for a caller's deadline.
     public var requestTimeout = Duration.seconds(10)
-    /// How long a client may take to send its request (or it gets 408), and how long it may pause reading the response.
-    /// Keep it shorter than `requestTimeout`, or a client that does not complete its request gets 504 instead of 408.
+    /// How long a client may take to send its request, and how long it may pause while reading the response. An
+    /// incomplete request gets 408 after this time, but gets 504 if `requestTimeout` expires first.
     public var readTimeout = Duration.seconds(9)
     /// How long a connection may be idle.
     public var idleTimeout = Duration.seconds(60)
@@ -113,7 +113,8 @@ public struct HostSettings: Sendable {
     /// The response to `GET /openapi.json`; nil to generate it from the host's RPC services.
     package var openAPIDocument: [UInt8]?
 
-    /// A service registry that all hosts of a process share; whoever sets it must run it.
+    /// A service registry that all hosts of a process share. The code that sets this property must also call the
+    /// registry's `run()`. If nil, the host creates and runs its own registry.
     package var sharedRegistry: ServiceRegistry?
 
     /// Returns the CORS response headers for an origin. Empty headers deny the origin, and nil leaves the decision to

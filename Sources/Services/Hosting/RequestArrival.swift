@@ -17,7 +17,7 @@ struct RequestArrival: Sendable {
     /// The error with which `Admission` rejected the request; set only if `isDirect` is true.
     var admissionError: (any Error)?
 
-    /// - Parameter timeout: the longest time that the host gives a request.
+    /// - Parameter timeout: the host's limit for handling the request. A deadline header can only shorten it.
     init(_ fields: HTTPFields, at start: MonotonicTime, timeout: Duration, isDirect: Bool) {
         var (parent, parents, states) = ("", 0, [String]())
         var (milliseconds, priority) = (String?.none, String?.none)

@@ -2,7 +2,6 @@ import ApusObservability
 import ApusPrimitives
 import CoreMetrics
 
-/// The request and RPC metrics that every `ServiceHost` records.
 struct RequestMetrics: Sendable {
     private struct Series: Hashable {
         let route: String

@@ -11,9 +11,10 @@ public struct ServiceContext: RequestContext, RemoteAddressRequestContext {
     public internal(set) var deadline: Deadline?
     /// The span of this request. It is also available as `TraceContext.current`.
     public internal(set) var trace: TraceContext
-    /// The authenticated caller, set by `HostSettings.authenticate` or by a middleware.
+    /// The authenticated caller. RPC handlers see it as `Caller.current`.
     ///
-    /// RPC handlers see it as `Caller.current`. If both set a caller, RPC handlers see the one from `authenticate`.
+    /// It is set by `HostSettings.authenticate` or by a middleware. If a middleware replaces a caller that
+    /// `authenticate` has set, RPC handlers still see the original caller.
     public var identity: Identity?
     public let remoteAddress: SocketAddress?
     public let maxUploadSize: Int

@@ -37,9 +37,9 @@ extension ServiceHost {
             router.on(RouterPath(method.path), method: verb) { request, context in
                 let path = method.pathNames.map { context.parameters.get($0) ?? "" }
                 let body = try await method.hasBody ? json(of: request, context) : ByteBuffer()
-                // A client could write a restricted path in an unusual form, so that the gateway matches a catch-all
-                // route instead of the restricted route. So if a request came through a catch-all route, check it
-                // against the access rules that the gateway sends in a header.
+                // The gateway may restrict `/admin` but leave its catch-all route `/` open. A request that spells
+                // `/admin` in an unusual way could then bypass the restriction. So if a request came through a
+                // catch-all route, check the access rules here too. The gateway sends them in a header.
                 let rules = GatewayRules(request).flatMap { $0.isCatchAll ? $0 : nil }
                 return try await GatewayRules.applying(rules) {
                     try await context.runningCalls {

@@ -131,8 +131,8 @@ extension ServiceHost {
         recorder.begin(PolicyMetrics(policy.name, logger: logger, factory: metrics))
         let responder = ServiceResponder(self, metrics: requestMetrics)
         let tls = try tlsFront(logger: logger)
-        // The factory creates the requests that bypass Hummingbird's request loop. It is nil if its setup fails, and
-        // then all requests go through the loop.
+        // Some requests may bypass Hummingbird's per-connection request loop. This factory builds their `Request`
+        // values. If the factory is nil (not needed, or its setup failed), Hummingbird handles every request.
         let requestFactory =
             settings.requestsOnEventLoop || directRoutes != nil ? await DirectRequestFactory(logger: logger) : nil
         let channel = ServiceChannel(

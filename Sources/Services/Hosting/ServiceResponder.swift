@@ -86,7 +86,7 @@ final class ServiceResponder: Sendable {
             deadline: arrival.deadline, isHurried: arrival.isHurried, isDirect: arrival.isDirect,
             admissionError: arrival.admissionError)
         var result = await TraceContext.$current.withValue(arrival.trace) {
-            // Skip binding `priority` if it is unchanged. Each task-local binding costs a copy in the handler's task.
+            // Binding a task-local value has a cost, so skip it if `priority` already is the current value.
             guard priority != RequestPriority.current else { return await self.dispatch(request, context, terms) }
             return await RequestPriority.$current.withValue(priority) { await self.dispatch(request, context, terms) }
         }
@@ -267,7 +267,8 @@ final class ServiceResponder: Sendable {
     private func response(_ problem: Problem, to request: Request, context: ServiceContext) -> Response {
         var problem = problem
         if problem.instance == nil { problem.instance = "urn:trace:\(context.trace.traceID)" }
-        // A reader of a sampled trace will look in the log for the `detail` of a 5xx, and `.debug` is usually off.
+        // If the trace of a 5xx is recorded, someone who investigates that trace will look for `detail` in the log. Log
+        // such a response at `.notice`, because `.debug` is usually off.
         context.logger.log(
             level: problem.status >= 500 && context.trace.isSampled && TelemetryRecorder.isOn ? .notice : .debug,
             "rejected",

@@ -4,7 +4,7 @@ import ApusPlacement
 // Safe: `tries` is used only under the lock of the client's `endpoints`, and `partition` is set before any attempt.
 final class ClientCall: @unchecked Sendable {
     enum Reply {
-        /// The output of an `RPCMethod` that was called over a protocol other than HTTP.
+        /// The output of an `RPCMethod`. REST and JSON-RPC calls use `response` instead.
         case output(any RPCPayload)
         indirect case response(ServiceResponse)
 

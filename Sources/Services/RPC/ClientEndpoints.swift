@@ -82,7 +82,8 @@ struct ClientEndpoints {
         update(instances, of: nil).flatMap { $0.balancer.table.owner(of: Bytes(key)) }.map { instances[$0.position] }
     }
 
-    /// Leases the instance that `key` hashes to. Throws if that instance's circuit breaker rejects the call.
+    /// Picks the instance that `key` hashes to, and counts the call as in flight there until the `Lease` is finished.
+    /// Throws if that instance's circuit breaker rejects the call.
     private mutating func pickOwner(
         of key: String, from instances: [ServiceInstance], of partition: Int?, at now: MonotonicTime
     ) throws(ResilienceError) -> Lease? {
@@ -98,7 +99,8 @@ struct ClientEndpoints {
         update(instances, of: partition).flatMap { $0.balancer.table.alternative(to: tried, at: now) } != nil
     }
 
-    /// Records the outcome of a call that is still running. The caller must still end the lease with `finish`.
+    /// Records a call's outcome early, so that a long stream does not hold a circuit breaker's trial permit. The caller
+    /// must still call `finish` when the call ends.
     mutating func record(_ lease: Lease, _ outcome: EndpointTable.Outcome, at now: MonotonicTime) {
         lease.target.balancer.table.record(lease.endpoint, outcome, at: now)
     }

@@ -3,8 +3,8 @@ package import AsyncHTTPClient
 import NIOHTTP1
 
 extension HTTPClient {
-    /// Adds the current trace's headers to `request`. If the client has an `ApusTracer`, this only removes the
-    /// `traceparent` header. That tracer adds its own later, and a request with two is invalid.
+    /// Adds the current trace's headers to `request`, unless the client has an `ApusTracer`. That tracer adds a
+    /// `traceparent` header later. A duplicate would be invalid, so any existing `traceparent` is removed.
     package func passTraceOn(in request: inout HTTPClientRequest) {
         guard !(tracer is ApusTracer) else { return request.headers.remove(name: TraceContext.parentHeader) }
         let span = TraceContext.outgoing ?? .root()

@@ -71,7 +71,7 @@ extension ServiceClient {
         let isFault = response.status >= 500 && !passesOn && !response.isInconclusive
         finish(
             lease, isHurried ? .ignored : !isFault ? .success : response.isUnprocessed ? .refused : .failure)
-        // Retry only a 503 that comes from the service itself. A 502, a 504 or an error that names another service
+        // Retry only a 503, and not if the response blames a dependency of the service (`passesOn`). A 502 or 504 also
         // means that a dependency failed. All instances share that dependency, so a retry would only add load.
         let mayRetry = response.status == 503 && !passesOn
         guard mayRetry || isFault && !isHurried, let problem = response.problem else { return .reply(reply) }

@@ -44,8 +44,9 @@ extension ServiceClient {
         }
     }
 
-    /// Returns the last attempt's response after the `ResiliencePolicy` has ended a call with `error`. Throws if that
-    /// attempt got no response, or if no attempt was made.
+    /// Handles the `error` with which the `ResiliencePolicy` gave up on a call. If the last attempt failed with a
+    /// response, such as a 503, returns that response. Throws if that attempt got no response, if no attempt was made,
+    /// or if the call timed out.
     @inline(never)
     private func lastReply(to call: ClientCall, _ callee: Callee, after error: any Error) throws -> ClientCall.Reply {
         switch error {
@@ -94,7 +95,6 @@ extension ServiceClient {
         return withTries(of: call) { Swift.exchange(&$0.isCounted, with: true) } ? .ignored : .failure
     }
 
-    /// Returns whether `error` is the policy's per-attempt timeout.
     private static func isTimeout(_ error: any Error) -> Bool {
         (error as? ResilienceError)?.code == .attemptTimedOut
     }

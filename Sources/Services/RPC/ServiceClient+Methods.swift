@@ -64,8 +64,9 @@ extension ServiceClient {
 
     /// Sets the `failedService` of a 5xx `Problem` to `service`, unless the problem already names a failed service.
     ///
-    /// If this client belongs to a partition and routed the call to a partition of `service`, a failure there also gets
-    /// the header `apus-failed-service`. Our own callers then do not count the failure against this instance.
+    /// Suppose that this process serves partition 1 and routes a call to partition 2 of `service`. If `service` itself
+    /// fails, the problem also gets the header `apus-failed-service`. When this process passes the problem on to its
+    /// own callers, the header tells them not to count the failure against this process.
     @inline(never)
     func blaming(_ service: String, for error: any Error) -> any Error {
         guard var problem = error as? Problem, problem.status >= 500 else { return error }

@@ -26,7 +26,8 @@ extension ServiceClient {
     /// partition, and the call has failed there. The client then knows that the forwarding instance is not to blame.
     package static func otherPartition(of service: String) -> String { "\(service)-partition" }
 
-    /// Sets `call.partition` and returns the `Callee` for that partition. Waits while no instance serves the partition.
+    /// Sets `call.partition`, and waits until an instance serves that partition. Returns the partition's `Callee`,
+    /// which holds the resilience policy and metrics for calls to that partition.
     ///
     /// - Throws: `Problem` 503 if the wait times out, or 400 for an invalid partition number; `CancellationError`.
     @inline(never)
@@ -46,7 +47,8 @@ extension ServiceClient {
         do {
             try await wait(for: call, timeout: nil) { try hasOwner(call) }
         } catch is Problem {
-            // Ignore this error. The retry then fails with the error of the previous attempt, which is more useful.
+            // The partition still has no instance. Ignore the wait's error and let the retry go ahead. The retry will
+            // then fail with the previous attempt's error, which is more useful.
         }
     }
 
@@ -62,8 +64,8 @@ extension ServiceClient {
         }
     }
 
-    /// Sets `call.partition` if the service is partitioned. Returns false if the call must wait, because the registry
-    /// does not yet show which partition owns its key, or because that partition has no instance.
+    /// Sets `call.partition` if the service is partitioned, and returns whether the call can be sent now. The call must
+    /// wait if the partition for the call's key is not known yet, or if no instance serves the chosen partition.
     @inline(never)
     private func resolve(_ call: ClientCall) throws -> Bool {
         let own: PartitionAnnouncement? = settings.partition
@@ -82,20 +84,20 @@ extension ServiceClient {
         return try call.partition != nil && hasOwner(call)
     }
 
-    /// Returns the partition that owns a hash slot, or nil if that is unknown.
+    /// Returns the partition that owns a hash slot, or nil if the owner is unknown.
     ///
-    /// For this process's own partition, `settings` is more reliable than the registry. So the result is nil if the
-    /// registry assigns `slot` to that partition, but `settings` does not list the slot.
+    /// `settings` lists the slots of this process's own partition. Other slots are looked up in the service registry
+    /// (`directory`). If that lookup returns this process's partition, it contradicts `settings`, so the result is nil.
     private func partition(ofSlot slot: Int, in service: String) -> Int? {
         if let own = settings.partition, own.label.slots.contains(slot) { return own.number }
         let number: Int? = directory.partitions(of: service)?.partition(ofSlot: slot)
         return number == settings.partition?.number ? nil : number
     }
 
-    /// Returns whether any instance serves the call's partition. If none does, the caller waits for one.
+    /// Returns true if an instance serves the call's partition, or false if the call must wait for an instance.
     ///
-    /// - Throws: `Problem` 503 instead of returning false if this process is shutting that partition down, because the
-    ///   wait would delay the shutdown.
+    /// - Throws: `Problem` 503 if this process owns the partition and has stopped serving it. Waiting would only delay
+    ///   this process's shutdown.
     private func hasOwner(_ call: ClientCall) throws -> Bool {
         guard instances(for: call).isEmpty else { return true }
         if let own = settings.partition, own.number == call.partition, case .stopped = own.host(of: call.service) {

@@ -5,8 +5,8 @@ public import ApusResilience
 
 /// The policies and limits of a `ServiceClient`.
 public struct ServiceClientSettings: Sendable {
-    /// The default policy for calls. Each called service gets its own copy. `ServiceClient.update` replaces the policy
-    /// at run time. The policy has no circuit breaker, because the client already has a breaker for each server.
+    /// The default policy for calls. Its limits, such as the retry budget, apply to each called service separately. It
+    /// has no circuit breaker, because the client already has a breaker for each service instance.
     public var policy = ResiliencePolicy.Configuration(
         deadline: .seconds(10), bulkhead: Bulkhead.Configuration(),
         retry: RetryPolicy(baseDelay: .milliseconds(50), maxDelay: .seconds(1), jitter: .full),

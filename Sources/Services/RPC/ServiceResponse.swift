@@ -19,9 +19,9 @@ public struct ServiceResponse: Sendable {
 
     /// The header that names the downstream service that caused a 5xx.
     ///
-    /// Suppose that A calls B, and B's call to C fails. B's response then names C, and A does not blame B. Nor does A
-    /// retry, since retries at every level multiply the load on C. B omits the header if it could not reach C at all,
-    /// as the fault may then be B's own.
+    /// Suppose that A calls B, B calls C, and C responds with a 5xx. B's response then names C. A does not count the
+    /// failure against B, and does not retry, which would add load on C. If B cannot reach C, B omits the header,
+    /// because B itself may be at fault.
     public static let failedServiceHeader = Problem.failedServiceHeader
 
     /// The first header of that name, case-insensitively.

@@ -47,8 +47,8 @@ public final class SiteEndpoint: Service {
 
     /// - Parameters:
     ///   - index: Which of the local site's `Site.links` addresses to listen on, counted from 0.
-    ///   - store: The site's own store. It receives the other sites' settings, and the endpoint's data under
-    ///     `apus/sites/`.
+    ///   - store: The local site's store. The endpoint copies the other sites' settings into this store. The endpoint
+    ///     also keeps its own data there, under the key prefix `apus/sites/`.
     ///   - report: The site's health check. It is called about twice a second.
     public init(
         _ network: SiteNetwork, index: Int = 0, store: any CoordinationStore, exposing: [SiteMethod],

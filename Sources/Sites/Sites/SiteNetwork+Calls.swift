@@ -5,8 +5,9 @@ import ApusResilience
 import ApusSiteHealth
 
 extension SiteNetwork {
-    /// The value of the `apus-failed-service` header in a 5xx from `call`. A real name such as "orders" would make the
-    /// local gateway count another site's failure against the local "orders" instances.
+    /// The value of the `apus-failed-service` header on every 5xx that `call` throws. It replaces the remote service's
+    /// name, because a local service may have the same name. The gateway would then count the remote failure against a
+    /// healthy local instance.
     public static let otherSiteService: String = "other-site"
 
     /// Calls a method that `site` exposes, within the current `Deadline` or else `SiteSettings.callTimeout`.

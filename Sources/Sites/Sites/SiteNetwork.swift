@@ -18,8 +18,9 @@ public final class SiteNetwork: Service {
     struct State {
         var health: SiteHealth
         var drill: SiteDrill?
-        /// The response to a health probe sent at or before this time may be outdated, so it does not update `drill`.
-        /// The time is `.distantFuture` while this process hosts the `SiteEndpoint`, which sets `drill` directly.
+        /// When `drill` was last known to be current. A health probe's response updates `drill` only if the probe was
+        /// sent after this time; an older response may be stale. While this process hosts a `SiteEndpoint`, the
+        /// endpoint sets `drill` directly, and this time is `.distantFuture`.
         var ignoresDrillsUntil = MonotonicTime(nanoseconds: .min)
         /// The error of each endpoint whose last probe failed.
         var failures: [DoorID: String] = [:]

@@ -26,7 +26,6 @@ package struct Authorizer: Sendable {
         package let audit: Int?
     }
 
-    /// A provider that must allow a request.
     package struct CustomMatch: Sendable {
         package let provider: String
         /// The name of the first matching rule that requires the provider.

@@ -15,7 +15,6 @@ extension Gateway {
         var group: (any EventLoopGroup)?
         /// The listeners that have no socket yet, because they have no usable TLS certificate.
         var closed: [ListenerSetup] = []
-        /// The error message for each `UpstreamTLS` whose files failed to load.
         var upstreamFaults: [UpstreamTLS: String] = [:]
         /// The `FileStamp` of each upstream TLS file as last read, by path. Empty unless the gateway watches the files.
         var upstreamFiles: [String: FileStamp] = [:]
@@ -113,7 +112,9 @@ extension Gateway {
         var (open, closed) = ([ListenerSetup](), [ListenerSetup]())
         let (known, waits) = (next.setups, next.settings.waitsForCertificates)
         for listener in next.settings.allListeners {
-            // Reuse the setup of an unchanged listener, so that its TLS session tickets stay valid.
+            // Reuse the setup of an unchanged listener, so that its TLS session tickets stay valid. Never reuse a
+            // failed setup (`fault`). Reuse a setup with invalid certificates (`faults`) only if the settings tolerate
+            // invalid certificates (`waits`).
             let kept = known.first { $0.listener == listener && $0.fault == nil && (waits || $0.faults.isEmpty) }
             let setup: ListenerSetup
             do {
@@ -124,7 +125,8 @@ extension Gateway {
             if setup.canOpen(under: next.routing.policy) {
                 open.append(setup)
             } else if next.sockets.contains(where: { listener.continues($0.setup.listener) }) {
-                // Fail the update, so that a mistyped certificate path cannot close a port that is in use.
+                // This listener has no usable certificate, but the gateway is already serving its port. Reject the
+                // update, so that a mistake such as a mistyped certificate path does not close that port.
                 throw .invalid("cannot set up TLS: \(setup.faults.joined(separator: "; "))")
             } else {
                 closed.append(setup)

@@ -32,10 +32,10 @@ public struct GatewayRoute: Sendable, Hashable {
     /// With `Balancing.consistentHash`, the header whose value is hashed to choose the instance. If this is nil or the
     /// header is missing, the request's path is hashed instead.
     public var routingHeader: String?
-    /// Where to find the key that selects a request's partition. A request without the key may go to any partition.
+    /// The part of a request, such as a header, that holds the key for choosing the service's partition. It is ignored
+    /// if the service has no partitions.
     ///
-    /// If this property is nil, all requests go to partition 1. This setting has no effect on a service without
-    /// partitions.
+    /// If this is set, a request that lacks the key may go to any partition. If nil, all requests go to partition 1.
     public var partitionKey: PartitionKeySource?
     /// The route's CORS policy; nil uses `GatewaySettings.cors`.
     public var cors: CORSPolicy?

@@ -115,8 +115,9 @@ public struct GatewaySettings: Sendable {
     /// The default CORS policy, which also applies to responses from the gateway itself. If it is nil, the gateway adds
     /// no CORS headers, and leaves that to the services.
     public var cors: CORSPolicy?
-    /// Additional domain names to accept in the `Host` header. To prevent DNS rebinding, the gateway checks `Host` in
-    /// plaintext requests over the loopback; see docs/guides/network/security.md. `*` matches any text.
+    /// Additional domain names to accept in the `Host` header. `*` matches any text. To prevent DNS rebinding, the
+    /// gateway rejects a plaintext request on the loopback interface if its `Host` is a public domain name that is not
+    /// listed. See docs/guides/network/security.md.
     public var allowedHosts: [String] = []
     /// Additional origins whose web pages are exempt from the gateway's check for cross-site requests. `*` matches any
     /// text. Origins that a route's CORS policy allows need not be listed.
@@ -125,7 +126,6 @@ public struct GatewaySettings: Sendable {
     public var access: AccessPolicy?
     /// The store through which several gateways share rate limits and canary state. You must run the store yourself.
     public var quotaStore: (any CoordinationStore)?
-    /// Where the state of canaries is kept across restarts.
     package var stateDirectory: String?
     /// The name with which the gateway identifies itself in the `Via` header.
     public var via: String = "apus"

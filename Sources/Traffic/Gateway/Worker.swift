@@ -87,7 +87,6 @@ final class Worker {
     var upstreams = 0
     /// Runs the health checks for the whole gateway; nil except on the gateway's first event loop.
     var healthChecker: HealthChecker?
-    /// The peak number of bytes that were buffered for one peer.
     private(set) var peakBuffered = 0
 
     init(core: GatewayCore, settings: GatewaySettings, loop: any EventLoop) {

@@ -1,7 +1,6 @@
 import ApusGateway
 
 package struct SidecarSettings: Sendable {
-    /// The protocol of the service's port.
     package enum Wire: String, CaseIterable, Sendable {
         /// HTTP/1.1, WebSocket, and HTTP/2 for gRPC.
         case http

@@ -67,7 +67,6 @@ public struct Subscriber: Service {
 
     package var topic: String { group.topic }
 
-    /// Whether the handler has recently thrown `UnreadableMessage`.
     package var hasUnreadableMessages: Bool { waiting.hasUnreadable }
 
     /// - Throws: a `MessagingError` that is not retryable, such as `notFound` for the topic.

@@ -81,8 +81,9 @@ struct ActiveSagas: Sendable {
         for saga in sagas { self.sagas[saga.record.id] = saga.progress }
     }
 
-    /// Frees the slot of the saga `id`. Returns whether the caller has to wake the coordinator's main loop, for example
-    /// so that it can schedule the next run of a saga that has not ended.
+    /// Frees the slot of the saga `id`. Returns whether the caller must wake the coordinator's main loop to poll for
+    /// due sagas. A poll is needed if this saga must run again, if other sagas may be waiting for a slot
+    /// (`hasBacklog`), or if the coordinator is stopping.
     mutating func leave(_ id: String, hasEnded: Bool) -> Bool {
         sagas[id] = nil
         needsPoll = needsPoll || !hasEnded || hasBacklog || isStopping

@@ -14,8 +14,9 @@ struct DueWindow: Sendable {
     private var completeAt: Int64?
     private var oldestDue: Int64 = 0
 
-    /// Returns the range of due times to search for sagas, in milliseconds since 1970. For speed, the range starts just
-    /// before `oldestDue`, the earliest time that the last search found. Once a second, the range is unlimited.
+    /// Returns the range of due times that the next search for sagas should cover, in milliseconds since 1970. For
+    /// speed, the range starts shortly before `oldestDue`, the due time of the oldest saga in the previous search. Once
+    /// a second, the range covers all times, so that no saga is missed for long.
     func times(at now: Int64) -> ClosedRange<Int64> {
         guard let completeAt, (0..<Self.intervalMilliseconds).contains(now - completeAt) else { return Self.all }
         return (min(oldestDue, now) - Self.marginMilliseconds)...(now + Self.marginMilliseconds)

@@ -20,7 +20,7 @@ package enum PartRole: Sendable {
     /// Work during which the simulation injects no cancellation: jobs, compensations, and steps that are not
     /// cancellable.
     case work
-    /// A saga step before which the simulation may cancel the saga. A step that has a compensation can be undone, so
-    /// the simulation may also cancel the saga while that step runs.
+    /// A saga step at which the simulation may cancel the saga. The cancellation can come just before the step starts.
+    /// If the step can be undone (`hasCompensation`), the cancellation can also come while the step runs.
     case cancellableStep(hasCompensation: Bool)
 }

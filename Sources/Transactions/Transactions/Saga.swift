@@ -27,11 +27,11 @@ public struct Saga<State: Codable & Sendable>: Sendable {
         self.init(name, stages: steps.map { [$0] })
     }
 
-    /// A saga with parallel branches: the stages run in order, the steps of each stage at the same time.
+    /// Creates a saga with parallel steps. The stages run in order, and the steps within a stage run concurrently.
     ///
-    /// Each parallel step works on a copy of the state, and the properties that it changed are merged when it returns.
-    /// If another step has changed one of those properties meanwhile, the step that finished last runs again on the
-    /// merged state.
+    /// Each parallel step gets a copy of the state, and its changes are merged back when it returns. If two steps
+    /// change the same property, the step that finishes second loses all its changes and runs again on the updated
+    /// state.
     ///
     /// - Parameter stages: must contain at least one step in total, and all steps must have distinct names.
     public init(_ name: String, stages: [[SagaStep<State>]]) {

@@ -39,8 +39,9 @@ final class SagaAttempt: Sendable {
             fencingToken: saga.fencingToken)
         context.writes = SagaWrite.Collector(list: execution.writes, ticket: work.ticket)
         if role == .timer || role == .signal {
-            // Read the clock before `receiveSignal` looks for the signal. In the opposite order, the signal could
-            // arrive just after the lookup, the deadline could then pass, and the step would wrongly time out.
+            // Read the clock now, before the attempt looks up its signal in the database. If the clock were read after
+            // the lookup, a signal could arrive in between, just before the deadline. The step would then see no signal
+            // and an expired deadline, and wrongly time out.
             context.waiting = .init(since: step.startedAt ?? 0, now: coordinator.clock.now())
             context.waiting.lead = coordinator.clock.lead
         }
@@ -145,8 +146,9 @@ final class SagaAttempt: Sendable {
             switch outcome {
             case .waits, .unreadable, .failed(_, .retry), .notSent: return outcome
             case .succeeded, .aborted, .failed:
-                // The step ended without its signal, for example by a timeout, so have the store reject later signals.
-                // That fails if a signal has just arrived. Then return `.waits`, so that the step is retried with it.
+                // The step ended without its signal, for example after a timeout. Tell the store to reject the signal
+                // from now on. If the signal has arrived in the meantime, `close` returns false. Then return `.waits`
+                // to run the step again with the signal.
                 let isClosed = try await coordinator.store.close(signal: step, for: context.sagaID)
                 return isClosed ? outcome : .waits(reason: "the signal has just come", pause: .zero)
             }

@@ -16,7 +16,8 @@ public struct SagaContext: Sendable, Hashable {
         /// How far `now` is ahead of the wall clock, in milliseconds; normally 0. If the wall clock is set back, `now`
         /// keeps counting from where it was, and so ends up ahead.
         var lead: Int64 = 0
-        /// The JSON payload, if the signal was sent.
+        /// The JSON payload of the signal that the step waits for. Nil if none has arrived; empty if the wait timed
+        /// out.
         var signal: [UInt8]?
     }
 
@@ -60,7 +61,8 @@ public struct SagaContext: Sendable, Hashable {
         idempotencyKey = key
     }
 
-    /// Creates a context. It is for a compensation if `idempotencyKey` is `<sagaID>/<step>/compensate`.
+    /// Creates a context, and derives `operation` from `idempotencyKey`. The key `<sagaID>/<step>/compensate` gives
+    /// `.compensation`, and any other key gives `.action`.
     public init(sagaID: String, step: String, idempotencyKey: String, attempt: Int = 1, fencingToken: Int64 = 1) {
         self.sagaID = sagaID
         self.step = step

@@ -45,8 +45,9 @@ extension SagaCoordinator {
     /// - Parameters:
     ///   - step: the name of the step, as the status shows it.
     ///   - person: the operator's name. Like `reason`, it has 1 to 500 characters, and is stored and logged.
-    /// - Throws: `SagaError`: `notFound`; `wrongPhase` unless the step is being compensated, cancelled or confirmed;
-    ///   `invalidArgument`. Or `SQLError`.
+    /// - Throws: `SQLError` or `SagaError`. The `SagaError` code is `notFound` for an unknown saga or step, and
+    ///   `invalidArgument` for an invalid `person` or `reason`. It is `wrongPhase` if the saga is stuck, or if the step
+    ///   is not being compensated, cancelled or confirmed.
     public func retry(step: String, of id: String, by person: String, reason: String) async throws {
         try await intervene(.retried, step: step, of: id, by: person, reason: reason) { _ in }
     }

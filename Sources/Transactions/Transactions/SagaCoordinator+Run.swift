@@ -17,9 +17,8 @@ extension SagaCoordinator {
         monitor.markStarted()
         defer { metrics.stopped() }
         await withGracefulShutdownHandler {
-            // `wasPaused` is true if the application cancelled an earlier `run` and now calls `run` again during a
-            // shutdown. The loop then runs one session even though `isStopping` is true, so that the open sagas can
-            // finish.
+            // The application may cancel `run`, and call it again after a shutdown has begun. `wasPaused` then makes
+            // the loop run once despite `isStopping`, so that the sagas in progress can finish.
             var wasPaused: Bool = active.withLock { $0.isStopping && $0.hasRun }
             while exchange(&wasPaused, with: false) || !isStopping, !Task.isCancelled {
                 do {
@@ -46,8 +45,9 @@ extension SagaCoordinator {
 
     var isStopping: Bool { active.withLock { $0.isStopping } }
 
-    /// When the first phase of a shutdown ends; nil if no shutdown has begun. In that phase, the coordinator tries to
-    /// finish its sagas. It also still starts due sagas, so the phase is limited to a third of `shutdownTimeout`.
+    /// The deadline for the first phase of a shutdown; nil if no shutdown has begun. In that phase, the coordinator
+    /// keeps running sagas, and even starts those that become due. Without a deadline, a busy coordinator might never
+    /// stop.
     private var finishingEnd: MonotonicTime? {
         active.withLock { $0.stoppingSince }.map { $0 + settings.shutdownTimeout / 3 }
     }
@@ -55,8 +55,9 @@ extension SagaCoordinator {
     /// Whether the first phase of a shutdown is over. Each saga must then stop as soon as its progress is saved.
     var mustLeave: Bool { finishingEnd.map { time.now() >= $0 } ?? false }
 
-    /// Runs sagas until a shutdown, or until this coordinator's claims on them expire. It first releases any claims
-    /// left over from an earlier session or process with the same `owner`, so that those sagas can run immediately.
+    /// Runs sagas until a shutdown, or until this coordinator's claims (its leases on the sagas) expire. An earlier
+    /// call or process may have left claims under this coordinator's ID, `owner`. Those claims are released first, so
+    /// that their sagas can run immediately.
     private func session() async throws {
         let taken = try await store.takeOver(names, at: clock.now())
         if taken.claims > 0 || taken.stuck > 0 {
@@ -76,7 +77,8 @@ extension SagaCoordinator {
             }
             var nextPoll = time.now()
             var nextSave = nextPoll + settings.pollInterval
-            // A child task's error does not stop this loop, so `renewClaims` reports its failure through `hasExpired`.
+            // A child task sets `hasExpired` if it could not renew this coordinator's claims on its sagas in time. The
+            // flag is needed because an error thrown by a child task does not stop this loop.
             while !mustLeave, !Task.isCancelled, !hasExpired.withLock({ $0 }) {
                 execute(active.withLock { $0.takeReady() }, in: &group)
                 if active.withLock({ exchange(&$0.needsPoll, with: false) }) || time.now() >= nextPoll {
@@ -120,7 +122,8 @@ extension SagaCoordinator {
                 return active.room > 0
             }
             execute(found.sagas, in: &group)
-            // With a backlog, query again as soon as a slot is free: either now, or when the next saga finishes.
+            // With a backlog of due sagas, poll again now if a slot is free. Otherwise return the regular poll time,
+            // `later`. A saga that finishes before then wakes the main loop, which polls early.
             if hasBacklog { return hasRoom ? time.now() : later }
             return min(later, nextDue ?? later)
         } catch {
@@ -194,8 +197,8 @@ extension SagaCoordinator {
                     if store.database.sharedPoll == nil {
                         try await store.renew(ids, until: expiry)
                     } else if !ids.isEmpty {
-                        // Getting a connection from a shared pool can take arbitrarily long. Give up when the claims
-                        // expire (`valid`), so that the check below can notice the expiry.
+                        // Time out the renewal when the claims expire (at `valid`), so that the check below can run. A
+                        // `sharedPoll` implies PostgreSQL, where the wait for a pooled connection is unbounded.
                         try await Deadline.within(valid - start, on: time) { try await store.renew(ids, until: expiry) }
                     }
                     valid = start + settings.claimTTL

@@ -63,8 +63,8 @@ extension SagaCoordinator {
 
     /// Creates a saga, but lets the caller write it to the database.
     ///
-    /// - Parameter commit: calls `insertion` to get the saga's INSERT statement, commits the statement, and returns
-    ///   nil. To create no saga, `commit` returns a reason instead.
+    /// - Parameter commit: must execute and commit the INSERT statement that `insertion()` returns, and then return
+    ///   nil. If `commit` decides not to create the saga, it must return a `Reason` instead, which this method returns.
     package func start<State, Reason>(
         _ saga: Saga<State>, id: String, state: State,
         committing commit: (_ insertion: @escaping @Sendable () -> SQLQuery) async throws -> Reason?
@@ -82,8 +82,9 @@ extension SagaCoordinator {
         case queued(id: String, hasTrace: Bool)
     }
 
-    /// Creates a saga. The closure `commit` must either insert the saga's row and return nil, or return a reason for
-    /// not doing so. This method returns that result.
+    /// Creates a saga, and calls `commit` to insert the saga's row into the database.
+    ///
+    /// - Returns: the result of `commit`, which must be nil if the row was inserted, or else the reason why it was not.
     func create<State, Reason>(
         _ saga: Saga<State>, id: String, state: State, commit: (SagaStore.NewRow) async throws -> Reason?
     ) async throws -> Reason? {

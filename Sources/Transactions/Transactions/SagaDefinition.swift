@@ -9,8 +9,8 @@ final class SagaDefinition: Sendable {
     typealias Body = @Sendable (SagaAttempt) async throws -> [UInt8]
 
     final class Operation: Sendable {
-        /// The name that the step's code sees as `SagaContext.step`. In try-confirm-cancel, the confirm step gets the
-        /// name of its try step, so that the called service can match the two. Any other step gets its own name.
+        /// The value of `SagaContext.step`, normally the step's own name. The confirm step of a try-confirm-cancel uses
+        /// the try step's name instead, so that the called service knows which try to confirm.
         let branch: String
         let timeout: Duration
         let classify: @Sendable (any Error) -> RetryDecision
@@ -34,8 +34,8 @@ final class SagaDefinition: Sendable {
     let actions: [String: Operation]
     let compensations: [String: Operation]
     let skipping: SagaMachine.Skipping
-    /// For a saga with `hasFixedState`, decodes the one copy of the state that all steps share. Returns nil for other
-    /// sagas, or if decoding fails.
+    /// Decodes the saga's state from JSON, if the steps only read that state (`Saga.hasFixedState`). All steps can then
+    /// share the decoded value. Returns nil if the steps may change the state, or if decoding fails.
     let fixedState: @Sendable ([UInt8]) -> (any Sendable)?
     private let checkState: @Sendable ([UInt8]) throws -> Void
 
@@ -65,8 +65,9 @@ final class SagaDefinition: Sendable {
             let hasCompensation: Bool = step.compensation != nil
             simulator.declare(part)
             return Operation(step, of: saga.name) { attempt in
-                // The simulator may cancel the saga only where a rollback is possible (`canCancel`). Never cancel at a
-                // retry of a step that has no compensation, because nothing can undo the earlier attempts.
+                // The simulator may cancel the saga here only if the saga can still roll back (`canCancel`). A step
+                // with no compensation cannot be undone once it has run, so it is cancellable only before its first
+                // attempt.
                 let isCancellable: Bool = canCancel && (hasCompensation || attempt.work.attempt == 1)
                 let role: PartRole = isCancellable ? .cancellableStep(hasCompensation: hasCompensation) : .work
                 return try await simulator.run(part, as: role, for: attempt.context.sagaID) { try await coded(attempt) }
@@ -83,7 +84,8 @@ final class SagaDefinition: Sendable {
         checkState = { _ = try SagaState.decode($0) as State }
     }
 
-    /// Returns why this version of the program cannot continue the stored saga, or nil if it can.
+    /// Returns why the stored saga must be left to another version of the program, such as a step that this version
+    /// lacks. Returns nil if this version can continue the saga, or if another version would not help.
     func obstacle(for record: SagaRecord) -> String? {
         if let mismatch = record.mismatch(with: plans) { return mismatch }
         do {
@@ -91,14 +93,15 @@ final class SagaDefinition: Sendable {
             return nil
         } catch {
             let isNeeded: Bool = !record.neededSteps.isEmpty
-            // This version cannot decode the state. Another one can help only if steps remain and the JSON is valid.
+            // This version of the program cannot decode the saga's state. Leave the saga to another version only if
+            // there are steps left to run and the state is valid JSON.
             guard isNeeded, SagaState.isJSON(record.state) else { return nil }
             return SagaState.unreadableState(record.state, of: name, error: error)
         }
     }
 
-    /// Returns whether something other than `SagaAbort` can make the saga roll back at `step`: a deadline, an attempt
-    /// limit, or an operator who cancels the saga.
+    /// Returns whether a timeout, a retry limit or an operator's cancellation can roll the saga back at `step`. An
+    /// operator cannot cancel once the saga has reached a step that must succeed (a point of no return).
     private static func canCompensate<State>(
         at step: SagaStep<State>, of saga: Saga<State>, plans: [String: SagaMachine.Plan]
     ) -> Bool {
@@ -120,9 +123,10 @@ final class SagaDefinition: Sendable {
     {
         { attempt in
             var state: State = try attempt.state()
-            // Save only this step's changes, to keep the fields written by a parallel step or another program version.
-            // The changes are the differences between `before` and `changed`. The stored JSON (`attempt.work.state`)
-            // cannot serve as `before`, because it may list an unchanged `Set` in a different order.
+            // Saving the whole state could erase data from a parallel step (`merges`) or from another program version
+            // (`!hasOwnState`). In those cases, save only what `body` changes. To find the changes, encode `state`
+            // before and after `body`. The JSON in the database cannot serve as `before`, because the same `Set` may be
+            // in a different order there.
             let before = merges || !attempt.hasOwnState ? try SagaState.encode(state) : nil
             try await body(&state, attempt.context)
             let changed = try SagaState.encode(state)

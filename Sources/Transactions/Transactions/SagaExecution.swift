@@ -15,7 +15,6 @@ final class SagaExecution {
         case woke(for: Int64)
     }
 
-    /// The next asynchronous operation that `drive` has to perform.
     private enum Next {
         case save(SagaStore.Save, revision: Int)
         /// Run this attempt in the current task, because no other attempt runs at the same time.
@@ -178,8 +177,8 @@ final class SagaExecution {
         let now = checkTime()
         switch report {
         case .finished(let attempt, let outcome):
-            // If this call has crashed the called service several times, the service now rejects it with a special
-            // error. Retrying would not help, so mark the saga as stuck until an operator resumes it.
+            // If this step keeps crashing the service that it calls, the service responds with a special error.
+            // Retrying would not help, so mark the saga as stuck ("parked") until an operator resumes it.
             if case .failed(let reason, _) = outcome, CrashLog.isParkingReason(reason) {
                 return try step(.parked(reason: reason), at: now, in: &group)
             }
@@ -208,7 +207,8 @@ final class SagaExecution {
         return machine.step(event, at: now, using: &random)
     }
 
-    /// Passes `event` to the state machine and carries out the returned actions. A save is always the last action.
+    /// Passes `event` to the state machine and carries out the resulting actions. A `.save` is returned for the caller
+    /// to perform. That early return skips nothing, because no action ever follows a `.save`.
     private func step(_ event: SagaMachine.Event, at now: Int64, in group: inout Group) throws -> Next {
         let actions = feed(event, at: now)
         if machine.hasUnsavedProgress { saga.progress.skippedSave(of: machine, at: now) }

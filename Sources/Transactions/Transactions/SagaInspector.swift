@@ -15,8 +15,8 @@ public struct SagaInspector: Sendable {
         store = SagaStore(database: database, owner: "", run: "", clock: clock)
     }
 
-    /// Creates an inspector that knows which saga names `coordinator` has registered. Like the coordinator, it reports
-    /// a saga with an unknown name as stuck, once that saga has waited a long time to run.
+    /// Creates an inspector that knows which saga names are registered with `coordinator`. A saga with any other name
+    /// is reported as stuck once it has been due to run for `SagaStore.stuckAfterMilliseconds`.
     package init(_ coordinator: SagaCoordinator) {
         store = coordinator.store
         known = Set(coordinator.names)

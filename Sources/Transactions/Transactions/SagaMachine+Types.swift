@@ -12,8 +12,8 @@ extension SagaMachine {
         /// The name of the matching confirm step; nil unless this is the try step of a try-confirm-cancel sequence.
         var confirmStep: String?
 
-        /// Returns whether this plan can run `step`. An older version of the saga may have stored that step. Both must
-        /// have the same `role`, except that a `.try` or `.confirm` plan also fits a step with no role.
+        /// Returns whether a stored step is compatible with this plan, which may come from newer code. The roles must
+        /// match, except that a step stored without a role is also compatible with `.try` and `.confirm`.
         func fits(_ step: SagaStepRecord, of record: SagaRecord) -> Bool {
             // A try step needs its matching confirm step, which a saga stored by an older version may lack.
             if let confirmStep, !record.steps.contains(where: { $0.name == confirmStep }) { return false }
@@ -47,7 +47,7 @@ extension SagaMachine {
         /// The coordinator has claimed the saga. If the retry budget delays the retries of some steps, `postponed` maps
         /// their indices to their delays.
         case claimed(postponed: [Int: Duration] = [:])
-        /// The saga has repeatedly caused crashes, of this process or of a called service. Mark it as stuck.
+        /// The saga has repeatedly crashed this process or a service that it calls. Mark the saga as stuck.
         case parked(reason: String)
         /// The timer of an `Action.wake` has fired. `postponed` has the same meaning as in `claimed`.
         case woke(postponed: [Int: Duration] = [:])
@@ -64,7 +64,7 @@ extension SagaMachine {
     }
 
     enum Action: Hashable, Sendable {
-        /// Write `recordToSave`, and keep or release the claim.
+        /// Store the saga's record, and keep or release the claim on the saga. Then send `Event.saved` with `revision`.
         case save(revision: Int, Claim)
         case run(Work)
         /// Deliver `Event.woke` at this time. It is used when a step will become due while other steps still run.
@@ -88,7 +88,8 @@ extension SagaMachine {
         case claimLost
     }
 
-    /// Which saves of a saga's progress to the database may be skipped. Skipping requires `Saga.hasFixedState`.
+    /// A saga normally saves its progress to the database after every step. These modes skip some of the saves, which
+    /// is allowed only if the steps never change the saga's state (`Saga.hasFixedState`).
     enum Skipping: Sendable {
         case nothing
         /// Skips the saves within a group of parallel steps, until the last of them has finished.

@@ -20,8 +20,8 @@ struct SagaMachine: Sendable {
     }
 
     private(set) var record: SagaRecord
-    /// How many steps, counted from the first, may begin without another save. The last save has already recorded them
-    /// as "may have run", so they would be compensated even after a crash.
+    /// The first `markedSteps` steps of the saga are already saved as "may have run", so that a rollback after a crash
+    /// would compensate them. These steps can skip the save that normally comes before a step starts.
     private(set) var markedSteps = 0
     private(set) var hasUnsavedProgress = false
     private let skipping: Skipping
@@ -44,11 +44,11 @@ struct SagaMachine: Sendable {
         self.plans = plans
     }
 
-    /// The record as it is written to the database.
+    /// The copy of `record` that is written to the database.
     ///
     /// After a crash, a rollback must compensate every step that may have run. To avoid a save before each step, this
-    /// copy marks several upcoming steps as "may have run" in advance. The in-memory `record` has no such marks. So a
-    /// rollback that this execution starts compensates only the steps that really began.
+    /// copy marks several upcoming steps as "may have run" in advance. Without a crash, a rollback uses the unmarked
+    /// `record` in memory, and compensates only the steps that really began.
     var recordToSave: SagaRecord { record.marking(first: markedSteps) }
 
     /// - Parameter now: milliseconds since 1970.
@@ -150,10 +150,10 @@ struct SagaMachine: Sendable {
         return damage.map { markStuck($0) } ?? advance(maySkip: maySkip, at: now)
     }
 
-    /// Picks the next steps, and saves the record before they start, so that they can be compensated after a crash.
+    /// Picks the next steps to run. Normally the record is saved before they start, with those steps listed as "may
+    /// have run". After a crash, recovery then knows which steps may need compensation.
     ///
-    /// - Parameter maySkip: if true, the save is skipped when the previous save has already recorded all of the next
-    ///   steps as "may have run" (see `markedSteps`).
+    /// - Parameter maySkip: true omits the save if an earlier save already listed all of those steps as "may have run".
     private mutating func advance(retrying: [Int] = [], maySkip: Bool = false, at now: Int64) -> [Action] {
         for index in record.steps.indices where record.steps[index].role == .try && !isRunning(index) {
             if record.phase == .running, isTooLate(now, for: index) {
@@ -244,9 +244,9 @@ struct SagaMachine: Sendable {
         case .aborted(let reason, _) where record.steps[index].mustEnd:
             backOff(work, because: reason, decision: .retry, at: now, using: &random)
         case .aborted(let reason, let isFinal):
-            // `isFinal` is true if the aborted step can never take effect. If it still might, set `isUncertain`, so
-            // that the step is compensated. By default, only the `.try` step of a try-confirm-cancel still might: a
-            // delayed duplicate of its request could reserve a resource after the abort.
+            // An aborted step may still take effect: in a try-confirm-cancel, a delayed duplicate of the `.try` request
+            // can reserve a resource. Mark such a step as uncertain, so that the rollback compensates it. By default
+            // only `.try` steps are marked, but the step's code can override the default with `isFinal`.
             let isCertain: Bool = isFinal ?? (record.steps[index].role != .try)
             if !isCertain { record.steps[index].isUncertain = true }
             fail(index, because: reason, at: now)

@@ -7,7 +7,8 @@ struct SagaProgress: Sendable {
     struct Unsaved: Sendable {
         let record: SagaRecord
         let fencingToken: Int64
-        /// Returns true once the execution has begun a newer save, which this progress must not overwrite.
+        /// Returns true if the running saga has begun a save of its own since this snapshot was taken. The snapshot
+        /// must then be dropped, because writing it could overwrite newer data.
         let isOutdated: @Sendable () -> Bool
     }
 
@@ -45,8 +46,8 @@ struct SagaProgress: Sendable {
         }
     }
 
-    /// Returns the unsaved progress if its oldest change was made at or before `time`. Each change is returned only
-    /// once.
+    /// Returns a snapshot to save if the saga has had unsaved changes since `time` or earlier; otherwise nil. After a
+    /// snapshot is returned, further calls return nil until the saga has new unsaved changes.
     func takeUnsaved(since time: Int64) -> Unsaved? {
         state.withLock { [shared = state] state in
             guard let since = state.unsavedSince, since <= time, let record = state.record else { return nil }

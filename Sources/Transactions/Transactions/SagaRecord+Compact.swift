@@ -1,10 +1,10 @@
 import ApusSQL
 
-/// The compact text of a saga's steps: a base time, and for each step
-/// `;name,flags,attempts,compensationAttempts,startedAt,endedAt,mustEndSince`.
+/// Encodes and decodes a saga's steps for the database. The compact format starts with a base timestamp. Each step then
+/// adds `;name,flags,attempts,compensationAttempts,startedAt,endedAt,mustEndSince`. The last three fields are offsets
+/// from the base timestamp, or empty for nil.
 ///
-/// Times are relative to the base time, and a nil time is an empty field. The format cannot hold errors, retry times or
-/// operator actions. If any step has those, all steps are stored as a JSON array instead.
+/// If any step does not fit this format, for example because it has an error, all steps are stored as a JSON array.
 extension [SagaStepRecord] {
     init(stored text: String) throws {
         guard text.utf8.first != UInt8(ascii: "[") else {

@@ -18,7 +18,8 @@ extension SagaRecord {
         return start..<(steps[(index + 1)...].firstIndex { $0.isParallel != true } ?? steps.count)
     }
 
-    /// The number of steps before the first pending step that has no compensation; `steps.count` if there is none.
+    /// The number of leading steps that `marking(first:)` may mark as "may have run" in advance. The count stops before
+    /// the first pending step that has no compensation, because a rollback could not undo that step.
     var stepsBeforeDecision: Int {
         steps.firstIndex { $0.phase == .pending && !$0.hasCompensation } ?? steps.count
     }
@@ -37,7 +38,7 @@ extension SagaRecord {
         return record
     }
 
-    /// The earliest time at which an unfinished step became overdue; nil if none is overdue.
+    /// The earliest `overdueAt` of the steps that are still being undone or confirmed; nil if none is overdue.
     var overdueAt: Int64? { steps.lazy.filter(\.mustEnd).compactMap(\.overdueAt).min() }
 
     /// Retries the step `name`, or marks it as done, at an operator's request. Throws `notFound` or `wrongPhase`.
@@ -98,17 +99,17 @@ extension SagaStepRecord {
     /// retried until they succeed.
     var mustEnd: Bool { phase == .compensating || phase == .running && role == .confirm }
 
-    /// Whether the step is stored as "may have run". To save database writes, several upcoming steps get this mark in
-    /// one save, and then run without further saves.
+    /// Whether the step is marked as "may have run". A saga marks several upcoming steps in one database write, and
+    /// then runs them with no further writes. After a crash, each marked step must be retried or undone.
     ///
-    /// The mark is stored as a failure with no attempts, which older releases retry or compensate like any failure.
+    /// The mark is stored as a failed step that never started, because older releases also retry or undo a failed step.
     var isMarked: Bool { phase == .failed && attempts == 0 && startedAt == nil }
 
     /// Whether this step waits for an external signal, which had not arrived when the step last checked.
     var awaitsSignal: Bool { role == .signal && phase == .running && retryAt != nil && attempts == 0 }
 
     /// Whether the next attempt is charged to the retry budget. A first attempt is free, and so is a retry that an
-    /// operator requested (`intervention`).
+    /// operator requested. Such a request sets both `intervention.at` and `retryAt` to the same time.
     var needsBudget: Bool {
         (phase == .compensating ? compensationAttempts : attempts) > 0 && intervention?.at != retryAt
     }

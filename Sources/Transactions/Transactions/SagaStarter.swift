@@ -50,11 +50,11 @@ public struct SagaStarter<State: Codable & Sendable, Input: Sendable, Reason: Se
     let saga: Saga<State>
     let batch: SQLBatch<Call, Reason?>
 
-    /// Calls the body that was passed to `batchedStart`. Unless the body rejects the input, creates a saga in the same
-    /// transaction.
+    /// Passes `input` to the closure that was given to `batchedStart`. If the closure accepts the input, creates the
+    /// saga. The saga and the closure's database writes are committed in one transaction.
     ///
-    /// - Returns: nil if the saga was created, or the body's `Reason` for rejecting the input.
-    /// - Throws: the errors of `SagaCoordinator.enqueue`, or the error that the body throws for this input.
+    /// - Returns: nil if the saga was created, or the closure's `Reason` for rejecting the input.
+    /// - Throws: the errors of `SagaCoordinator.enqueue`, or the error that the closure throws for this input.
     public func callAsFunction(id: String, state: State, _ input: Input) async throws -> Reason? {
         try await coordinator.create(saga, id: id, state: state) { try await batch(Call(input: input, row: $0)) }
     }

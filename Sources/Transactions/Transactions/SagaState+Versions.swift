@@ -31,13 +31,15 @@ extension SagaState {
         guard let state = (try? decode(first) as State) as? any Equatable else { return true }
         func equalsSecond<Value: Equatable>(_ state: Value) -> Bool {
             func matches(_ json: [UInt8]) -> Bool { state == (try? decode(json) as State) as? Value }
-            // An `==` that compares object identities fails even for two decodings of `first`. Ignore such an `==`.
+            // `matches(first)` compares two copies decoded from the same JSON. If even those differ, `==` is unusable
+            // (it may compare object identities), so rely on the JSON comparison above.
             return matches(second) || !matches(first)
         }
         return equalsSecond(state)
     }
 
-    /// Applies the differences between `before` and `after` to `stored`, at every depth. All three are valid JSON.
+    /// A three-way merge: finds what changed from `before` to `after`, and returns `stored` with the same changes.
+    /// Nested objects and arrays are merged too. All three arguments must be valid JSON.
     static func applying(_ after: [UInt8], from before: [UInt8], to stored: [UInt8]) -> [UInt8] {
         let change = (before: JSONFragment(accepted: before[...]), after: JSONFragment(accepted: after[...]))
         return Array(JSONFragment(accepted: stored[...]).changed(from: change.before, to: change.after).bytes)
@@ -45,15 +47,13 @@ extension SagaState {
 }
 
 extension SagaCoordinator {
-    /// Returns whether a second request to start the saga `id` is a retry of the first one, although their JSON
-    /// differs.
-    ///
-    /// That can happen during an upgrade, because two program versions may have different fields in `State`.
+    /// Returns whether two requests to start the saga `id` differ only because different program versions encoded them.
+    /// This can happen during an upgrade that adds or removes fields of `State`. The second request is then a retry.
     ///
     /// - Parameters:
     ///   - state: the initial state in the second request.
     ///   - json: the encoding of `state`, with sorted members and without escaped slashes.
-    ///   - isOriginal: returns whether the first request had the given JSON.
+    ///   - isOriginal: returns whether the given JSON is the initial state in the first request.
     package func wasStartedByOtherVersion<State>(
         _ saga: Saga<State>, id: String, state: State, json: [UInt8], isOriginal: (String) -> Bool
     ) async throws -> Bool {
@@ -68,9 +68,8 @@ extension SagaCoordinator {
         }
         let isFromOtherVersion: Bool = record.steps.map(\.name) != saga.records.map(\.name)
         guard isFromOtherVersion else { return false }
-        // Another version started the saga, so the first request may have lacked fields that the second one has.
-        // Compare the two using only the fields of the stored state. Within one version, an extra field would make it a
-        // different request.
+        // Another version of the program started the saga, and its `State` may have had fewer fields. So when comparing
+        // the new request (`json`) with the original request, ignore fields that are not in the stored state.
         let stored = JSONFragment(accepted: record.state[...])
         return isOriginal(JSONFragment(accepted: json[...]).restricted(toMembersOf: stored).source)
     }
@@ -112,7 +111,8 @@ extension JSONFragment {
     /// An element that the step has modified loses its unknown fields.
     private func changedArray(from before: JSONFragment, to after: JSONFragment) -> JSONFragment {
         var originals: [ArraySlice<UInt8>: ArraySlice<JSONFragment>] = [:]
-        // Pair the elements by position. Skip a pair that does not match, which happens if a `Set` was reordered.
+        // `known` is the element that the step read, and `stored` is the same element with its unknown fields. The
+        // `where` clause skips pairs that are not the same element, which can happen if encoding reordered a `Set`.
         for (stored, known) in zip(elements, before.elements) where stored.includes(known) {
             originals[known.bytes, default: []].append(stored)
         }

@@ -89,8 +89,8 @@ public struct SagaStepStatus: Hashable, Sendable, Codable {
     /// The time of the next attempt, while the step is waiting for one.
     public let retryAt: Date?
     public let role: SagaStepRole?
-    /// The time at which undoing or confirming this step became overdue (see `SagaCoordinator.Settings.overdueAfter`).
-    /// It is nil before that, and again once the operation has ended.
+    /// The time at which this step was reported as overdue, because its compensation or confirmation had kept failing
+    /// for `SagaCoordinator.Settings.overdueAfter`. Nil if the step is not currently overdue.
     public let overdueSince: Date?
     /// The latest intervention of an operator.
     public let intervention: SagaIntervention?

@@ -50,7 +50,8 @@ extension SagaStep {
                 return try receive(&state, payload)
             }
             let end = timeout.map { waiting.since + $0.milliseconds } ?? .max
-            // Once a wait has timed out, the store holds an empty payload in place of the signal.
+            // The wait has timed out if `end` has passed, or if an earlier attempt of this step has already recorded
+            // the timeout by storing an empty signal.
             let hasTimedOut: Bool = waiting.signal?.isEmpty == true || waiting.now >= end
             guard hasTimedOut else { throw pause("waiting for the signal", until: end, waiting) }
             guard let onTimeout else { throw SagaAbort("the signal did not come in time") }
@@ -72,10 +73,11 @@ extension SagaStep {
         }
     }
 
-    /// Returns when the timer should next wake up. Normally `waiting.lead` is 0, and the result is `end`.
+    /// Returns when the timer should next wake up, which is normally `end`.
     ///
-    /// If the system clock was set back an hour, `waiting.lead` is an hour, and a date timer's `end` is an hour later.
-    /// Someone may correct the clock, which moves `end` earlier again. So the timer wakes every minute in that hour.
+    /// If the system clock was set back, a timer for a fixed date is delayed by the same amount, `waiting.lead`. The
+    /// clock may be corrected at any time, which cancels the delay. To notice a correction, the timer wakes every
+    /// minute from its original due time (`end - waiting.lead`) until `end`.
     private static func nextCheck(before end: Int64, _ waiting: SagaContext.Waiting) -> Int64 {
         min(end, max(end - waiting.lead, waiting.now + recheckMilliseconds))
     }
@@ -89,9 +91,10 @@ extension SagaStep {
         SagaWait(reason, pause: .milliseconds(min(end - max(waiting.now, 0), maxWaitMilliseconds)))
     }
 
-    /// Returns a step that waits for a timer or a signal. The step calls `body` to check whether the wait is over.
+    /// Returns a step that waits for a timer or a signal. `body` throws `SagaWait` to keep waiting, and returns once
+    /// the wait is over.
     ///
-    /// A call of `body` that exceeds the step's attempt timeout fails with a `ResilienceError`, and is retried.
+    /// If `body` exceeds the step's timeout, the attempt fails with a `ResilienceError` and is retried.
     private static func waiting(
         _ name: String, as role: SagaStepRole,
         _ body: @escaping @Sendable (inout State, SagaContext.Waiting) throws -> Void

@@ -88,9 +88,9 @@ extension SagaStore {
         """
     }
 
-    /// Writes `save` if the claim still holds.
+    /// Writes a saga's progress, provided that this coordinator still holds its claim (lease) on the saga.
     ///
-    /// - Returns: false if the saga has been claimed again since, so that nothing was written.
+    /// - Returns: false if the claim was lost. Nothing is written in that case.
     /// - Throws: `SagaWriteError` if the save was rolled back because the step's `atCommit` writes failed.
     func write(_ save: Save, isRepeated: Bool = false) async throws -> Bool {
         let call = Save.Call(save: save, isRepeated: isRepeated)

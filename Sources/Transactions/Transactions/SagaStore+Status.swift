@@ -48,8 +48,8 @@ extension SagaStore {
 }
 
 extension SagaStatus {
-    /// - Parameter known: the names of the sagas that this program has registered. Any other saga is shown as stuck
-    ///   once it is overdue by `SagaStore.stuckAfterMilliseconds`. Pass nil to skip this check.
+    /// - Parameter known: the names of the registered sagas. Any other saga is shown as stuck once it is overdue by
+    ///   `SagaStore.stuckAfterMilliseconds`. Pass nil to treat every name as registered.
     init(_ row: SQLRow, known: Set<String>?, at now: Int64) throws {
         let stored = SagaPhase(rawValue: try row.decode("phase")) ?? .stuck
         let obstacle: String? = stored.isFinal ? nil : try SagaStore.obstacle(of: row, known: known, at: now)

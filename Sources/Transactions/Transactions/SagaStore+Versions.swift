@@ -2,7 +2,7 @@ import ApusSQL
 
 /// Handles the sagas that this version of the program cannot run, but another version may.
 extension SagaStore {
-    /// A saga that no process can run is shown as stuck once it has been due for this long.
+    /// If no process can run a saga, its status changes to stuck this long after the time when it should have run.
     static let stuckAfterMilliseconds: Int64 = 30_000
 
     /// An SQL condition for sagas that Apus 0.2.0 marked as stuck because the program's steps or types had changed.
@@ -50,8 +50,8 @@ extension SagaStore {
     func skip(_ row: SQLRow, because reason: String, at now: Int64, in connection: any SQLConnection) throws {
         let earlier = SkipMark(try row.decode("run", as: String?.self))
         let stored: Int64 = try row.decode("due_at_ms")
-        // A skipped saga is shown as stuck 30 s after its due time. The first skip resets the due time, which gives
-        // other processes those 30 s to take the saga. Later skips must not extend that period.
+        // A skipped saga is reported as stuck once it is 30 s overdue. On the first skip (no `earlier` mark), restart
+        // those 30 s from `now`, so that another process has time to take the saga. A due time of `never` is kept.
         let due: Int64 = earlier == nil && stored != Self.never ? now : stored
         let mark: String = SkipMark.text(adding: run, to: earlier, reason: reason)
         try connection.execute(
@@ -60,7 +60,9 @@ extension SagaStore {
 }
 
 extension SagaRecord {
-    /// The steps whose code may still have to run.
+    /// The steps that may still have to be run or undone. During a rollback, these are the steps left to undo.
+    /// Otherwise, they are the steps that have not succeeded, plus all steps with a compensation, in case of a later
+    /// rollback.
     var neededSteps: [SagaStepRecord] {
         steps.filter { step in
             phase == .compensating

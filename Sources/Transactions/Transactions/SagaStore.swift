@@ -4,7 +4,8 @@ import ApusSQL
 
 /// A saga that this coordinator has claimed, and may therefore execute.
 final class ClaimedSaga: Sendable {
-    /// The in-memory state of a new saga that was claimed when it was inserted, so its row need not be read back.
+    /// The initial state of a saga that this coordinator has just created and claimed. The coordinator runs the saga
+    /// from this in-memory state, instead of reading the new row back from the database.
     final class Begun: Sendable {
         let machine: SagaMachine
         let revision: Int
@@ -171,8 +172,8 @@ final class SagaStore: Sendable {
                 ORDER BY due_at_ms LIMIT 1
                 """)
             try clock.synchronize(in: connection, isNeeded: next != nil)
-            // The query ignored sagas that are due after `times.upperBound`. So if `next` is nil and `times` is
-            // limited, return that bound as the time of the next search.
+            // The query looked only as far as `times.upperBound`. If it found nothing, the caller must search again at
+            // that time. An unlimited range (`DueWindow.all`) needs no second search, so return nil for it.
             guard let next else { return (claimed, times == DueWindow.all ? nil : times.upperBound) }
             guard gate?.isMoving == true else { return (claimed, next) }
             return (claimed, max(next, now + Self.movingIntervalMilliseconds))
@@ -194,7 +195,8 @@ final class SagaStore: Sendable {
             guard let row = found.first, var record = try decoded(row, in: connection) else { continue }
             let wasStuck: Bool = record.phase == .stuck
             record.resumeIfStuck()
-            // A compensating saga's `error` says why the rollback began. Restore it if getting stuck overwrote it.
+            // During a rollback, `error` names the failure that caused the rollback. That text is lost if the saga
+            // becomes stuck and is resumed, so restore the text from the records of the saga's steps.
             record.restoreRollbackCause()
             if let definition = definitions[record.name],
                 let obstacle = try Self.obstacle(for: record, of: definition, in: connection)
@@ -255,8 +257,9 @@ final class SagaStore: Sendable {
         }
     }
 
-    /// Releases all claims of `owner`, including those from before a restart, and resumes stuck sagas. Call it only
-    /// while this coordinator executes no saga.
+    /// Releases all claims of this instance (`owner`), even those from before a restart. Also resumes the stuck sagas
+    /// whose name is in `names`, except those parked after repeated crashes. Call it only while this coordinator
+    /// executes no saga.
     ///
     /// - Returns: the numbers of released claims and of resumed sagas.
     func takeOver(_ names: [String], at now: Int64) async throws -> (claims: Int, stuck: Int) {

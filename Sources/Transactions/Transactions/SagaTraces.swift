@@ -1,8 +1,9 @@
 import ApusObservability
 import ApusPrimitives
 
-/// An in-memory cache of the tracing span that started each saga. On a cache miss, the saga gets a new trace, which can
-/// be found by the saga's ID.
+/// An in-memory cache of the tracing span that started each saga, so that a resumed saga continues the same trace. A
+/// saga that is not in the cache starts a new trace. To find all traces of a saga, search for the saga's ID, which is a
+/// span attribute.
 struct SagaTraces: Sendable {
     /// The number of spans per generation. New spans go into the `young` generation. When that is full, it becomes
     /// the `old` generation, and the previous `old` is dropped.

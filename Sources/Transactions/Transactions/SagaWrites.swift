@@ -4,9 +4,9 @@ public import ApusSQL
 
 /// A database write that many sagas perform as one batch.
 ///
-/// A coordinator saves the progress of several sagas in one commit. To batch their writes too, create one `SagaWrites`,
-/// and let each saga pass it to `SagaContext.atCommit` with an input. Its body then gets all inputs of a commit at
-/// once.
+/// A coordinator saves the progress of several sagas in one database transaction. Sagas that share a `SagaWrites` each
+/// add an input with `SagaContext.atCommit(writes, input)`. The `body` closure then runs in that transaction, and gets
+/// all those inputs in one array.
 public struct SagaWrites<Input: Sendable>: Sendable {
     let body: SagaWrite.Body
 

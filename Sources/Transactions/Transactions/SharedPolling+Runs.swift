@@ -32,8 +32,9 @@ extension SharedPolling {
 }
 
 extension SQLDatabase {
-    /// Returns how often a coordinator or worker must poll this database itself. If a shared poller does that for it, a
-    /// daily poll is enough as a fallback.
+    /// Returns how often a saga coordinator or workflow worker polls this database for due work: normally `interval`.
+    /// If one poller checks many databases together (`sharedPoll`), each coordinator or worker polls only once a day,
+    /// as a fallback.
     func ownPollInterval(_ interval: Duration) -> Duration { sharedPoll == nil ? interval : .seconds(86_400) }
 }
 

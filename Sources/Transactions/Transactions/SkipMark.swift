@@ -24,7 +24,7 @@ package struct SkipMark: Sendable {
         reason = String(parts[2])
     }
 
-    /// Returns the text to store for a mark. The mark lists `process` in addition to the processes in `earlier`.
+    /// Returns the encoded `SkipMark` that adds `process` to the `earlier` list of processes that skipped a run.
     static func text(adding process: String, to earlier: SkipMark?, reason: String) -> String {
         let all: [String] = (earlier?.processes ?? []).filter { $0 != process } + [process]
         return "\(prefix)\(all.suffix(maxProcesses).joined(separator: ",")) \(SagaState.message(reason))"

@@ -20,8 +20,8 @@ final class SteadyClock: Sendable {
         self.table = table
     }
 
-    /// Returns the migration that creates the clock's table. It has its own migration group, so that earlier releases,
-    /// which do not know that group, ignore it.
+    /// Returns the migration that creates the clock's table. The migration is in a separate `group`, because older
+    /// releases ignore unknown groups but may reject an unknown migration in a group that they know.
     static func migration(table: String) -> SQLMigration {
         SQLMigration(
             "1 clock", group: table,
@@ -34,8 +34,9 @@ final class SteadyClock: Sendable {
     func now() -> Int64 {
         state.withLock { state in
             let wall = wall()
-            // `lead` is added to make up for a wall clock that was set back. It is no longer needed once the wall clock
-            // itself has reached the latest time that this method has returned.
+            // `lead` is added to the wall clock so that time does not jump back. Clear `lead` if the wall clock has
+            // caught up with the previous result (`last`). Raise `lead` if time would go back by more than the
+            // tolerance.
             if wall >= state.last, state.lead > Self.toleranceMilliseconds { state.lead = 0 }
             if wall + state.lead < state.last - Self.toleranceMilliseconds { state.lead = state.last - wall }
             state.last = wall + state.lead

@@ -3,11 +3,12 @@ import ApusResilience
 
 /// Counts the failed attempts of a saga or workflow step toward `RetryPolicy.maxAttempts`.
 ///
-/// An attempt does not count if a restart interrupted it, or if it failed during a short outage. An outage is a period
-/// in which calls cannot be sent, because the service is unreachable or a local policy rejects the calls. All times are
-/// in milliseconds since 1970.
+/// In an outage, the step cannot send its calls: the service is unreachable, or a local policy rejects them. Failures
+/// in the first `maxFreeOutage` of an outage are not counted, and neither are attempts that a restart interrupted. All
+/// times are in milliseconds since 1970.
 struct StepFailures: Hashable, Sendable, Codable {
-    /// How long one outage may last before unsent attempts count as failures. With a step deadline, they never count.
+    /// Once an outage has lasted this long, further failed attempts count against `RetryPolicy.maxAttempts`. This limit
+    /// does not apply to a step that has a deadline: its failures during an outage never count.
     private static let maxFreeOutage: Duration = .seconds(60)
     /// The minimum backoff, before jitter, while calls cannot be sent. Without it, a policy with no backoff would spin.
     private static let minOutageInterval: Duration = .milliseconds(500)

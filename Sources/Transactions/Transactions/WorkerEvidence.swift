@@ -8,7 +8,7 @@ struct WorkerEvidence: Sendable {
     let table: String
     let clock: SteadyClock
     let owner: String
-    /// If a saga or workflow run is overdue by more than this, the check concludes that no worker is running.
+    /// How long due work may stay unclaimed before the readiness check (`monitor`) concludes that no worker is running.
     let claimTTL: Duration
 
     /// Returns a readiness check with two conditions: the tables exist, and some process executes the queued work.

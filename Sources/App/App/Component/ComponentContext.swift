@@ -11,7 +11,6 @@ public import ServiceLifecycle
 // Safe: only the task that builds the component writes, and it does so before anything runs.
 public final class ComponentContext: @unchecked Sendable {
     package struct Parts {
-        /// The methods that peers can call.
         package var methods: [RPCService] = []
         /// The methods of the public port, which check their callers.
         package var exposed: [RPCService] = []

@@ -1,7 +1,6 @@
 package import ApusCoordination
 package import ApusRuntime
 
-/// The resources that a process, or a test, gives to a component.
 package struct ComponentEnvironment: Sendable {
     package let instance: ComponentInstance
     package let components: [String]

@@ -8,7 +8,6 @@ final class DecodingProbe {
         var isOptional: Bool
     }
 
-    /// The most elements that a type may read from a list.
     private static let maxElements: Int = 32
 
     private(set) var reads: [Read] = []

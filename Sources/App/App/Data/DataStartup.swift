@@ -2,7 +2,6 @@ import ApusPostgres
 import ApusStorage
 import Foundation
 
-/// Finds, checks and migrates the databases of a process that starts.
 struct DataStartup {
     let layout: DataLayout
     private(set) var settings: DataSettings

@@ -15,7 +15,6 @@ public struct RunPlan: Sendable {
     package let app: any App.Type
     /// The names of the components and of the gateway that this process runs.
     package let parts: [String]
-    /// Whether clients reach the application through a gateway, in this process or another.
     package let hasGateway: Bool
     let environment: AppEnvironment
 

@@ -31,7 +31,6 @@ public enum StockExchange {
     /// A borrower's reports and claims. Its method must not be retried, because the home would lend the units again.
     public struct Request: Codable, Sendable {
         let borrower: Int
-        /// The reports by product ID.
         let reports: [String: StockPool.Report]
         let demands: [StockClaim]
         /// The IDs of claims that no longer wait.

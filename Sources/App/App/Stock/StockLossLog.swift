@@ -1,6 +1,5 @@
 import CoreMetrics
 
-/// Logs for the operator what a partition's database has lost.
 struct StockLossLog: Sendable {
     enum Kind: String {
         /// The running owner misses its last change of a loan.

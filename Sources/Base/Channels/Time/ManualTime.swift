@@ -25,7 +25,6 @@ package final class ManualTime: Sendable {
 
     package var now: MonotonicTime { state.withLock { $0.now } }
 
-    /// The number of pending sleeps and alarms.
     package var sleeperCount: Int { state.withLock { $0.waits.count } }
 
     package var source: TimeSource {

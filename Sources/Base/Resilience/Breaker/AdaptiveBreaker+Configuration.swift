@@ -3,8 +3,8 @@ extension AdaptiveBreaker {
     public struct Configuration: Hashable, Sendable {
         /// The period over which calls, and the successes among them, are counted: 1 s to an hour.
         public let window: Duration
-        /// The number of calls per success above which the breaker starts rejecting: 1.01 to 100. A higher value
-        /// detects the callee's recovery sooner. A lower value protects the callee more.
+        /// The breaker starts rejecting when calls exceed `k` times the successes: 1.01 to 100. With 2, it starts when
+        /// over half of the calls fail. A lower value protects the callee more, but detects its recovery later.
         public let k: Double
         /// Nothing is rejected until the window holds this many requests: 1 to 65,536.
         public let minimumCalls: Int

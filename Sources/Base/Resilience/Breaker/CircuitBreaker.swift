@@ -1,10 +1,10 @@
 public import ApusPrimitives
 
-/// Stops calling a callee that fails or is slow, and probes it to detect its recovery.
+/// Rejects calls to a callee that is failing or slow, and later admits trial calls (probes) to detect its recovery.
 ///
-/// Call `acquire` before a call and `record` after it, or use `Locked<CircuitBreaker>.run`. The breaker ignores the
-/// outcome of a call that began before its last change of state, and a second outcome for the same probe. It is a pure
-/// value, whose owner passes in the time. The design follows M. Nygard ("Release It!", 2007) and resilience4j.
+/// Call `acquire` before a call and `record` after it, or use `Locked<CircuitBreaker>.run`. An outcome is ignored if
+/// the breaker changed state during the call, or if the same probe was already recorded. The breaker is a value type
+/// that reads no clock. The design follows M. Nygard ("Release It!", 2007) and resilience4j.
 public struct CircuitBreaker: Sendable {
     /// The state of a breaker.
     public enum State: Hashable, Sendable {
@@ -223,7 +223,7 @@ public struct CircuitBreaker: Sendable {
 
 extension CircuitBreaker.Configuration {
     /// Returns why the breaker must open, or nil if the failure and slow-call rates are both below their thresholds.
-    /// The parameter `all` is the denominator of both rates.
+    /// `all` is the total number of calls. For a half-open breaker, it includes the trial calls that have yet to end.
     func verdict(on counts: CircuitBreaker.Counts, of all: Int) -> CircuitBreaker.Verdict? {
         if Double(counts.failures) / Double(all) >= failureRateThreshold {
             return CircuitBreaker.Verdict(counts: counts, threshold: failureRateThreshold)

@@ -51,8 +51,8 @@ struct Probes: Sendable {
     mutating func start(at now: MonotonicTime) -> UInt64? {
         if isFull {
             guard timeUntilSlot(at: now) == .zero else { return nil }
-            // Replace the oldest running probe, which has exceeded `timeout`. Ended probes also fill slots, so there
-            // may be none to replace.
+            // The guard above passed, so the oldest running probe, if there is one, has exceeded `timeout`. Give its
+            // slot to the new probe. Keep its ID in `overdue`, so that its late outcome still counts.
             if !started.isEmpty { overdue.append(started.removeFirst().id) }
             if overdue.count > Self.maxOverdue { overdue.removeFirst() }
         }

@@ -37,7 +37,8 @@ extension Deadline {
         let value: Value
         do {
             if isEnforced {
-                // An enclosing deadline expires no later and will cancel this task, so `body` needs no task of its own.
+                // An outer deadline is at least as early as this deadline, and its timer will cancel the current task.
+                // There is no need to start another timer and task for `body`.
                 value = try await body()
             } else {
                 value = try await deadline.keep(on: time, body)

@@ -67,7 +67,8 @@ struct BulkheadState<Waiter: Sendable>: Sendable {
         return passOn()
     }
 
-    /// Frees a permit, and returns the waiter that gets it. Unlike `release`, this does not count as a finished call.
+    /// Frees a permit, and returns the waiter that gets it. Unlike `release`, it records no timing. Call it directly
+    /// for an unused permit, such as one given to a waiter that has just timed out.
     mutating func passOn() -> Waiter? {
         running = max(running - 1, 0)
         return admitNext()
@@ -93,8 +94,8 @@ struct BulkheadState<Waiter: Sendable>: Sendable {
         discardSample()
     }
 
-    /// Leaves the time between the last permit release and the next one out of the average `releaseInterval`. That
-    /// average predicts how long a call must wait, so it should cover only periods when all permits are in use.
+    /// The bulkhead averages the intervals between permit releases under full load, to predict waiting times. This
+    /// method excludes the current interval from that average, for example because a permit was free.
     mutating func discardSample() {
         lastReleased = nil
     }

@@ -6,8 +6,8 @@ import ApusPrimitives
 /// If calls were evenly spaced at the allowed rate, the next one would be due at `arrival`. Each admitted call moves
 /// `arrival` later. A call may come early, but only by as much as the burst allows.
 struct GCRA: Sendable {
-    /// The time at which the next call is due, in nanoseconds multiplied by `permits`. This scaling keeps the interval
-    /// between calls, `period / permits`, a whole number.
+    /// The time at which the next call is due. For a rate of N permits per period, the unit is 1/N of a nanosecond. In
+    /// that unit, the interval between calls (period / N) is always a whole number.
     private var arrival: Int128
 
     init() {

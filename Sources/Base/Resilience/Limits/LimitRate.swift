@@ -2,8 +2,8 @@ import ApusPrimitives
 
 /// A rate limit of `permits` permits per `period` nanoseconds.
 ///
-/// To avoid rounding errors, amounts are stored as a number of permits multiplied by `period`. The refill per
-/// nanosecond is then a whole number.
+/// To avoid rounding errors, the limiter counts in fractions of a permit: one permit is `period` units. Each nanosecond
+/// then adds exactly `permits` units.
 struct LimitRate: Sendable {
     let permits: Int
     let burst: Int
@@ -11,8 +11,8 @@ struct LimitRate: Sendable {
     let period: Int64
     let maxWait: Int64
     let capacity: Int128
-    /// The most permits that callers may reserve in advance: as many as accrue within `maxWait`. The value is
-    /// fixed-point, with one permit equal to `period` units.
+    /// The most permits that callers may reserve in advance, which is the number that accrue within `maxWait`. Like
+    /// `capacity`, it is stored multiplied by `period`, to avoid rounding errors.
     private let longestDebt: Int128
 
     init(_ configuration: RateLimiter.Configuration) {

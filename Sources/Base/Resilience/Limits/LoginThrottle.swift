@@ -1,9 +1,10 @@
 package import ApusPrimitives
 
-/// Slows down password guessing for each account: after a few failures, each further one doubles the backoff.
+/// Slows down password guessing. After a few failed logins, an account must wait between attempts. Each further failure
+/// doubles the wait.
 ///
-/// A pending attempt is counted as a failure in advance, so that concurrent attempts get no more guesses than
-/// sequential ones. The type reads no clock; its owner passes in the time.
+/// An attempt counts as failed from its start until it succeeds. An attacker therefore gains no extra guesses by
+/// sending many attempts concurrently. The caller passes in the current time.
 public struct LoginThrottle: Sendable {
     /// How many logins may fail before an account has to wait between attempts, and how long those waits are.
     public struct Limits: Hashable, Sendable {
@@ -63,7 +64,7 @@ public struct LoginThrottle: Sendable {
         records[account] = nil
     }
 
-    /// Withdraws an attempt whose check ended without a result, so that it does not count as a failure.
+    /// Stops counting a login attempt as a failure. Call it if the password could not be checked because of an error.
     package mutating func abandon(_ account: String) {
         guard var record = records[account] else { return }
         record.failures -= 1

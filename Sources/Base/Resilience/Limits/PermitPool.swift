@@ -1,9 +1,9 @@
 import Synchronization
 
-/// A lock-free pool of a bulkhead's free permits. It is the fast path, for a bulkhead that is not full.
+/// The free permits of a bulkhead. While some are free, calls acquire and release permits here without locking.
 ///
-/// Once the pool is empty, calls may be waiting, so permits are released under the bulkhead's lock instead. The
-/// bulkhead gives such a permit to a waiting call, or refills the pool with it if no call waits.
+/// When no permit is free, calls may be waiting for one. A release must then take the bulkhead's lock, and hand the
+/// permit to a waiting call. If no call is waiting, the permit returns to this pool.
 struct PermitPool: ~Copyable, Sendable {
     private let free: Atomic<Int>
     /// The total number of permits, free or taken.
@@ -40,10 +40,10 @@ struct PermitPool: ~Copyable, Sendable {
         return false
     }
 
-    /// Returns whether there was a lull since the last call of this method. A lull is a moment at which a permit came
-    /// back while another one was still free.
+    /// Returns whether the bulkhead has had spare permits (a lull) since the previous `takeLull()`.
     ///
-    /// The bulkhead measures how fast permits are released under full load, and discards a measurement after a lull.
+    /// The bulkhead predicts waiting times by measuring the time between releases under full load. After a lull, it
+    /// discards the current measurement.
     func takeLull() -> Bool {
         hadLull.load(ordering: .relaxed) && hadLull.exchange(false, ordering: .relaxed)
     }

@@ -2,13 +2,12 @@ public import ApusPrimitives
 
 /// One instance's share of a rate limit that applies to all instances of a service together.
 ///
-/// A shared store records each instance's share. A share is raised only in a transaction that finds enough unassigned
-/// quota, so the shares never add up to more than the limit. An instance starts to use a lower share before it writes
-/// that share to the store. It uses a higher share only after the store has confirmed the write. While the store is
+/// A shared store records the shares. To keep their sum within the limit, an instance may take only unassigned quota,
+/// and must wait for the store to confirm the increase. A decrease takes effect immediately. While the store is
 /// unavailable, the instances split the limit evenly.
 ///
-/// This type decides on the share, and admits calls with a local limiter. `SharedQuota` in Coordination does the I/O.
-/// Shares and demands are in thousandths of a permit per period, so that even one permit can be split among instances.
+/// This type computes the share and enforces it locally. `SharedQuota` reads and writes the store. Shares and demands
+/// are in thousandths of a permit per period, so that even one permit can be split among instances.
 public struct QuotaShares: Sendable {
     /// One instance's entry in the shared store: its granted part of the rate limit, and how much it asks for.
     public struct Member: Hashable, Sendable {
@@ -67,8 +66,8 @@ public struct QuotaShares: Sendable {
     /// This instance's part of the shared rate limit, in thousandths of a permit per period. It is valid until
     /// `expires`, and never exceeds the share recorded in the store.
     private var granted = 0
-    /// Set if a write of this instance's share got no response, so that the write may still take effect later. The
-    /// value is the store revision on which that write was conditional.
+    /// The store revision that a conditional write of this instance's share expected, if that write got no response;
+    /// otherwise nil. The store may still apply such a write later.
     private var revisionInDoubt: Int64?
     /// The store revision of this instance's share, as seen in the latest read.
     private var revision: Int64 = 0
@@ -131,7 +130,8 @@ public struct QuotaShares: Sendable {
         let taken = members.reduce(0) { $0 + $1.share }
         let target = share(of: own, among: members)
         let isOverdrawn = taken > total
-        // Skip the write if the stored share is close to `target`, unless all shares together exceed the limit.
+        // To save writes to the store, keep the stored share if it is close to `target`. There are two exceptions:
+        // lower the share if all shares together exceed `total`, and raise the share if it is zero.
         let isClose = abs(target - stored) <= target / Self.hysteresis
         if target < stored, isOverdrawn || !isClose {
             granted = min(granted, target)
@@ -139,8 +139,9 @@ public struct QuotaShares: Sendable {
         }
         let raised = min(target, stored + max(total - taken, 0))
         if raised > stored, !isClose || stored == 0 { return .raise(to: raised) }
-        // If `revisionInDoubt` is set, an earlier write got no response and could still be applied. Write `stored`
-        // again to prevent that. This changes the share's revision, so the store will reject the earlier write.
+        // If `revisionInDoubt` is set, an earlier write got no response, and the store could still apply it. To block
+        // that write, "raise" the share to its current value. The share then gets a new revision, and the store rejects
+        // the earlier write, which requires the old revision.
         return revisionInDoubt == nil ? nil : .raise(to: stored)
     }
 
@@ -158,7 +159,8 @@ public struct QuotaShares: Sendable {
         apply(at: now)
     }
 
-    /// Records that the store has dropped this instance, whose share may have been reassigned.
+    /// Gives up this instance's share of the rate limit. Call this when the instance has lost its lease in the shared
+    /// store, because other instances may then have taken over the share.
     public mutating func forgotten(at now: MonotonicTime) {
         granted = 0
         revisionInDoubt = nil
@@ -213,7 +215,7 @@ public struct QuotaShares: Sendable {
         }
     }
 
-    /// The stored share is not rewritten if it differs from the target share by at most `target / hysteresis`.
+    /// To save writes, an instance may leave its stored share unchanged if it is within 1/50 (2 %) of the ideal share.
     private static let hysteresis = 50
     /// Stored shares are clamped to this, so that their sum cannot overflow.
     private static let mostStored = 1_000_000_000 * unit

@@ -1,10 +1,10 @@
 public import ApusPrimitives
 
-/// Limits the rate of calls, by delaying or rejecting them.
+/// Limits the rate of calls, by delaying or rejecting them. It counts fractions of a permit exactly.
 ///
-/// This is a pure value whose owner passes in the time. A caller reserves permits with `acquire` and proceeds after the
-/// returned wait. A finished call releases nothing, but a caller that stops waiting calls `giveBack`. The methods
-/// `wait` and `run` of `Locked<RateLimiter>` do all of this. Rounding errors do not accumulate.
+/// This struct has no clock or lock, and never sleeps. Call `acquire` with the current time, and then sleep for the
+/// duration that it returns. Call `giveBack` only if that sleep is cancelled, not after a finished call. The methods
+/// `wait` and `run` of `Locked<RateLimiter>` perform these steps for you.
 public struct RateLimiter: Sendable {
     /// The name that identifies this limiter in the errors that it throws.
     public let name: String
@@ -58,13 +58,12 @@ public struct RateLimiter: Sendable {
         state.available(rate, at: now)
     }
 
-    /// Changes the settings. Unused permits carry over, up to the new burst. A sliding window instead keeps its log of
-    /// recent calls, unless the algorithm changes.
+    /// Changes the settings. Unused permits carry over, up to the new burst. If the algorithm is a sliding window both
+    /// before and after, recent calls simply count against the new limit.
     ///
-    /// Waiting calls have reserved future permits, and still run at their scheduled times. The limiter may forget these
-    /// reservations and grant the same permits to new calls, so the rate can be exceeded briefly:
-    /// - If the algorithm changes, all reservations are forgotten.
-    /// - Otherwise, a token bucket or GCRA forgets the reservations that lie more than the new `maxWait` ahead.
+    /// Calls that are already waiting still run at their scheduled times. The rate can then be exceeded briefly,
+    /// because the limiter may grant their permits again to new calls. That can happen if the algorithm changes, or if
+    /// a token bucket or GCRA would need longer than `maxWait` to serve the waiting calls under the new settings.
     public mutating func reconfigure(_ configuration: Configuration, at now: MonotonicTime) {
         guard configuration != self.configuration else { return }
         let next = LimitRate(configuration)

@@ -18,7 +18,8 @@ struct TokenBucket: Sendable {
         updated = now
     }
 
-    /// Returns the wait in nanoseconds for `count` permits, and takes them if the wait is at most `limit`.
+    /// Returns how many nanoseconds the caller must wait until `count` permits are available. Reserves the permits only
+    /// if that wait is at most `limit` nanoseconds.
     mutating func reserve(_ count: Int, _ rate: LimitRate, at now: MonotonicTime, limit: Int64) -> Int64 {
         refill(rate, at: now)
         let rest = level &- rate.cost(count)

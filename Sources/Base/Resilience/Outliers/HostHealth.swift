@@ -19,7 +19,7 @@ struct HostHealth: Sendable {
     static let minWeight = 0.1
 
     private(set) var phase = Phase.healthy
-    /// Incremented at each ejection. A call's permit carries it, so that calls from before an ejection are ignored.
+    /// Incremented at each ejection. The result of a call is ignored if this number changed while the call ran.
     private(set) var period: UInt64 = 0
     /// The number of recent ejections. Each one makes the next ejection longer by `baseEjection`. The count drops by 1
     /// whenever the host is healthy at the end of an `OutlierConfiguration.interval`.
@@ -101,8 +101,8 @@ struct HostHealth: Sendable {
         return now + time
     }
 
-    /// Handles a failing host that cannot be ejected, because too many hosts already are. If the host was being tested
-    /// after an earlier ejection, it returns to service, but one more failure can eject it again.
+    /// Called when a failing host is not ejected, because too few hosts would remain. If the host was on trial after an
+    /// earlier ejection (`returning`), this puts it back in service, one failure short of the next ejection.
     mutating func spared(at now: MonotonicTime, _ settings: OutlierConfiguration) {
         guard case .returning = phase else { return }
         comeBack(at: now, settings)

@@ -4,8 +4,8 @@ public struct OutlierConfiguration: Hashable, Sendable {
     public let consecutiveFailures: Int
     /// How often the success rates of the hosts are compared: 100 ms to an hour.
     public let interval: Duration
-    /// The minimum number of hosts for comparing success rates: 3 to 1,000. In practice, at least five are needed
-    /// before any host can deviate from the mean by the default `successRateFactor`.
+    /// The minimum number of hosts for comparing success rates: 3 to 1,000. With the default `successRateFactor`, the
+    /// comparison cannot eject any host unless at least five hosts are compared.
     public let successRateMinimumHosts: Int
     /// The number of calls that a host needs in an `interval` for its success rate to be compared: 1 to 1,000,000.
     public let successRateMinimumCalls: Int

@@ -30,10 +30,11 @@ struct PolicyState: Sendable {
         random = SeededRandom(seed: seed)
     }
 
-    /// Tries to admit a new call without waiting. `outer` is the caller's deadline.
+    /// Tries to admit a new call without waiting. `outer` is the deadline that the call inherits, if any.
     ///
-    /// A call must pass three checks in order: the rate limit, load shedding and the bulkhead. If it would have to wait
-    /// at one, this method stops there and leaves `call.isAdmitted` false. The caller must then wait and do the rest.
+    /// A call must pass the rate limit, load shedding and the bulkhead, in that order. If the call has to wait for the
+    /// rate limit or the bulkhead, `call.isAdmitted` stays false. `ResiliencePolicy.enter` then waits and runs the
+    /// remaining checks.
     mutating func arrive(
         _ call: inout PolicyCall, _ outer: Deadline?, at now: MonotonicTime
     ) throws(PolicyRejection) {

@@ -1,10 +1,11 @@
 import ApusPrimitives
 
 extension ConcurrencyLimit {
-    /// The smallest factor by which high latency scales the target limit in `move(towards:)`.
+    /// When latency is too high, the limit moves towards `limit * gradient`. The gradient is the acceptable latency
+    /// divided by the measured latency, but never less than this value.
     private static let minGradient = 0.5
-    /// The normal minimum interval between probes, as a multiple of the `baseline` latency. A probe briefly lowers the
-    /// limit, to measure the latency without queueing.
+    /// The minimum time between routine probes, as a multiple of `baseline`: 100 × 50 ms = 5 s, for example. A probe
+    /// briefly lowers the limit to measure `baseline`, the latency without queueing.
     private static let latenciesBetweenProbes = 100.0
     /// If halving the limit cuts the latency below this fraction of its previous value, requests were queueing.
     private static let improvement = 0.8
@@ -21,8 +22,8 @@ extension ConcurrencyLimit {
         } else if isBusy, let median, window.dropShare == 0, median < targetLatency * 2, estimate * 2 > highest,
             median < targetLatency || (baseline ?? median) * configuration.tolerance < targetLatency
         {
-            // Scale the limit, by a factor of at most 3, so that the latency approaches `targetLatency`. This works
-            // because latency is proportional to concurrency under load (Little's law).
+            // Under load, latency is proportional to the limit (Little's law). For example, if `median` is half of
+            // `targetLatency`, the limit (`estimate`) can double. The factor is capped at 3.
             let target: Double = estimate * min(targetLatency.seconds / max(median.seconds, 1e-9), 3)
             set(estimate + configuration.smoothing * (target + estimate.squareRoot() - estimate))
         } else if isBusy {
@@ -78,8 +79,9 @@ extension ConcurrencyLimit {
             number: probes, limit: max(Int(estimate / 2), configuration.minimumLimit), loaded: latency, last: latency)
     }
 
-    /// Ends a probe, which halves the limit to measure the latency without queueing. The measured `median` normally
-    /// becomes the `baseline`. If the latency is still changing, another probe may halve the limit again instead.
+    /// Ends a probe. During a probe, the limit is halved to measure the latency without queueing. The measured `median`
+    /// normally becomes the new `baseline`. But if the latency is still changing, this method may instead start another
+    /// probe, which halves the limit again.
     private mutating func endProbe(_ probe: Probe, _ median: Duration?, at now: MonotonicTime) {
         guard window.dropShare < 0.5, let median, let loaded = probe.loaded, let last = probe.last else {
             // Keep the old `baseline` if at least half of the requests were dropped, or a latency was not measured.
@@ -87,11 +89,13 @@ extension ConcurrencyLimit {
             return settle(baseline, at: now)
         }
         let foundQueue: Bool = median.seconds < last.seconds * Self.improvement
-        // While `isRising` is true, the limit keeps doubling. Stop the doubling, since requests are already queueing.
+        // At startup, the limit keeps doubling (`isRising`) until latency is too high. Latency below `targetLatency` is
+        // never too high, even if requests are queueing. So stop the doubling here if a queue was found.
         if targetLatency > .zero, foundQueue { isRising = false }
         let isUnsettled: Bool = foundQueue || exceeds(median, last)
         let isWellWithinTarget: Bool = median * configuration.tolerance < targetLatency
-        // If the latency is still changing, requests may still be queueing. Halve the limit and measure again.
+        // If the latency is still changing, requests may still be queueing. Halve the probe's limit and measure again,
+        // unless the latency is already well below the target or the probe's limit is at the minimum.
         if isUnsettled, !isWellWithinTarget, probe.limit > configuration.minimumLimit {
             probes += 1
             let next = max(probe.limit / 2, configuration.minimumLimit)

@@ -3,11 +3,10 @@ public import ApusPrimitives
 extension Locked where State == ConcurrencyLimit {
     /// Calls `body` if the limit allows it, and records the outcome.
     ///
-    /// A call that is cancelled after `Deadline.current` has passed is recorded as `.dropped`, a sign of overload.
+    /// A call that is cancelled after `Deadline.current` has passed counts as `.dropped`, which lowers the limit.
     ///
     /// - Parameter outcome: classifies the errors of `body`. By default, a timeout or a downstream overload is
-    ///   `.dropped`. Any other error is `.ignored`: the limit adapts to latency, and quick failures would make the
-    ///   callee look fast.
+    ///   `.dropped`. Other errors are `.ignored`, so that quick failures do not lower the measured latency.
     /// - Throws: a `ResilienceError` with the code `.overloaded` at the limit, or the error of `body`.
     public func run<Value>(
         _ priority: RequestPriority = .current, on time: TimeSource = .continuous,

@@ -51,15 +51,14 @@ public struct ConcurrencyLimit: Sendable {
         }
     }
 
-    /// A measurement of the latency when no requests are queueing. A probe temporarily halves the concurrency limit. If
-    /// the latency changes as a result, the probe may halve the limit again.
+    /// An experiment to find the baseline: the latency when no requests are queued. It temporarily halves the
+    /// concurrency limit, and may keep halving it until the latency levels off.
     struct Probe: Sendable {
         let number: UInt64
         var limit: Int
         /// The latency under the normal limit, before the probe began.
         let loaded: Duration?
-        /// The latency under the previous limit. A probe may halve `limit` several times, and measures the latency each
-        /// time. For the first measurement, `last` equals `loaded`.
+        /// The latency just before `limit` was last halved. It equals `loaded` until the limit is halved a second time.
         let last: Duration?
     }
 
@@ -134,7 +133,8 @@ public struct ConcurrencyLimit: Sendable {
     @discardableResult
     public mutating func release(_ permit: Permit, _ outcome: Outcome, at now: MonotonicTime) -> Int? {
         inFlight = max(inFlight - 1, 0)
-        // During a `probe`, count only the requests that were admitted under the probe's lowered limit.
+        // Skip ignored outcomes. A `probe` briefly lowers the limit to measure the baseline latency. While a probe
+        // runs, also skip the requests that were admitted before it lowered the limit.
         guard outcome != .ignored, probe == nil || permit.probe == probe?.number else { return nil }
         if outcome == .dropped {
             window.dropped += 1

@@ -69,7 +69,6 @@ public enum Rivalry: Sendable {
     /// It starts a higher ballot immediately. This is safe, but two such proposers can livelock.
     case duels
 
-    /// The maximum number of times that the backoff range doubles.
     static let maxDoublings = 5
 
     /// Returns the backoff, in ticks.

@@ -23,7 +23,6 @@ struct Simulator<Message: AgreementMessage, Record: Sendable & CustomStringConve
 
     var now = 0
     var trace: [SimulatedRun.Entry] = []
-    /// The nodes that are up.
     var nodes: [Peer: Node] = [:]
     var disks: [Peer: [Record]] = [:]
     var startTicks: [Peer: Int] = [:]

@@ -68,7 +68,6 @@ final class AuthTokens: Sendable {
         return caller
     }
 
-    /// Returns the caller for a user who was authenticated by a client certificate.
     func caller(named user: String) -> Caller {
         Caller(user: user, authRevision: revision)
     }

@@ -80,7 +80,7 @@ struct ClusterMembership: Hashable, Sendable {
     }
 }
 
-/// etcd's strict reconfiguration check: a change must leave a quorum of voters for which `hasStarted` is true.
+/// etcd's strict reconfiguration check: after a change, a majority of the voters must have started at least once.
 extension ClusterMembership {
     func checkVoterMayJoin() throws(EtcdError) {
         let started = voters.count(where: \.hasStarted)

@@ -21,9 +21,10 @@ package struct DataFolder {
         self.path = path.count > 1 && path.hasSuffix("/") ? String(path.dropLast()) : path
     }
 
-    /// Returns the manifest of the files that this directory must have.
+    /// Returns an `Installation`, which records this directory's files in a manifest and later checks that they exist.
     ///
-    /// - Parameter wayOut: selects the recovery advice that the manifest's errors give when a file is missing.
+    /// - Parameter wayOut: what the error message tells the operator to do if a missing file cannot be restored: start
+    ///   with a new directory, or continue without the file.
     package func installation(wayOut: Installation.WayOut = .newDirectory) -> Installation {
         let advice =
             wayOut == .withoutPart
@@ -124,8 +125,10 @@ package struct DataFolder {
         }
     }
 
-    /// Throws if a migration from etcd moved the old data to `<path>.etcd` (or `.etcd2` and so on), but did not write
-    /// the new data to `path`. Call it only if `path` has no data, as a finished migration also keeps the old data.
+    /// Throws if a migration from etcd is unfinished. Call this method only if `path` has no data.
+    ///
+    /// A migration first moves etcd's data to a directory such as `<path>.etcd`, and then writes the new data to
+    /// `path`. If the moved data exists while `path` has no data, the migration stopped halfway.
     ///
     /// - Throws: `ControlPlaneError` `.badData`, whose message says what to do.
     func checkIsCarriedOver(for settings: ControlPlaneSettings) throws(ControlPlaneError) {
@@ -152,7 +155,8 @@ package struct DataFolder {
         return stat(path, &own) == 0 && stat("\(path)/..", &above) == 0 && own.st_dev != above.st_dev
     }
 
-    /// Lists a directory, or returns nil if it is missing. A dangling link is an error: its disk may be unmounted.
+    /// Lists a directory, or returns nil if it is missing. A symbolic link whose target does not exist throws instead
+    /// of counting as missing, because the data may be on a disk that is not mounted.
     private static func names(in folder: String) throws(ControlPlaneError) -> [String]? {
         if isMissing(folder) { return nil }
         do {
@@ -187,9 +191,9 @@ extension ControlPlaneError {
                 "\(found) has part of the data of etcd, but the database, \(database), is missing: is a disk not mounted? "
                     + "To create an empty store, use another directory or remove those files")
         }
-        // Build the shell command that the error message recommends. The command renames etcd's directory, and writes
-        // the converted data to the original path. If the directory is a mount point, it cannot be renamed, so the
-        // converted data goes into a subdirectory.
+        // Build the migration command for the error message. It renames etcd's directory, unless that was already done
+        // (`isSetAside`), and then restores etcd's database into `folder`. A mount point cannot be renamed (`stays`),
+        // so its database is restored into a subdirectory instead.
         let stays = !isSetAside && folder.isMountPoint
         let new = stays ? "\(folder.path)/apus" : folder.path
         var words = [
@@ -217,7 +221,7 @@ extension ControlPlaneError {
                     : "`apus server` does not start with an empty store instead.")
                 + " To migrate them"
                 + (stays ? " to \(new), the new --data-dir" : "")
-                // The databases of etcd's members can differ in their last writes, so one must be chosen for all.
+                // Some etcd members may lack the latest writes, so all must be restored from the same database file.
                 + (settings.initialCluster.count > 1 ? ", using the same database for all members" : "")
                 + ", with etcd stopped: \(command)")
     }

@@ -33,8 +33,8 @@ extension LocalMember {
         return try caller(token: token, head)
     }
 
-    /// Returns the user that a call's token or client certificate identifies, or nil. A token that another member
-    /// issued a moment ago may not be known here yet; `knownCaller` waits for it.
+    /// Returns the user that a call's token or client certificate identifies, or nil. It may reject a new token from
+    /// another member, if the login has not been replicated here yet. Use `knownCaller` to wait for replication.
     ///
     /// - Throws: `.invalidAuthToken`.
     func caller(_ head: GRPCRequestHead) throws(EtcdError) -> Caller? {

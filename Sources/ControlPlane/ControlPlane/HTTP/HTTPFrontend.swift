@@ -9,7 +9,7 @@ import NIOHTTP1
 final class HTTPFrontend: Sendable {
     struct Limits: Sendable {
         var bodyBytes: Int
-        /// The time limit for receiving the headers of a connection's first request, and separately for each body.
+        /// The time limit for receiving a request's body. It also limits the wait for a new connection's first headers.
         var request = TimeAmount.seconds(30)
         var idle = TimeAmount.seconds(120)
     }

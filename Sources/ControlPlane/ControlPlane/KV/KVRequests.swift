@@ -6,9 +6,9 @@ import NIOCore
 import SwiftProtobuf
 
 extension BinaryDecodingOptions {
-    /// Decoding options that allow the deepest valid transaction. Each nested transaction counts as one operation, so
-    /// the operation limit also bounds the nesting. Each level takes two protobuf messages, so swift-protobuf's default
-    /// depth limit of 100 is too low.
+    /// Decoding options that raise swift-protobuf's depth limit, because the default of 100 rejects valid transactions.
+    /// Transactions can nest up to `maximumOperationsPerTransaction` levels deep, since each level counts as one
+    /// operation. Each level adds two nested protobuf messages.
     static let transaction: BinaryDecodingOptions = {
         var options = BinaryDecodingOptions()
         options.messageDepthLimit = 2 * KVStore.maximumOperationsPerTransaction + 4

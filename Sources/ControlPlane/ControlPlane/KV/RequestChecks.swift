@@ -23,8 +23,8 @@ extension EtcdDeleteRangeRequest {
 }
 
 extension EtcdTxnRequest {
-    /// Validates a transaction. Its operation count is the length of the longest of `compare`, `success` and `failure`.
-    /// A nested transaction gets whatever its parent leaves of `maxOperations`.
+    /// Validates a transaction. The longest of `compare`, `success` and `failure` may have up to `maxOperations` items.
+    /// That length is subtracted from the limit for nested transactions: 100 items out of 128 leave 28 for each.
     func check(maxOperations: Int) throws(EtcdError) {
         let operations = max(compare.count, success.count, failure.count)
         guard operations <= maxOperations else { throw .tooManyOperations }

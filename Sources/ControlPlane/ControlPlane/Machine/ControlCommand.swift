@@ -7,8 +7,9 @@ enum ControlCommand: Sendable {
     case auth(AuthCommand, Caller?)
     case member(ClusterCommand)
     case alarm(AlarmCommand)
-    /// Revokes an expired lease. The term is that of the leader that saw it expire. The command is ignored if it is
-    /// appended in a later term, because a new leader restarts every lease with its full TTL.
+    /// Revokes an expired lease. `Term` is the Raft term in which the leader saw the lease expire. If the command
+    /// reaches the log in a later term, a new leader has been elected and has reset every lease to its full TTL. The
+    /// command is then ignored.
     case expire(LeaseID, Term)
 }
 

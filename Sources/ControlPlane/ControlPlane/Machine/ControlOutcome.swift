@@ -4,7 +4,6 @@ import ApusKV
 
 struct ControlOutcome: Sendable {
     var result: Result<ControlResponse, EtcdError>
-    /// The store's revision after the command.
     var revision: Revision
 }
 

@@ -70,8 +70,9 @@ struct DatabaseDecoder {
             // Drop the deletion records (tombstones) that are older than etcd's last finished compaction.
             history: history.filter { !$0.isDeletion || $0.kv.modRevision.rawValue >= compacted }, leases: leases,
             compacted: Revision(finished), minimumLeaseTTLSeconds: Self.minimumLeaseTTLSeconds)
-        // etcd did not finish its compaction at revision `scheduled`, so finish it here. etcd may already have removed
-        // the newest records from `history`, so the store's revision may first have to advance to `scheduled`.
+        // Finish a compaction that etcd had scheduled but not completed. etcd may already have removed the newest
+        // records, if they were tombstones. The store's revision can then be below `scheduled`, and
+        // `compact(advancingTo:)` raises it to `scheduled` first.
         if scheduled > finished { try machine.store.compact(advancingTo: Revision(scheduled)) }
         machine.auth = auth
         machine.alarms = alarms

@@ -20,8 +20,8 @@ struct HashCheck: Hashable, Sendable {
         !reports.contains { $0.member == member }
     }
 
-    /// Adds a member's report, and returns the members whose hash differs from the most common hash. If several hashes
-    /// are equally common, the one that was reported first counts as correct.
+    /// Adds a member's report, and compares the hashes of all reports that have the same `compacted` revision. Returns
+    /// the members whose hash differs from the most common hash. In a tie, the hash that was reported first wins.
     mutating func add(_ report: Report) -> [UInt64] {
         guard isOpen(for: report.member) else { return [] }
         reports.append(report)

@@ -50,9 +50,9 @@ public enum SnapshotArchive {
     ///   - checkingHash: Whether to require and verify the checksum that `snapshot save` appends. A database file that
     ///     was copied from etcd has no checksum.
     ///   - revisionBump: How far to advance the store's revision: 0 or more, and the same for all members. A bump also
-    ///     compacts the history, so clients with cached revisions must read again. The default (nil) is 0, as in etcd.
-    ///     But it is 1,000,000,000 for a `snapshot save` backup with keys under `apus/`, because Apus's fencing tokens
-    ///     and settings rely on revisions never decreasing.
+    ///     compacts the history, so clients with cached revisions must read again. Pass nil to choose automatically:
+    ///     1,000,000,000 for a `snapshot save` backup with keys under `apus/`, and otherwise 0. Apus's fencing tokens
+    ///     and settings need the bump, because they rely on revisions never decreasing.
     /// - Returns: The new revision, if it was bumped.
     /// - Throws: `SnapshotError`; `ControlPlaneError` for inconsistent settings; a disk error.
     @discardableResult

@@ -1,10 +1,11 @@
 import ApusPrimitives
 
-/// The send queue of a stream: an event loop adds elements without blocking, and a task takes and sends them. While
-/// nothing is queued, `add` first tries to send directly through the optional `offer` closure.
+/// The send queue of a stream. An event loop adds elements without blocking, and a task takes and sends them. While the
+/// queue is empty, `add` first tries to send directly, through the optional `offer` closure.
 ///
-/// `add` never rejects elements, so producers check `room` first and, if there is none, wait for `whenRoom`. Elements
-/// that the task is still sending count against `limitBytes` too, until it calls `take` again.
+/// `add` does not enforce the size limit, `limitBytes`. A producer must first call `room` to get the free space. If
+/// there is none, the producer must wait for the `whenRoom` callback. Elements that the task has taken still use up
+/// space until the task's next call of `take`.
 final class StreamOutbox<Element: Sendable>: Sendable {
     private struct State {
         var elements: [Element] = []

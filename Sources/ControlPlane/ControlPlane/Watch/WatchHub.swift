@@ -188,7 +188,8 @@ final class WatchHub: @unchecked Sendable {
             switch set.take(watcher, from: store, limit: watch.gathered.room) {
             case .events(let batch):
                 let isAll = set.progress(of: watcher) != nil
-                // Fast path: the watch has only this one event pending, so send it without collecting it first.
+                // Fast path for a remote client (`.wire`): if this event is the watch's only unsent event, send it
+                // without buffering it in `gathered`. `isAll` means that no more events follow `batch`.
                 if isAll, watch.gathered.isEmpty, batch.events.count == 1, case .wire = stream.sink {
                     watch.isProgressDue = false
                     send(encoder.response(batch.events[0], of: watch.id, header(batch.revision)), on: stream)
@@ -262,8 +263,9 @@ final class WatchHub: @unchecked Sendable {
                 let bytes = sendResponse(next, on: stream)
                 guard WatchResponseBytes.isLarge(bytes, share: shareBytes) else { continue }
                 responseBytes.hold(bytes, for: stream)
-                // The bytes held in `responseBytes` are normally released by `hasRoom(_:)`, a callback that runs when a
-                // full stream buffer drains. If the buffer is not full, that callback will not run, so release now.
+                // `hold` charges this large response to the memory budget for unread responses. If the stream's buffer
+                // still has room, release the charge now. If the buffer is full, a callback releases the charge once
+                // there is room again.
                 if stream.recheckRoom(shareBytes) { responseBytes.release(stream) }
             }
         }

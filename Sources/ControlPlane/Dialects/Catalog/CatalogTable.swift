@@ -2,7 +2,6 @@ import ApusCoordination
 import ApusKV
 import ApusPrimitives
 
-/// An in-memory copy of all registrations, with indexes.
 struct CatalogTable: Sendable {
     /// The lease that the heartbeats of a TTL check renew.
     struct Heartbeat: Sendable {
@@ -19,7 +18,6 @@ struct CatalogTable: Sendable {
     /// The age and count limits of the changes that are kept for clients that fetch deltas.
     static let changeRetention = Duration.seconds(180)
     static let maximumChanges = 100_000
-    /// The maximum number of services without instances whose index is remembered.
     static let maximumFormerServices = 10_000
 
     private(set) var services: [String: [String: Registration]] = [:]

@@ -2,7 +2,6 @@ import ApusCoordination
 import ApusHosting
 import Hummingbird
 
-/// The catalog in Consul's terms: nodes with services.
 struct ConsulView: Sendable {
     let catalog: ServiceCatalog
     let datacenter: String

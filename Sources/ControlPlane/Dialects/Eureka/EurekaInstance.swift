@@ -2,7 +2,6 @@ import ApusCoordination
 import ApusJSON
 import ApusPrimitives
 
-/// An instance from any API, as Eureka shows it.
 struct EurekaInstance: Sendable {
     let registration: Registration
     var isRemoved = false

@@ -6,7 +6,6 @@ struct SilenceBudget: Sendable {
     private let rule: SelfPreservation?
     private var givenUp: [InstanceKey: MonotonicTime] = [:]
     private var exceededSince: MonotonicTime?
-    /// The silent instances that are being kept.
     private(set) var preservedCount = 0
 
     init(_ rule: SelfPreservation?) {

@@ -34,7 +34,6 @@ struct NacosInstance: Hashable, Sendable {
         try update(with: fields)
     }
 
-    /// Converts a registration from any API.
     init(_ registration: Registration) {
         let instance = registration.instance
         let details = registration.dialect == Self.dialect ? registration.details : .null

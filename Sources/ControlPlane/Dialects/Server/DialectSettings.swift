@@ -26,7 +26,6 @@ public struct DialectSettings: Sendable {
 
     public init() {}
 
-    /// The longest time that a request may wait for a change.
     static let longestWait = Duration.seconds(600)
 
     var hosting: HostSettings {

@@ -79,9 +79,9 @@ extension Driver {
                 metrics.applied(waiter, at: applyingAt)
                 finish(waiter) { machine.apply(command, at: index, term: term, for: $0) }
             case .duplicate:
-                // The command was sent twice, and the first copy has already taken effect. The caller is still waiting
-                // only if this node received that effect in the leader's snapshot, instead of applying the command. A
-                // snapshot does not contain the command's result, so the caller gets an error.
+                // The command was sent twice. Normally the caller got its result when the first copy was applied. But
+                // this node may have skipped that copy by installing the leader's snapshot. Snapshots hold no command
+                // results, so the waiting caller gets an error although the command took effect.
                 if isOwn, let waiter = outstanding.remove(header.sequence) {
                     finish(waiter) { $0.fail(answerLost()) }
                 }

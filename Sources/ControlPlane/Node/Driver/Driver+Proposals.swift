@@ -115,8 +115,8 @@ extension Driver {
         redirectRequests()
     }
 
-    /// Resends the outstanding proposals to a new leader. If `raft` rejects them, for example because the new term is
-    /// not on disk yet, sets `isRepeatDue` so that `sendProposals()` tries again.
+    /// Resends the outstanding proposals to a new leader. A leader change resets their `sentAt` to 0, so `sentBefore:
+    /// 1` selects those not yet resent. If `raft` rejects any, `isRepeatDue` makes `sendProposals()` try again.
     private func repeatToNewLeader() {
         isRepeatDue = !repeatProposals(sentBefore: 1)
     }
@@ -180,7 +180,8 @@ extension Driver {
     }
 
     func finish(_ waiter: ProposalWaiter, _ answer: (ProposalWaiter) -> Void) {
-        // The inbox limits the requests in progress. These counts tell it how much room has become free.
+        // The node limits the number and total size of pending requests. Count this proposal as finished, so that it is
+        // later subtracted from both totals.
         finished += 1
         finishedBytes += waiter.size
         answer(waiter)

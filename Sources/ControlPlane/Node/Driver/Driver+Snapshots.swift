@@ -6,15 +6,15 @@ import Logging
 // read and written on a background thread. The writer uses a copy of these values, so the node can keep running.
 extension Driver {
     func takeSnapshotIfDue() {
-        // The larger the last snapshot, the later the next one is due: the new entries must add up to a quarter of the
-        // last snapshot's size. This limits snapshot writes to about four bytes for each byte of log.
+        // Large snapshots are expensive to write, so take them less often. The next snapshot is due when the log has
+        // grown by a quarter of the last snapshot's size (`snapshotBytes`), subject to a minimum and a maximum.
         let due = max(settings.snapshotAfterBytes, min(snapshotBytes / 4, Self.maximumBytesBetweenSnapshots))
         guard bytesSinceSnapshot >= due, !isTakingSnapshot, restoring == nil else { return }
         takeSnapshot { _ in }
     }
 
-    /// The larger a snapshot is, the more log must be written before the next snapshot. This constant caps that growth,
-    /// in bytes, so that a restart does not have to replay a long log.
+    /// After a large snapshot, the node lets more log accumulate before it takes the next snapshot. This constant caps
+    /// that amount of log, in bytes, so that a restart does not have to replay a long log.
     private static let maximumBytesBetweenSnapshots = 256 << 20
     private static let ticksAfterFailedSnapshot: UInt64 = 100
 

@@ -40,7 +40,8 @@ final class DriverInbox: Sendable {
 
     private let state = Locked(State())
     private let settings: NodeSettings
-    /// The capacity of the queue of Raft messages, and also of the queue of peer calls. Any excess is dropped.
+    /// The maximum number of queued Raft messages. The same limit applies separately to queued `PeerCall`s (requests
+    /// and responses between nodes, outside the Raft protocol). Anything that arrives at a full queue is dropped.
     static let maximumMessages = 8_192
 
     init(settings: NodeSettings) {

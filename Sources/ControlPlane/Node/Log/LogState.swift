@@ -17,7 +17,8 @@ struct LogState: Equatable {
 
     init() {}
 
-    /// Creates the state at `position`, which comes from the header of the oldest remaining segment.
+    /// Creates the starting state for a replay, with no entries yet. `position` says where the log ended when the
+    /// oldest remaining segment file was created, and comes from that file's header.
     init(after position: LogPosition) {
         hardState = position.hardState
         baseIndex = position.lastIndex

@@ -20,8 +20,8 @@ final class LogWorker {
     private var completions: [LogCompletion] = []
     private var buffer = RecordBuffer()
     private var nextRoomCheck = DispatchTime.now()
-    /// The maximum total size of the writes that are combined into one log record. A larger batch might need an
-    /// oversized segment file, which could not be created on a full disk.
+    /// The maximum total size of the writes that are combined into one log record. The limit keeps a batch small enough
+    /// for a preallocated segment file. A record that does not fit needs more disk space, and the disk may be full.
     private let maximumBatchBytes: Int
 
     init(

@@ -44,7 +44,8 @@ enum SegmentRecord {
         }
     }
 
-    /// Decodes the record header at the start of `bytes`. Returns nil unless it is valid for this `salt` and `offset`.
+    /// Decodes the record header at the start of `bytes`, or returns nil if the header is invalid. The header's
+    /// checksum also covers `salt` (the segment's random value) and `offset` (the record's position in the file).
     static func header(of bytes: UnsafeRawBufferPointer, salt: UInt64, offset: Int) -> Header? {
         guard bytes.count >= headerBytes, bytes.number(UInt32.self, at: 28) == mark,
             bytes.number(UInt32.self, at: 24) == headerChecksum(bytes, salt: salt, offset: offset)

@@ -179,9 +179,9 @@ struct SegmentWriter {
     }
 
     /// Marks all earlier segments as obsolete, so that `drop` can remove them. Call it after writing a record that
-    /// resets the log to a snapshot.
+    /// resets the log to a snapshot. The same record may also hold new entries that follow the snapshot.
     ///
-    /// - Parameter highestIndex: the index of the last entry in that record, or zero if it has none.
+    /// - Parameter highestIndex: the index of the last of those new entries, or zero if there are none.
     mutating func forgetOlder(keeping highestIndex: LogIndex) {
         for index in old.indices { old[index].highestIndex = .zero }
         current.highestIndex = highestIndex

@@ -13,8 +13,8 @@ enum Envelope {
     struct Header: Equatable {
         let session: UInt64
         let sequence: UInt64
-        /// The lowest sequence number that the proposer still waits for. `Sessions` can forget all lower numbers.
-        /// It is encoded as its distance from `sequence`.
+        /// The sequence number of the proposer's oldest pending proposal. The table that detects duplicate proposals
+        /// (`Sessions`) can forget all lower numbers. The encoded header stores `sequence - firstWaiting`.
         let firstWaiting: UInt64
     }
 

@@ -26,7 +26,7 @@ struct Sessions: Hashable, Sendable {
     }
 
     private(set) var table: [UInt64: Session] = [:]
-    /// The highest `lastUsed` of all evicted sessions.
+    /// The highest log index at which any evicted session was used. `open` needs it to avoid reopening such a session.
     private(set) var forgottenThrough = LogIndex.zero
 
     /// Opens the session `id` for a node. `applied` is how far that node had applied the log when it asked.

@@ -1,7 +1,8 @@
 public import ApusPrimitives
 
-/// A change of one or more members. Changing several voters goes through a joint configuration (Raft paper, section 6).
-/// With `leaving` set to `.explicit`, even a single change does.
+/// A change to the cluster's members. If more than one voter changes, or if `leaving` is `.explicit`, the cluster first
+/// enters a joint configuration, in which decisions need majorities of both the old and the new voters (Raft paper,
+/// section 6).
 public struct ConfigurationChange: Hashable, Sendable {
     public enum Step: Hashable, Sendable {
         /// Adds a voter, or promotes a learner to a voter.

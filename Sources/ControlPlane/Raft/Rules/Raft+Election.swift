@@ -57,7 +57,8 @@ extension Raft {
             transferTarget = nil
             chunkRequests = []
             needsSnapshot = false
-            // A node denies votes for `electionTicks` after hearing from a leader. Skip that wait after stepping down.
+            // A node denies votes while it believes that a leader is alive. This node was the leader and is stepping
+            // down, so mark the leader as timed out. The node can then vote immediately.
             ticksSinceLeader = options.electionTicks
         }
         role = .follower

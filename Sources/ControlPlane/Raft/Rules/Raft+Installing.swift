@@ -4,7 +4,8 @@ import ApusPrimitives
 extension Raft {
     mutating func handleChunk(_ chunk: SnapshotChunk, from sender: NodeID) {
         let index = chunk.snapshot.index
-        // If the log already has the snapshot's last entry, keep the log and just acknowledge (figure 13, step 6).
+        // The snapshot is not needed if this node has already committed the snapshot's last entry, or has that entry in
+        // its log. Keep the log and just acknowledge (figure 13, step 6).
         if index <= commitIndex || log.term(at: index) == chunk.snapshot.term {
             commit(through: index)
             matchedIndex = max(matchedIndex, commitIndex)

@@ -2,9 +2,11 @@ import ApusPrimitives
 
 // Membership (Raft paper, section 6; Ongaro's dissertation, chapter 4).
 extension Raft {
-    /// Proposes a membership change. Raft uses the new membership as soon as the entry is in the log. The change is
-    /// complete once the entry is applied. If Raft leaves a joint configuration automatically, it appends a second
-    /// entry for that, which must be applied too.
+    /// Proposes a membership change. The new configuration takes effect as soon as it is in the log.
+    ///
+    /// Changing several voters takes two log entries: a joint configuration (old and new voters together), then the
+    /// final configuration, which the leader appends automatically by default. A change is complete once its last entry
+    /// is applied.
     ///
     /// - Throws: `notLeader`; `transferring`; `storage`; `busy`; `changeUnderWay`; `invalid` if no voter would remain,
     ///   or there is no joint configuration to leave.
@@ -14,10 +16,10 @@ extension Raft {
         }
         try checkRoom(for: change.context.count)
         let isLeave = change.steps.isEmpty
-        // Only one membership change may be in progress (Raft paper, section 6). A new leader must also first commit an
-        // entry of its own term. Otherwise an earlier leader's uncommitted change could still compete with this change.
-        // The two resulting configurations could have disjoint majorities, and so commit conflicting entries (Ongaro's
-        // 2015 correction to section 4.1 of the dissertation).
+        // Only one membership change may be in progress (Raft paper, section 6). The previous change must be committed,
+        // and the only change allowed in a joint configuration is to leave it. A new leader must also first commit an
+        // entry of its own term. Otherwise this change and an earlier leader's uncommitted change could form disjoint
+        // majorities, which could commit conflicting entries (Ongaro's 2015 correction to dissertation section 4.1).
         guard hasCommittedInTerm, log.configurationIndex <= commitIndex, isLeave || !configuration.isJoint else {
             throw RaftError(
                 .changeUnderWay, "the change at index \(log.configurationIndex) is still in progress", leader: id)

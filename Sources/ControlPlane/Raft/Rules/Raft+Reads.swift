@@ -31,15 +31,16 @@ extension Raft {
         return ticks - since + UInt64(options.leaseMarginTicks) < UInt64(options.electionTicks)
     }
 
-    /// Sends heartbeats for the waiting reads. Only a heartbeat sent after a read arrived can confirm that read.
+    /// Sends heartbeats if reads are waiting. Before serving a read, this node must prove that it is still the leader:
+    /// a majority must acknowledge a heartbeat that was sent after the read arrived.
     mutating func startReadRound() {
         if areReadsWaitingForRound { heartbeat() }
     }
 
     var areReadsWaitingForRound: Bool { hasCommittedInTerm && !reads.waiting.isEmpty }
 
-    /// Completes the confirmed reads. A read is confirmed once a majority has acknowledged a later heartbeat. Each read
-    /// is given the index up to which the log must be applied before it is served.
+    /// Completes each read once a majority has acknowledged a heartbeat sent after the read arrived. The read may be
+    /// served when the log has been applied through `round.index`.
     mutating func releaseConfirmedReads() {
         let own = reads.round
         let round = Quorum.agreed(peers) { $0.id == id ? own : $0.ackedRound }

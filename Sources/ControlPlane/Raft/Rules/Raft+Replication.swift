@@ -172,10 +172,11 @@ extension Raft {
         if isStuck || !peers[position].isReplicating { resend(position) }
     }
 
-    /// Recovers from an append that may have been lost. In the `probe` state, the leader just sends that append again.
+    /// Recovers from a possibly lost append to the follower at `position`.
     ///
-    /// A follower in `replicate` with unacknowledged entries is sent an empty append. If it has missed any of those
-    /// entries, it rejects that append, and the rejection makes the leader resend them.
+    /// If the follower's state is `probe`, the leader repeats the append. If it is `replicate` and some entries are
+    /// unacknowledged, the leader sends an empty append. A follower that is missing entries rejects the empty append,
+    /// and the leader then resends those entries.
     mutating func resend(_ position: Int) {
         switch peers[position].state {
         case .snapshot: break

@@ -86,7 +86,7 @@ extension Raft {
         guard isVoteUnwritten || writtenCommit < durableCommit else { return nil }
         if isVoteUnwritten { voteSequence = sequence }
         isVoteUnwritten = false
-        // Allow at most one write per tick that stores only the commit index. The next tick sets this flag again.
+        // Limit writes that only update the commit index to one per tick. The next tick sets `isCommitWriteDue` again.
         isCommitWriteDue = false
         writtenCommit = max(writtenCommit, durableCommit)
         return HardState(term: term, votedFor: votedFor, commitIndex: writtenCommit)

@@ -104,7 +104,6 @@ package final class ConfigMirror: Sendable {
         if !events.isEmpty { change { $0.apply(events, areOwn: true) } }
     }
 
-    /// Loads the snapshot that an earlier process saved.
     func restore(_ folder: SettingsFolder, of scope: ConfigScope) {
         change { contents in
             contents.folders[ConfigLayout.folder(of: scope)] = folder

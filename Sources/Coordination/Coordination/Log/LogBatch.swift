@@ -10,7 +10,6 @@ struct LogBatch {
 
     struct Record: Equatable {
         let index: UInt64
-        /// The revision of the store after the command.
         let revision: Revision
         let command: Command
     }

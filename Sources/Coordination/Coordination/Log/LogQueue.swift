@@ -45,7 +45,6 @@ final class LogQueue: Sendable {
         jobs.addInternal(job)
     }
 
-    /// The error that has permanently stopped writes, if any.
     var failure: CoordinationError? { failed.withLock { $0 } }
 
     func fail(_ error: CoordinationError) {

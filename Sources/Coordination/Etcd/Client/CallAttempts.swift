@@ -15,7 +15,6 @@ struct CallAttempts {
     let start: MonotonicTime
     let unreachableTimeout: Duration
     var end = MonotonicTime.distantFuture
-    /// The last failure at each endpoint.
     private(set) var failures: [GRPCError?]
     /// The number of failovers since the last backoff.
     private var moves = 0

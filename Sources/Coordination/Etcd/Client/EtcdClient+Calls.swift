@@ -5,7 +5,6 @@ import ApusPrimitives
 import ApusResilience
 import SwiftProtobuf
 
-/// Calls, with retries and failover.
 extension EtcdClient {
     /// The timeout of a call, unless the current deadline is earlier.
     enum Limit {

@@ -70,7 +70,6 @@ struct CQLStreams {
 
     mutating func takeOutbox() -> ByteBuffer { exchange(&outbox, with: ByteBuffer()) }
 
-    /// Records that bytes have arrived.
     mutating func recordActivity(at now: MonotonicTime) {
         lastActivity = now
         probed = nil

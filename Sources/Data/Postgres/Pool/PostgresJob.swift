@@ -24,7 +24,6 @@ enum PostgresLane: Int, CaseIterable {
     var isPipelined: Bool { self == .queries || self == .statements }
 }
 
-/// A queued or running call of a database.
 struct PostgresJob: Sendable {
     /// The work stores its result for `Caller.resume`, and may run more than once.
     enum Work: Sendable {

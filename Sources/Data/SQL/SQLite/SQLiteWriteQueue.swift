@@ -4,7 +4,6 @@ import CoreMetrics
 import Foundation
 import GRDB
 
-/// One transaction that waits for the writer.
 struct SQLiteWrite: Sendable {
     /// Returns false if the caller has been cancelled.
     let begin: @Sendable () -> Bool

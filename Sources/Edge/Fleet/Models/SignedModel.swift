@@ -15,7 +15,6 @@ public struct SignedModel: Hashable, Sendable {
         (self.version, self.model, self.signature) = (version, model, signature)
     }
 
-    /// Returns the bytes that are signed.
     package static func message(version: Int, bytes: [UInt8]) -> [UInt8] {
         ByteWriter.bytes {
             $0.write("apus edge model")

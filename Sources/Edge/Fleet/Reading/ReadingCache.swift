@@ -1,6 +1,5 @@
 package import ApusPrimitives
 
-/// The LRU cache of one tier, bounded in bytes.
 package struct ReadingCache: Sendable {
     private struct Entry {
         let reading: EdgeReading

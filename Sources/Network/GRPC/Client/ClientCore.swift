@@ -96,7 +96,7 @@ final class ClientCore: Sendable {
     func pick(for head: GRPCCallHead) throws -> PickedConnection? {
         let (connection, connects) = try state.withLock { state throws -> (PickedConnection?, [Subchannel]) in
             if state.isClosed { throw Self.closed }
-            // A ready endpoint always has a connection handle.
+            // The balancer picks only connected endpoints, so `handles[index]` is always set.
             guard case .endpoint(let index, let lease) = state.balancer.pick(for: key(of: head), at: now),
                 let handle = state.handles[index]
             else { return (nil, []) }
@@ -126,7 +126,7 @@ final class ClientCore: Sendable {
         settings.balancer == .consistentHash ? head.routingKey.map { Bytes($0) } : nil
     }
 
-    /// The current time for the balancer. Pick-first ignores the time, so the clock is not read in that case.
+    /// The current time for the balancer. Pick-first (`!connectsToAll`) ignores the time, so it needs no clock read.
     private var now: MonotonicTime { connectsToAll ? TimeSource.continuous.now() : .zero }
 
     /// Waits for a ready connection. Unless `head.waitForReady` is set, throws as soon as all endpoints have failed.
@@ -168,9 +168,8 @@ final class ClientCore: Sendable {
             for (id, waiting) in state.waiting.sorted(by: { $0.key < $1.key }) {
                 switch state.balancer.pick(for: key(of: waiting.head), at: now) {
                 case .endpoint(let index, let lease):
-                    // A call that had to wait is left out of the balancer's in-flight count, so undo what `pick`
-                    // counted. The call might be cancelled before it starts, and nothing would then decrement the
-                    // count.
+                    // `pick` has counted this call as in flight. But the call may be cancelled before it starts, and
+                    // nothing would then decrement the count. Decrement it now, and let the call run uncounted.
                     if let lease { state.balancer.ended(lease, .ignored, at: now) }
                     guard let handle = state.handles[index] else { continue }
                     state.waiting[id] = nil

@@ -33,7 +33,8 @@ extension GRPCClient {
             do {
                 try await body(call.requests)
             } catch let error as GRPCError where call.attempts.hasEnded {
-                // The server may already have responded, and its status is more informative than the send error.
+                // Sending fails if the server has already ended the call. `replies.next()` then returns the server's
+                // reply or throws its error status, either of which says more than the send error.
                 guard let reply = try await call.replies.next() else { throw error }
                 return reply
             }

@@ -1,8 +1,8 @@
 import ApusObservability
 
 /// Propagates W3C Trace Context, and records a span for each call. On a server, it continues the caller's trace, which
-/// handlers find in `TraceContext.current` and `GRPCRequestHead.trace`. On a client, it sends a child of the task's
-/// innermost span (`TraceContext.active`), so a handler's own calls continue the trace.
+/// handlers find in `TraceContext.current` and `GRPCRequestHead.trace`. On a client, each call's span is a child of the
+/// current span (`TraceContext.active`). Calls that a handler makes therefore belong to the same trace.
 public struct GRPCTracing: GRPCServerMiddleware, GRPCClientInterceptor {
     /// Propagates the trace without recording spans, for calls that `ServiceHost` or `ServiceClient` already records.
     package static let carrying = GRPCTracing(records: false) { _ in true }
@@ -18,8 +18,9 @@ public struct GRPCTracing: GRPCServerMiddleware, GRPCClientInterceptor {
         (self.records, self.isWanted) = (records, isWanted)
     }
 
-    /// Returns a tracer that is active only while `TelemetryRecorder` is on. `waiting` lists the path suffixes of
-    /// long-lived methods, such as watches, which are not traced.
+    /// Returns a tracer that is active only while `TelemetryRecorder` is on.
+    ///
+    /// - Parameter waiting: the long-lived methods to leave untraced, each given as a path suffix such as "/Watch".
     package static func whileRecording(except waiting: [String]) -> GRPCTracing {
         GRPCTracing(records: true) { TelemetryRecorder.isOn && !waiting.contains(where: $0.hasSuffix) }
     }

@@ -3,8 +3,8 @@ import ApusPrimitives
 /// Counts the bytes that a server buffers for its clients: incomplete requests, and unread responses. A budget is
 /// shared by all connections of a server, and can be shared by several servers.
 public final class GRPCMemoryBudget: Sendable {
-    /// The soft limit on `usedBytes`. Above the limit, `check(_:)` rejects 1 MiB or more, but accepts smaller amounts.
-    /// Each connection can overshoot the limit by about one message.
+    /// The soft limit on `usedBytes`. While the limit is exceeded, a call that needs to buffer 1 MiB or more is
+    /// rejected, but smaller calls may still proceed. Each connection can overshoot the limit by about one message.
     public let limitBytes: Int
     private let used = Locked(0)
 

@@ -41,8 +41,9 @@ public struct GRPCService: Sendable {
         methods.append(Method(name: method, handler: .onLoop(handler)))
     }
 
-    /// Adds a unary method that is completed later from any thread, without a task. The handler runs on the event loop
-    /// and must not block. It is not notified if the call is cancelled.
+    /// Adds a unary method with a callback-style handler, for which no task is created. The handler runs on the event
+    /// loop and must not block. It can respond later, from any thread, through the `GRPCAnswer` that it receives. The
+    /// handler is not notified if the call is cancelled.
     public mutating func deferred(
         raw method: String, _ handler: @escaping @Sendable (ByteBuffer, GRPCRequestHead, GRPCAnswer) -> Void
     ) {

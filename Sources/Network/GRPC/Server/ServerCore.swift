@@ -63,7 +63,8 @@ final class ServerCore: Sendable {
         }
     }
 
-    /// Marks a connection as HTTP/2. It stays registered until `unregister`. Returns false if the server is stopping.
+    /// Marks a registered connection as HTTP/2; only `unregister` removes such a connection. Returns false if the
+    /// server is stopping or the connection is no longer registered.
     func serves(_ channel: any Channel, _ handle: ServerHandle) -> Bool {
         state.withLock { state in
             guard !state.isDraining, state.connections[ObjectIdentifier(channel)] != nil else { return false }
@@ -72,7 +73,7 @@ final class ServerCore: Sendable {
         }
     }
 
-    /// Unregisters an HTTP/2 connection once its handlers have returned.
+    /// Unregisters an HTTP/2 connection. Call this after the connection has closed and all its handlers have returned.
     func unregister(_ channel: any Channel) { remove(channel) { _ in true } }
 
     func closed(_ channel: any Channel) {

@@ -2,7 +2,6 @@ import ApusPrimitives
 import DequeModule
 import NIOCore
 
-/// The methods of `MessagePipe` that the connection calls on its event loop.
 extension MessagePipe {
     /// Takes the complete messages from `decoder`, to which `count` bytes have just been added.
     ///
@@ -35,15 +34,14 @@ extension MessagePipe {
         }
     }
 
-    /// A queued message is copied if its read buffer is more than this many times larger than the data. Otherwise a
-    /// small message would keep the whole buffer in memory, because it is a slice of that buffer.
+    /// A queued message is a slice of a read buffer, and keeps that whole buffer in memory. To avoid the waste, the
+    /// message is copied if `buffer capacity > storageRatio * max(message size, size of the last read)`.
     static let storageRatio = 16
 
     /// Hands a message to the waiting reader and returns true, or queues the message and returns false.
     ///
-    /// - Parameters:
-    ///   - heldBytes: the flow-control credit to grant when a queued message is read.
-    ///   - count: the size of the read that completed the message. It is used to decide whether to copy the message.
+    /// - Parameter heldBytes: the flow-control credit to grant when the application takes the message from the queue.
+    /// - Parameter count: the number of bytes that have just arrived from the peer. See `storageRatio` for its use.
     private func received(_ message: ByteBuffer, heldBytes: Int, cameWith count: Int) -> Bool {
         let reader = state.withLock { state -> CheckedContinuation<ByteBuffer?, any Error>? in
             if let reader = state.reader {

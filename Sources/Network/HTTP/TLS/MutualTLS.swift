@@ -33,7 +33,6 @@ public final class MutualTLS: Sendable {
         self.logger = logger
     }
 
-    /// The workload's own id.
     package var identity: String? { setup?.identity }
 
     var setup: Setup? { current.withLock { $0 } }

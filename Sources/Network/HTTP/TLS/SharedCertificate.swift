@@ -21,7 +21,6 @@ public struct SharedCertificate: Sendable {
         client = try NIOSSLContext(configuration: tls)
     }
 
-    /// Adds the server's side of TLS to a channel, on its event loop.
     package func accept(_ channel: any Channel) throws {
         try channel.pipeline.syncOperations.addHandler(NIOSSLServerHandler(context: server))
     }

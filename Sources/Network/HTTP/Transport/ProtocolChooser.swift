@@ -11,7 +11,6 @@ package final class ProtocolChooser: ChannelInboundHandler, RemovableChannelHand
 
     package struct Choice: Sendable {
         package let isHTTP2: Bool
-        /// The client's verified certificate, if any.
         package let certificate: NIOSSLCertificate?
     }
 

@@ -10,7 +10,6 @@ struct FieldTemplate: Sendable {
 
 typealias FieldTemplates = [(name: String, template: FieldTemplate)]
 
-/// Expands the templates of a receiver for one notification.
 struct Rendering {
     let message: NoticeMessage
     let logger: Logger

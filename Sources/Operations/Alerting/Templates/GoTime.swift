@@ -2,7 +2,6 @@ import ApusPrimitives
 import ApusText
 import Foundation
 
-/// An instant and a time zone, like Go's `time.Time`.
 struct GoTime: Sendable, Encodable, CustomStringConvertible {
     struct Fields {
         var year: Int = 0

@@ -1,7 +1,6 @@
 import ApusPatterns
 import ApusPromQL
 
-/// Parses a `GoTemplate` by recursive descent.
 struct TemplateParser {
     private typealias Failure = TemplateValue.Failure
     private typealias Node = GoTemplate.Node

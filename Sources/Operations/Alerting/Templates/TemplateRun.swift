@@ -1,6 +1,5 @@
 import ApusPromQL
 
-/// One expansion of a `GoTemplate`.
 struct TemplateRun {
     private typealias Failure = TemplateValue.Failure
 

@@ -1,7 +1,6 @@
 import ApusPromQL
 import ApusTelemetryStore
 
-/// A metric family on the Metrics page, and the queries that suit its type.
 struct ListedMetric {
     static let types: [String] = ["counter", "gauge", "histogram", "summary", "unknown"]
     /// OpenTelemetry SDKs export once a minute by default, and a rate needs several samples.

@@ -1,7 +1,6 @@
 import ApusObservability
 import ApusTelemetryStore
 
-/// The parents and children of the rows of a trace, by index.
 struct SpanTree {
     let rows: [Trace.Row]
     private(set) var roots: [Int] = []

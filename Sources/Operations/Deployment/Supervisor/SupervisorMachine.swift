@@ -66,7 +66,6 @@ struct SupervisorMachine {
         var isReady: Bool { instances.count(where: \.isReady) >= replicas }
     }
 
-    /// The number of consecutive failed probes that make an instance unready.
     static let maxFailedProbes = 2
 
     private var services: [Service]

@@ -25,7 +25,6 @@ public enum HealingStep: Hashable, Codable, Sendable {
 }
 
 struct Remediation: Hashable, Codable, Sendable {
-    /// The reason why a matching playbook may not run.
     struct PlanError: Error {
         let reason: String
     }

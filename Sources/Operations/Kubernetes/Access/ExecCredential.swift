@@ -3,7 +3,6 @@ import ApusNet
 import Foundation
 import NIOSSL
 
-/// The token or client certificate that a credential plugin has printed.
 struct ExecCredential: Sendable {
     private struct Output: Decodable {
         struct Status: Decodable {

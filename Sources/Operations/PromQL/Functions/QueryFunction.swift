@@ -1,6 +1,5 @@
 import ApusPrimitives
 
-/// A function of PromQL: its signature, and what it computes.
 struct QueryFunction: Sendable {
     typealias Transform = @Sendable (_ value: Double, _ numbers: [Double]) -> Double?
     typealias BucketReduce = @Sendable (_ sorted: [(bound: Double, count: Double)], _ numbers: [Double]) -> Double

@@ -2,7 +2,6 @@ import ApusApp
 import ApusCluster
 import ApusSecurity
 
-/// The logins, sessions and OAuth clients.
 struct Auth: Component {
     static let migrations: [SQLMigration] = AuthStore.migrations
     static let storage: ComponentStorage = .shop { $0.dependencies = [Users.name] }

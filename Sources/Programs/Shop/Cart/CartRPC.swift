@@ -12,7 +12,6 @@ enum CartRPC {
         "shop.Carts.CheckOut", .idempotent)
     static let restore = RPCMethod<OfUser<CartAPI.RestoreRequest>, CartAPI.RestoreResponse>(
         "shop.Carts.Restore", .idempotent)
-    /// The methods of `WorkingRecords`.
     static let records: RPCMethod<WorkingRecords.Bounds, WorkingRecords.Page> = RPCMethod("shop.Carts.Records", .safe)
     static let removeRecords: RPCMethod<[WorkingRecords.Record], Int> = RPCMethod(
         "shop.Carts.RemoveRecords", .idempotent)

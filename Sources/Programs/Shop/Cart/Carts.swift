@@ -6,7 +6,6 @@ import ApusMesh
 import ApusPlacement
 import HTTPTypes
 
-/// The carts, priced by the inventory.
 struct Carts: Component {
     static let name: String = "cart"
     static let migrations: [SQLMigration] = CartStore.migrations

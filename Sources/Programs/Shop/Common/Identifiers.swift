@@ -3,7 +3,6 @@ import ApusSecurity
 import ApusText
 
 enum Identifiers {
-    /// The maximum length of a record ID that a client supplies.
     static let maxLength = 64
     /// The maximum length of a product's ID, which is that of a Shopify handle.
     static let maxProductIDLength: Int = 255

@@ -22,7 +22,6 @@ struct DataOptions: ShopFlags {
     func settings() throws -> DataSettings { try reading { try Shop.dataSettings(from: $0) } }
 }
 
-/// The flags of `shop run` and `shop cluster`.
 struct ProcessFlags: ShopFlags {
     @Option(help: .shop("address", "The address on which the gateway listens.", "SHOP_HOST", default: "127.0.0.1"))
     var host: String?

@@ -5,7 +5,6 @@ import ApusMail
 import Foundation
 import ServiceLifecycle
 
-/// The mails about orders and accounts.
 struct Mailer: Component {
     static let name: String = "mail"
     static let storage: ComponentStorage = .stateless

@@ -2,7 +2,6 @@ import ApusApp
 
 /// A delivery address. Its fields are free text, because countries agree on no format.
 struct Address: Codable, Sendable, Equatable {
-    /// The maximum number of characters in each field.
     static let maxLength: Int = 200
 
     let name: String

@@ -4,7 +4,6 @@ import ApusApp
 ///
 /// An event has no address, because the log of events cannot erase it with an account.
 struct OrderContents: Codable, Sendable {
-    /// The maximum number of orders in one call.
     static let maxCount: Int = 512
 
     let key: OrderRPC.OrderKey

@@ -5,7 +5,6 @@ import ApusSecurity
 import Metrics
 import ServiceLifecycle
 
-/// The orders, with the sagas that complete and refund them.
 struct Orders: Component {
     static let name: String = "order"
     static let migrations: [SQLMigration] = OrderStore.migrations + SagaCoordinator.migrations

@@ -1,7 +1,6 @@
 import ApusApp
 import Crypto
 
-/// The card tokens, the charges and the ledger.
 struct Payments: Component {
     static let name: String = "payment"
     static let migrations: [SQLMigration] = PaymentStore.migrations

@@ -3,7 +3,6 @@ import ApusSecurity
 
 /// A row of `users`, with the rules for changing it. A deleted account stays without personal data, because orders refer to it.
 struct Account: Hashable, Sendable {
-    /// A link for resetting the password.
     struct Reset: Codable, Hashable, Sendable {
         let requestID: String
         /// The SHA-256 hash of the token.

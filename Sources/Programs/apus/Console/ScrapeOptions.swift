@@ -1,7 +1,6 @@
 import ApusConsole
 import ArgumentParser
 
-/// The flags of `apus console` that change how the targets of a job are scraped.
 struct ScrapeOptions: ParsableArguments {
     @Option(help: ArgumentHelp("Keep the job's own job and instance labels; may be repeated.", valueName: "job"))
     var scrapeHonorLabels: [String] = []

@@ -2,7 +2,6 @@ import ApusIdentity
 import ArgumentParser
 import Foundation
 
-/// The flags by which a sidecar or a gateway proves its identity to the mesh's authority.
 struct MeshProofOptions: ParsableArguments {
     @Option(help: "host:port or unix:path. (default: APUS_MESH_AUTHORITY, or \(IdentitySettings.defaultAuthority))")
     var authority: String?

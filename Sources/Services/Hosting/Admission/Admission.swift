@@ -124,8 +124,8 @@ final class Admission: Sendable {
         if let retry = connection?.retry, retry.client == client, retry.time > start {
             try await time.sleep(until: min(retry.time, halfway))
         }
-        // Clients take turns in the queue. Critical requests all queue as one extra client, with the ID 0. So they skip
-        // their own client's backlog, but even a flood of them gets only one turn per round.
+        // Requests below `.normal` priority are rejected, not queued. Each client has its own queue, and the queues are
+        // served round-robin. Critical requests share queue 0, to avoid waiting behind their client's other requests.
         if terms.priority >= .normal,
             let permit = try await permit(of: terms.priority == .critical ? 0 : client, until: deadline, on: time)
         {
@@ -189,7 +189,7 @@ final class Admission: Sendable {
             }
             queued = (request, time.setAlarm(at: entry.expiry) { if request.begin() { request.answer(.success(nil)) } })
             entry.evicted?.answer(.success(nil))
-            // If a permit was released between the failed `admit` and `enqueue`, hand it out now.
+            // No permit was free when this request arrived, but one may have been released before `enqueue`.
             startNext(at: now)
         }
         return permit

@@ -13,7 +13,8 @@ struct AdmissionQueue<Request: AnyObject> {
         let isFlood: Bool
     }
 
-    /// The request counts of the current throughput measurement. Throughput is measured only while requests wait.
+    /// One interval of throughput measurement. It counts the requests that finished (`ended`) and those whose client
+    /// disconnected (`abandoned`). Throughput is measured only while requests are waiting in the queue.
     private struct Window {
         let start: MonotonicTime
         var ended: Int = 0
@@ -60,8 +61,8 @@ struct AdmissionQueue<Request: AnyObject> {
         let maxWait: Duration = remaining - min(max(remaining / 5, (limit.latency ?? .zero) * 2), remaining / 2)
         let own: Int = clients[client]?.count ?? 0
         let ahead: Int = servesNewest ? 0 : min(waiting, (own + 1) * clients.count)
-        // Reject the request if its estimated wait exceeds `maxWait`. Skip this check if the queue ahead is no longer
-        // than the concurrency limit, because the estimate can be much too high after the handlers have stalled.
+        // Reject the request if serving the requests `ahead` of it would take longer than `maxWait`. Skip this check
+        // for a short queue (at most the concurrency limit), because `throughput` can be much too low after a stall.
         if let throughput, ahead > limit.limit, Double(ahead) > throughput * maxWait.seconds { return nil }
         var evicted: Request?
         if waiting >= maxWaiting {
@@ -98,11 +99,13 @@ struct AdmissionQueue<Request: AnyObject> {
     mutating func release(
         _ permit: ConcurrencyLimit.Permit, _ outcome: ConcurrencyLimit.Outcome, isAbandoned: Bool, at now: MonotonicTime
     ) -> Int? {
-        // While the limit is lowered for a latency probe, the throughput is untypically low, so do not measure it.
+        // A probe briefly lowers the concurrency limit to measure the baseline latency. Throughput is unusually low
+        // during a probe, so restart the throughput measurement.
         if limit.isProbing, window != nil { window = Window(start: now) }
         window?.ended += 1
         if isAbandoned { window?.abandoned += 1 }
-        // Measure over at least as many requests as can run at once. A smaller sample could be a single burst.
+        // Measure the throughput once the window has lasted `windowLength` and has seen at least as many requests end
+        // as the concurrency limit. Fewer requests could be a single burst, which would distort the result.
         if let window, now - window.start >= Self.windowLength, window.ended >= limit.limit {
             let measured: Double = Double(window.ended) / (now - window.start).seconds
             throughput = (measured + (throughput ?? measured)) / 2

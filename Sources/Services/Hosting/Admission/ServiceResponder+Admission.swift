@@ -11,8 +11,8 @@ extension ServiceResponder {
 
     /// Whether `policy` has a rate limit, a bulkhead or load shedding.
     ///
-    /// If so, requests must go through Hummingbird's request loop, even with `HostSettings.servesMethodsDirectly`. Only
-    /// that loop checks these limits before a request waits in the admission queue.
+    /// These limits must be checked before a request waits in the admission queue. The fast path for RPC methods
+    /// (`HostSettings.servesMethodsDirectly`) would queue the request first, so it is not used when this is true.
     var policyLimitsRequests: Bool {
         let parts: ResiliencePolicy.Configuration = policy.configuration
         return parts.rateLimit != nil || parts.bulkhead != nil || parts.loadShedding != nil
@@ -44,11 +44,11 @@ extension ServiceResponder {
         ) { try await routed(request, context) }
     }
 
-    /// Waits in the admission queue, and then calls `reply` with nil, or with the error if the request was rejected.
-    /// This is for requests that bypass Hummingbird's request loop.
+    /// Waits in the admission queue, and then calls `reply` to handle the request. `reply` gets nil if the request was
+    /// admitted, or the error if it was rejected. Used for requests that bypass Hummingbird's request loop.
     ///
-    /// Handling a request needs a large async frame. Doing that work in `reply` means that the frame is allocated only
-    /// after the wait, so a queued request takes little memory.
+    /// `reply` is a separate closure so that its large async stack frame is allocated only after the wait. A queued
+    /// request therefore takes little memory.
     @inline(never)
     func whenAdmitted(
         _ request: DirectRequest, on channel: any Channel, _ control: ConnectionControl,

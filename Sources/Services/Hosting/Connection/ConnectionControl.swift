@@ -26,7 +26,6 @@ final class ConnectionControl: Sendable {
         self.maxBodyBytes = maxBodyBytes
     }
 
-    /// Whether the client can no longer receive a response.
     var isGone: Bool { state.withLock { $0.isGone } }
 
     /// Whether the client has disconnected or half-closed the connection. A half-close usually means that it has left.

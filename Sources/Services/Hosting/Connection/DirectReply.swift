@@ -15,7 +15,6 @@ final class DirectRequest: Sendable {
     }
 }
 
-/// The response to a `DirectRequest`, as it is passed back to the event loop.
 enum DirectReply: Sendable {
     /// A short response, which is collected and then written whole.
     case whole(HTTPResponse, body: ByteBuffer?, trailers: HTTPFields?)

@@ -1,15 +1,16 @@
 import HTTPTypes
 import HummingbirdCore
 
-/// Decides which requests may bypass Hummingbird's request loop when `HostSettings.servesMethodsDirectly` is set.
+/// Decides which requests may skip Hummingbird's per-connection request loop and go straight to their handler. Used
+/// only if `HostSettings.servesMethodsDirectly` is set.
 ///
-/// Ordinary handlers can depend on that loop to notice a closed connection, whereas RPC methods never do. So a request
-/// bypasses the loop unless it could match the route of an ordinary handler.
+/// RPC methods do not need the loop, but other HTTP handlers may rely on it to detect a closed connection. A request
+/// that could match a non-RPC route therefore always goes through the loop.
 struct DirectRoutes: Sendable {
     /// The path patterns of the routes that need Hummingbird's request loop, split into segments, by HTTP method.
     private var others: [Substring: [[Substring]]] = [:]
 
-    /// - Parameter keys: the `RequestRules.key` of every route that needs Hummingbird's request loop.
+    /// - Parameter keys: the routes that need Hummingbird's request loop, each in the form `GET /users/*`.
     init(excluding keys: [String]) {
         for key in keys {
             let path: Substring = key.drop { $0 != "/" }
@@ -17,8 +18,9 @@ struct DirectRoutes: Sendable {
         }
     }
 
-    /// Returns true if the request matches no route in `others`, and so may bypass Hummingbird's request loop. A path
-    /// with a `%` escape counts as matching any route of its method, because the decoded path might match.
+    /// Returns whether the request may bypass Hummingbird's request loop. Returns false if the request could match one
+    /// of the routes that need that loop (`others`). A path with a `%` escape is not decoded here, so it is assumed to
+    /// match if `others` has any route for the request's method.
     func contains(_ head: HTTPRequest) -> Bool {
         guard let patterns = others[head.method == .head ? "GET" : head.method.rawValue[...]] else { return true }
         let path: String = URI(head.path ?? "").path

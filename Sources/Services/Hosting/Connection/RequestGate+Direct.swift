@@ -14,10 +14,12 @@ extension RequestGate {
     /// the task.
     typealias IdleWorker = UnsafeContinuation<DirectRequest?, Never>
 
-    /// Returns whether a request can bypass Hummingbird's request loop.
+    /// Returns whether a request can bypass Hummingbird's request loop. The body must be fully buffered, the channel
+    /// must be writable, and the client must not expect `100 Continue`. Server-sent events always use the loop, which
+    /// notices disconnects.
     ///
-    /// The request loop is needed if the body is not fully buffered, or if the channel is not writable. It is also
-    /// needed for server-sent events, whose handlers must notice a disconnect.
+    /// If `directRoutes` is set, it must contain the request's route, and the service must have no rate limit, bulkhead
+    /// or load shedding.
     func isDirect(
         _ head: RequestHead, _ request: HTTPRequest, bufferedBytes: Int, _ context: ChannelHandlerContext
     ) -> Bool {
@@ -91,7 +93,8 @@ extension RequestGate {
     private func startWorker(with first: DirectRequest, _ context: ChannelHandlerContext) {
         let loop = context.eventLoop
         let bound = NIOLoopBound((gate: self, context: context), eventLoop: loop)
-        // Pass the first request in a box that the task empties. Capturing it would retain it until the task ends.
+        // Capturing the request directly would keep it in memory until the task ends. So pass it in a box that the task
+        // empties.
         let first = Locked<DirectRequest?>(first)
         control.directTask = Task.detached { [service, control, peer, channel = context.channel] in
             var next = first.withLock { $0.take() }
@@ -110,7 +113,8 @@ extension RequestGate {
 
     func stopIdleWorker() { idleWorker.take()?.resume(returning: nil) }
 
-    /// Sends a handler's reply. `worker` is the handler's task, now idle and reusable; nil if that task has ended.
+    /// Sends a handler's reply. `worker` is the task that ran the handler, and now waits to run this connection's next
+    /// request. It is nil if the task has ended instead.
     private func completed(_ reply: DirectReply, by worker: IdleWorker?, _ context: ChannelHandlerContext) {
         if case .waiting(let alarm) = direct { alarm.cancel() }
         if worker == nil { control.directTask = nil }

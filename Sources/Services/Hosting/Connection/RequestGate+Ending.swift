@@ -46,7 +46,8 @@ extension RequestGate {
     func close(context: ChannelHandlerContext, mode: CloseMode, promise: EventLoopPromise<Void>?) {
         // When Hummingbird closes the output side after its last response, end the connection gracefully.
         if mode == .output, exchange == nil { finish(context) }
-        // Unless the connection is already ending (`isFinishing`), this close aborts or cancels a response.
+        // `finish` sets `isFinishing` and closes the connection gracefully. If `finish` has not run, the server is
+        // abandoning a response, so close immediately.
         guard isFinishing else { return abort(context, promise: promise) }
         if mode != .output, lingeringSince == nil { expire(in: limits.lingerTimeout, context) }
         promise?.succeed()

@@ -35,7 +35,8 @@ extension RequestGate {
         guard var open = exchange else { return }
         switch part {
         case .head(let head):
-            // Reuse the connection only if the request has been read to its end, in which case `reading` is `.paused`.
+            // Do not reuse the connection if it is draining (about to close), or if the request has not been read to
+            // its end. `reading` is `.paused` only once the whole request has been read.
             if isDraining || reading != .paused { open.isReusable = false }
             write(head, answering: &open)
             exchange = open

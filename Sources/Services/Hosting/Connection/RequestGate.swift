@@ -56,7 +56,8 @@ final class RequestGate: ChannelDuplexHandler {
     /// A request whose response is not complete.
     struct Exchange {
         var isHead = false
-        /// Whether the request is HTTP/1.0: no chunks, and explicit keep-alive (RFC 9112, sections 6.1 and 9.3).
+        /// Whether the request is HTTP/1.0. If so, the response cannot use chunked encoding, and needs a `Connection:
+        /// keep-alive` header to keep the connection open (RFC 9112, sections 6.1 and 9.3).
         var isOld = false
         var isReusable = false
         var isFromService = false
@@ -253,7 +254,8 @@ final class RequestGate: ChannelDuplexHandler {
         case is ChannelShouldQuiesceEvent:
             isDraining = true
             if exchange == nil { finish(context, lingers: false) }
-        // `reader` cannot adopt new limits. So if they have changed, close the connection after the next response.
+        // The request parser's limits are fixed when the connection opens. If the host's limits have changed since,
+        // close the connection after the next response, so that the client reconnects under the new limits.
         case let changed as Limits: isDraining = isDraining || changed != limits
         case is MutualPeer.RetireEvent: isDraining = true
         default: context.fireUserInboundEventTriggered(event)
@@ -270,8 +272,8 @@ final class RequestGate: ChannelDuplexHandler {
             // some clients do this and still read the response. So cancel the handler only after a grace period.
             let grace = exchange.isFromService ? limits.serviceCloseGrace : limits.halfCloseGrace
             context.eventLoop.scheduleTask(in: grace) { [control] in control.clientDisconnected() }
-            // A `direct` request bypasses Hummingbird's request loop, so the connection looks idle to that loop.
-            // Withhold `inputClosed` during such a request, or the loop would close the connection.
+            // Forward `inputClosed` only if no further request is buffered and no `direct` request (which bypasses
+            // Hummingbird) is running. Hummingbird cannot see either, and would close the connection as idle.
             if reader.bufferedBytes == 0, direct == nil {
                 context.fireUserInboundEventTriggered(ChannelEvent.inputClosed)
             }

@@ -3,7 +3,6 @@ import ApusObservability
 import ApusPrimitives
 import HTTPTypes
 
-/// How the connection treats a header field of a handler's response.
 enum ResponseField {
     case plain, length, connection
     /// A field that is not allowed in HTTP/2 (RFC 9113, section 8.2.2).

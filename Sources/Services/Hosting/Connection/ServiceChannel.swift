@@ -8,9 +8,9 @@ import NIOCore
 
 /// Sets up and serves the connections of a service.
 ///
-/// Requests normally reach their handlers through Hummingbird's request loop (`HTTP1Channel`), on which parts of
-/// Hummingbird's API depend. With `HostSettings.requestsOnEventLoop` or `servesMethodsDirectly`, a request that is
-/// already fully buffered can bypass that loop.
+/// Requests normally go through Hummingbird's request loop (`HTTP1Channel`), because some Hummingbird APIs work only
+/// inside that loop. For speed, a request that has fully arrived can bypass the loop if `requestsOnEventLoop` or
+/// `servesMethodsDirectly` is set in `HostSettings`.
 final class ServiceChannel: ServerChildChannel {
     /// The unit that Hummingbird serves: a whole HTTP/1.1 connection, or one HTTP/2 stream.
     struct Conversation: Sendable {

@@ -68,7 +68,8 @@ final class StreamChannel: SocketlessChannel, @unchecked Sendable {
             pipeline.fireChannelRead(HTTPRequestPart.end(nil))
         }
         pipeline.fireChannelReadComplete()
-        // Ask for more input. The pipeline calls `read0` once the handler has consumed the buffered body.
+        // Ask for more input. The pipeline delays this `read()` until the handler has consumed the buffered body. The
+        // call then reaches `read0`, which reopens the HTTP/2 flow-control window so that the client can send more.
         pipeline.read()
     }
 

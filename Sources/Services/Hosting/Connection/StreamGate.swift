@@ -4,7 +4,8 @@ import HTTPTypes
 import Hummingbird
 import NIOCore
 
-/// An HTTP/2 connection to a service. Each stream becomes a `StreamChannel`. The limits match those of `RequestGate`.
+/// The server side of an HTTP/2 connection. Each stream becomes a `StreamChannel`. Requests have the same size limits
+/// and timeouts as in `RequestGate`, which serves HTTP/1.1.
 final class StreamGate: HTTP2Driver {
     private static let maxStreams = 256
 

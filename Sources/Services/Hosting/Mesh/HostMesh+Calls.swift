@@ -32,7 +32,8 @@ extension HostMesh {
         let declared: Set<String>
 
         func began(_ head: inout GRPCRequestHead) throws {
-            // The health check is exempt, like `/readyz`.
+            // Skip authorization for an unknown method, which fails with UNIMPLEMENTED anyway. Also skip it for the
+            // gRPC health check, which is open to every caller, like `/readyz`.
             guard head.isKnown, head.path != "grpc.health.v1.Health/Check" else { return }
             guard !declared.contains(String(head.path.prefix { $0 != "/" })) else { return }
             switch head.peer.mesh.flatMap({ mesh.check(Call(peer: $0, host: head.authority, target: "/" + head.path)) })

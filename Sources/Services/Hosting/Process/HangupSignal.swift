@@ -24,7 +24,7 @@ public func runServer(
 /// Handles SIGHUP, which means either that an operator asks for a reload, or that the terminal was closed.
 package enum HangupSignal {
     private static let pollInterval: Duration = .milliseconds(250)
-    /// A SIGHUP counts as "the terminal was closed" if the terminal disappears within this time before or after it.
+    /// The process shuts down if it gets a SIGHUP within this time before or after losing its terminal.
     private static let window: Duration = .seconds(2)
 
     /// Calls the running `ReloadHandler`s at each SIGHUP while `body` runs.

@@ -10,7 +10,8 @@ final class HostClaim: Sendable {
         let token: ULID
         let service: String
         let id: String
-        /// The ports that were set explicitly for this host.
+        /// The host's HTTP port and RPC port. An element is nil if that port is unset or comes from the `PORT`
+        /// variable.
         let ownPorts: [Int?]
         let processPort: Int?
     }
@@ -54,8 +55,9 @@ final class HostClaim: Sendable {
         }
     }
 
-    /// Returns the settings to listen with. Only one host in the process can use the port that `PORT` names. The others
-    /// get port 0, which selects any free port.
+    /// Returns the settings to listen with. If several hosts in this process take their port from the `PORT` variable,
+    /// only the first gets that port. None gets it if some host was explicitly configured with the same port. A host
+    /// that does not get the port listens on port 0, which selects any free port.
     func resolvingPort(of settings: HostSettings) -> HostSettings {
         guard settings.processVariables.providesPort else { return settings }
         let isOwner: Bool = Self.entries.withLock { entries in

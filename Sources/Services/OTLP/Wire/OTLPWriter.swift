@@ -1,7 +1,6 @@
 import ApusObservability
 import ApusPrimitives
 
-/// Writes protobuf fields by their numbers.
 struct OTLPWriter {
     private var writer = ByteWriter()
 

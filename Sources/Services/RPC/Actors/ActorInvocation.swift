@@ -2,7 +2,6 @@ import ApusPrimitives
 public import Distributed
 import Foundation
 
-/// The wire format of a call to a distributed method.
 struct ActorCall: Codable {
     struct Reply: Codable {
         /// The JSON of the result, or the JSON of the thrown error if `errorType` is set.

@@ -35,7 +35,6 @@ package final class BatchQueue<Input: Sendable, Output: Sendable>: BatchHolding 
     private final class Batch: @unchecked Sendable {
         var entries: [Entry] = []
         var task: Task<Void, Never>?
-        /// The number of calls that are still waiting for a result.
         var callers = 0
     }
 
@@ -67,8 +66,8 @@ package final class BatchQueue<Input: Sendable, Output: Sendable>: BatchHolding 
     package func release() {
         state.withLock { state in
             state.holds -= 1
-            // Start the batch even if other callers of `hold()` have not called `release()` yet. On a busy server,
-            // their calls keep overlapping, so `state.holds` might never reach zero.
+            // A hold delays the batch so that more calls can join it. Start the batch now even if other holds remain:
+            // on a busy server, holds keep overlapping, and `state.holds` might never reach zero.
             if let batch = state.open { schedule(batch) }
         }
     }

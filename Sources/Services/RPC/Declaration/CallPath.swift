@@ -52,11 +52,11 @@ extension RPCSignature {
 }
 
 extension RPCService {
-    /// A copy of this service that rejects calls from a gateway, provided that the gateway blocks the path `/internal`.
+    /// A copy of this service whose methods a gateway's access rules treat as "/internal/Service/Method".
     ///
-    /// A gateway sends its rules in a header, and the service checks them for the path "/internal/Service/Method".
-    /// `GatewaySettings` blocks `/internal` by default, but the `apus gateway` command needs `hide: /internal`. A
-    /// method is still reachable if the gateway has an explicit route for the method's REST path.
+    /// If the gateway hides `/internal`, calls through the gateway fail with 403. `GatewaySettings` hides that prefix
+    /// by default; for the `apus gateway` command, configure `hide: /internal`. The check skips REST calls on a gateway
+    /// route for a specific prefix, such as `/orders` rather than `/`.
     package var internalOnly: RPCService {
         replacingBodies { method, body in
             let paths = [CallPath(method: "POST", path: "/internal/\(method.service)/\(method.method)", isREST: false)]

@@ -6,16 +6,17 @@ import ApusPatterns
 /// The rules refer to REST paths. But a client can call an RPC method without using its REST path, for example over
 /// gRPC. Only the service knows the REST path of each method, so the service must apply the rules to such calls.
 ///
-/// A client could send this header too, but gains nothing. The gateway's rules are added to the client's, and a call
-/// must pass both.
+/// A client cannot gain access by forging the header. The gateway still adds its own rules, and a call must pass both
+/// the forged rules and the gateway's.
 package struct GatewayRules: Sendable {
     private typealias Rule = GatewayRulesHeader.Rule
 
     /// The gateway rules for the current call; nil if there are none.
     @TaskLocal static var current: GatewayRules?
 
-    /// False if the request's gateway route is known to lead to a specific path of this service, such as `/orders`.
-    /// True for broader routes, such as the prefix `/` or a regular expression.
+    /// Whether the gateway forwarded the request by a catch-all route: a route that does not name a specific path or
+    /// prefix of this service. For example, routes for `/` or for a regex are catch-all, but a route for `/orders` is
+    /// not.
     package let isCatchAll: Bool
     private var lists: [[(rule: Rule, regex: LinearRegex?)]] = []
 
@@ -58,7 +59,8 @@ package struct GatewayRules: Sendable {
         return try await $current.withValue(rules) { try await CallPath.checking(by: { try rules.check($0) }, body) }
     }
 
-    /// Checks the `paths` of one call: its REST path and "/Service/Method". Throws `Problem` 403 if any is denied.
+    /// Throws `Problem` 403 if the rules deny any of `paths`. These are the paths that lead to the called method, such
+    /// as its REST path "/cart" and its RPC path "/Cart/Add".
     package func check(_ paths: [CallPath]) throws(Problem) {
         for call in paths where !lists.allSatisfy({ Self.allows(call, by: $0) }) {
             throw .forbidden("The gateway does not allow this call.")
@@ -70,8 +72,9 @@ package struct GatewayRules: Sendable {
         let first = list.first { rule, regex in
             guard rule.methods.isEmpty || rule.methods.contains(call.method) else { return false }
             if let regex { return path.withUnsafeBytes(regex.matches) }
-            // Rules for "/" apply only to REST paths. Otherwise "allow /cart, deny /" would block the method at
-            // "/cart", because its RPC path, "/Cart/Add", is checked too and would match "deny /".
+            // A call passes only if both its REST path ("/cart") and its RPC path ("/Cart/Add") are allowed. For the
+            // RPC path, skip rules whose path is just "/". Otherwise, with the rules "allow /cart, deny /", the RPC
+            // path would match "deny /" and the call would be rejected.
             guard call.isREST || rule.path.count > 1 else { return false }
             let foldsCase = call.isREST && !rule.isAllowed
             guard path.starts(with: rule.path, by: { $0 == $1 || foldsCase && $0 | 0x20 == $1 | 0x20 }) else {

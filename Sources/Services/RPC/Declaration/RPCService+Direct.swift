@@ -2,7 +2,7 @@ import ApusPlacement
 import NIOCore
 
 extension RPCService {
-    /// Calls a method in the current task. Its input and output are encoded and decoded as for `RPCWire.frames`.
+    /// Calls a method directly, in the current task. The input and output are still serialized, as in a network call.
     ///
     /// There is no authentication: the handler sees the `Caller.current` of this task.
     ///

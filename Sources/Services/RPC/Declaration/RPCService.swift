@@ -92,8 +92,9 @@ extension RPCMethod {
     fileprivate func respond(
         _ payload: any RPCPayload, checkedBy check: CallPath.Check, _ handler: (Input) async throws -> Output
     ) async throws -> ByteBuffer {
-        // Check access before decoding, so that a decoding error cannot reveal the input type of a forbidden method. If
-        // the REST path has parameters (`hasMembers`), the check needs the decoded input and has to come second.
+        // Check access before decoding, so that a decoding error cannot reveal the input type of a forbidden method.
+        // The exception is a REST path with parameters (`hasMembers`), such as `/users/{id}`. The check needs the
+        // actual path, such as `/users/42`, which is built from the decoded input.
         let hasMembers = !signature.route.members.isEmpty
         if !hasMembers { try await check(signature.paths(for: nil)) }
         let input = try payload.decode(Input.self)

@@ -9,7 +9,7 @@ final class FrameClientHandler: ChannelInboundHandler, @unchecked Sendable {
     typealias InboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer
 
-    /// The error for a call that is not sent, because the server has a different schema for the method, or none.
+    /// The call was not sent, because the server's schema for the method is missing or differs from the client's.
     struct SchemaMismatch: Error {}
 
     // Safe: only two properties are mutable. The event loop sets `stream` once, before it wakes the caller that reads

@@ -5,7 +5,8 @@ import NIOCore
 /// A client sends envelopes only if the server has announced a maximum envelope size in its `hello` frame.
 struct FrameEnvelope {
     static let maxCalls = 256
-    /// The maximum payload size in bytes. Batching a larger call gains nothing, and delays the envelope's other calls.
+    /// The maximum size of an envelope's payload. A call that exceeds it is sent in its own frame, because batching a
+    /// large call gains nothing and delays the other calls.
     static let maxBytes = 64 * 1024
 
     private(set) var payload = ByteBuffer()

@@ -28,8 +28,8 @@ final class FrameServerHandler: ChannelDuplexHandler, @unchecked Sendable {
     /// input would reset the TCP connection, and the client could lose the last responses.
     private static let linger = TimeAmount.milliseconds(500)
 
-    /// The maximum size of one socket write. The server disconnects a client if the channel stays unwritable for too
-    /// long. One huge write to a slow client would cause that, even though the client is still reading.
+    /// The maximum size of one socket write. The server disconnects a client if a write stays blocked for
+    /// `stalledOutputTimeout`. Writes are kept small so that even a slow client can read each chunk in time.
     private static let chunkBytes = 256 * 1024
 
     private let server: FrameServer
@@ -124,7 +124,8 @@ final class FrameServerHandler: ChannelDuplexHandler, @unchecked Sendable {
         switch item {
         case .tooLong(let kind, let call):
             let problem = Problem.payloadTooLarge(limit: server.settings.maxMessageBytes)
-            // The IDs of the calls in an oversized envelope are unknown, so the whole connection must fail.
+            // An envelope is a frame that holds several calls. An oversized frame is skipped unread, so the server
+            // cannot tell which calls to reject. Fail the whole connection instead.
             if kind == .envelope { throw problem }
             guard kind == .call || kind == .open else { return abort(call, problem) }
             if try admits(call) { Frame(problem, for: call).write(to: &output) }

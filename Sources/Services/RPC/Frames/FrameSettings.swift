@@ -12,7 +12,8 @@ public struct FrameSettings: Sendable {
     public var maxHeldBytes = 64 * 1024 * 1024
     /// A server closes the connection if the client stops reading responses for this long.
     public var stalledOutputTimeout = Duration.seconds(60)
-    /// How long a server keeps a connection that has no calls. It is closed after one to two times this duration.
+    /// The interval at which a server checks whether a connection is idle. The server closes the connection if no call
+    /// is running and none has started since the previous check.
     public var idleTimeout = Duration.seconds(60)
     /// The maximum number of open connections on a server. Further ones are closed immediately.
     public var maxConnections = 10_000
@@ -21,7 +22,6 @@ public struct FrameSettings: Sendable {
     public var handlersOnEventLoop = false
     /// How long a client waits for a connection and for the server's first frame.
     public var connectTimeout = Duration.seconds(10)
-    /// A client's mutual TLS settings, if its server is in the service mesh.
     var mesh: MutualTLS.Dialing?
     /// The certificate that client and server must both hold for mutual TLS; nil for plaintext.
     public var certificate: SharedCertificate?
@@ -40,7 +40,7 @@ extension Channel {
     func detectDeadPeer() {
         try? syncOptions?.setOption(.socketOption(.so_keepalive), value: 1)
         #if os(Linux)
-            // TCP_KEEPIDLE, TCP_KEEPINTVL and TCP_USER_TIMEOUT of tcp(7).
+            // Option 4 is TCP_KEEPIDLE (10 s), 5 is TCP_KEEPINTVL (5 s), and 18 is TCP_USER_TIMEOUT (20 s). See tcp(7).
             for (option, value): (CInt, Int) in [(4, 10), (5, 5), (18, 20_000)] {
                 try? syncOptions?.setOption(.tcpOption(.init(rawValue: option)), value: value)
             }

@@ -58,9 +58,8 @@ final class FrameStream: RPCStreamPayload {
             let left = credit.withLock { credit -> Int? in
                 guard credit.ours > 0 else { return nil }
                 credit.ours -= Self.cost(of: bytes)
-                // Post under the lock, so that values are sent in the order in which they took credit. Otherwise the
-                // value that took the last credit could arrive before an earlier value. The peer would then see no
-                // credit left, and reject the earlier value.
+                // Post under the lock to keep the values in order. The last value may overdraw the flow-control credit.
+                // If it overtook another value, the peer would reject that other value for lack of credit.
                 post(Frame(.value, call, bytes))
                 return credit.ours
             }

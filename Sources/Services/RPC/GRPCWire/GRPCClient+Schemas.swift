@@ -6,7 +6,8 @@ import NIOCore
 extension GRPCClient {
     /// After a server has reported a schema mismatch, requests include a JSON copy of their input for this long.
     private static let mismatchLifetime: Duration = .seconds(60)
-    /// Stream messages above this size get no JSON copy, as the copy could push them over the server's size limit.
+    /// A stream message is sent as protobuf plus a JSON copy, in case the server has a different schema. Above this
+    /// size the copy is omitted, because the total could exceed the server's size limit.
     private static let maxNamedStreamBytes: Int = 64 * 1024
     /// Maps the hash of an input schema to the time until which requests with that schema include a JSON copy. Entries
     /// are not kept per server. That is harmless, because a server that does not need the copy ignores it.
@@ -33,10 +34,10 @@ extension GRPCClient {
         return try await unary(raw: method.signature.path, named, options: options)
     }
 
-    /// Encodes a stream message as protobuf. Unless it is large or protoc-generated, it also gets a JSON copy, which a
-    /// server with a different schema can read.
+    /// Encodes a stream message as protobuf, and adds a JSON copy that a server with a different schema can read. Large
+    /// messages and protoc-generated types (whose `coding` is not `.shaped`) get no copy.
     ///
-    /// A unary call adds that copy only if the server asks for it. That takes a retry, which a stream cannot do.
+    /// The copy is sent up front because a stream, unlike a unary call, cannot be retried after a schema mismatch.
     static func streamMessage(_ value: some Encodable, _ coding: MessageCoding) throws -> ByteBuffer {
         let protobuf: ByteBuffer = try coding.encode(value)
         guard case .shaped = coding, protobuf.readableBytes <= maxNamedStreamBytes else { return protobuf }

@@ -35,8 +35,8 @@ struct GRPCCodings: Sendable {
         return codings
     }
 
-    /// Throws a `GRPCError` if the request cannot be decoded safely. That is so if the client's input schema differs
-    /// from the server's, and the client has not sent the fallback encoding that identifies fields by name.
+    /// If the client's input schema differs from the server's (`readsNames`), field numbers may not match. The request
+    /// must then identify its fields by name. Throws a `GRPCError` if the names are needed but missing.
     func check(_ request: ByteBuffer) throws {
         guard readsNames, NamedField.request.json(in: request) == nil else { return }
         var error = GRPCError(.failedPrecondition, "The caller has another schema, and the message has no field names.")

@@ -21,8 +21,9 @@ public struct GoInterface: Codable, Sendable {
         registry.withLock { $0.add(type, name) }
     }
 
-    /// Always sets `value` to nil, because formats such as JSON do not record the value's concrete type. Gob records
-    /// it, and calls this initializer only if Go has sent nil, or a value that is not an interface.
+    /// Ignores the input and sets `value` to nil, because formats such as JSON do not say which type to decode.
+    ///
+    /// The gob decoder does know the type, and decodes a non-nil Go interface without calling this initializer.
     public init(from decoder: any Decoder) throws { value = nil }
 
     public func encode(to encoder: any Encoder) throws {

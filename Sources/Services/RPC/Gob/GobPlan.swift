@@ -28,7 +28,6 @@ struct GobPlan: Sendable {
     /// The root type's node, followed by a node for each field, element, key and value that is nested in it.
     fileprivate(set) var nodes: [Node] = []
     fileprivate(set) var fields: [Field] = []
-    /// The encoded gob messages that define the plan's types.
     fileprivate(set) var definitions: [UInt8] = []
     var id: Int { nodes[0].id }
     var containsInterface: Bool { nodes.contains { $0.kind == .interface } }
@@ -146,9 +145,9 @@ private struct GobPlanBuilder {
         return node
     }
 
-    /// Appends the gob message that defines the type at `node` to `plan.definitions`. `kind` selects the field of gob's
-    /// `wireType` struct: 1 for a slice, 2 for a struct, 3 for a map, 4 for a time. `parts` are the nodes of the key
-    /// and element types. `rest` is a struct's encoded field list.
+    /// Appends the gob message that defines the type at `node` to `plan.definitions`. `kind` is gob's number for the
+    /// kind of type: 1 for a slice, 2 for a struct, 3 for a map, or 4 for a type with its own encoding, such as a time.
+    /// `parts` are the nodes of the key and element types. `rest` is a struct's encoded field list.
     private mutating func define(_ node: Int, _ kind: Int, _ name: String, _ parts: [Int], _ rest: [UInt8] = []) {
         var message: [UInt8] = []
         message.gob(int: Int64(-plan.nodes[node].id))

@@ -14,8 +14,8 @@ extension GobReader {
         return nil
     }
 
-    /// Remembers that the field just decoded ends at the cursor, so that the next field can be found without parsing
-    /// this one again. It does nothing if the field was read out of order. `level` is the structure's nesting depth.
+    /// Call after decoding a field. Saves the cursor position as the start of the next field, to avoid parsing the
+    /// decoded field again. Does nothing for a field read out of order. `level` is the structure's nesting depth.
     func hasRead(_ level: Int) {
         guard frames[level].isUnread, frames[level].expected == frames[level].last + 1 else { return }
         frames[level].isUnread = false

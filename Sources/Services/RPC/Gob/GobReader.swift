@@ -21,16 +21,16 @@ final class GobReader {
     private var memory: Int
 
     struct Frame {
-        /// The type ID; zero for an omitted value.
+        /// The gob type ID, or zero while building the default value of a field that the sender left out.
         let type: Int
         let start: Int
         let structure: GobStructure?
         let firstPosition: Int
-        /// The index of the field that the scan found most recently.
+        /// The index of the last field found so far in the struct's bytes; -1 before the first field.
         var last = -1
         // Whether the value of the field `last` has yet to be decoded.
         var isUnread = false
-        /// The byte offset at which the scan for fields resumes. If `isDone`, it is the offset of the end of the value.
+        /// The byte offset at which to look for the next field. Once `isDone`, the end of this frame's whole value.
         var next: Int
         var isDone = false
         /// The index of the field that `init(from:)` will request next, assuming that it decodes fields in wire order.

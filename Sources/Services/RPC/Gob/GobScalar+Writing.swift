@@ -1,7 +1,7 @@
 import Foundation
 
-/// Writes scalars in the gob format. Each value must have the `kind` that the schema declares for it, or writing
-/// throws. A mismatch can come from a hand-written `encode(to:)`.
+/// Writes scalars in the gob format. Writing throws if a value does not match `kind`, its type in the schema. For
+/// example, a hand-written `encode(to:)` may write a `Bool` for a field that `init(from:)` reads as an `Int`.
 extension GobScalar {
     func misfit(_ writer: GobWriter, _ kind: GobPlan.Kind) -> EncodingError {
         writer.error(self, "\(Self.self) where the type decodes \(kind)")

@@ -14,7 +14,6 @@ struct GobValue: Sendable {
     }
 }
 
-/// Splits an incoming gob stream into values.
 struct GobInput {
     let maxBytes: Int
     private(set) var types = GobTypes()
@@ -145,7 +144,6 @@ extension ByteBuffer {
     }
 }
 
-/// Writes an outgoing gob stream, and defines each type before its first value.
 struct GobOutput {
     private var defined: Set<Int> = []
     /// The IDs of the types that contain a Go interface. An interface may hold any type in `GoInterface.registry`, so

@@ -1,8 +1,9 @@
 import NIOCore
 
-/// Splits a byte stream into JSON texts (top-level objects or arrays), with or without white space between them.
+/// Splits a byte stream into JSON messages (top-level objects or arrays), with or without white space between them.
 ///
-/// A malformed text ends at a mismatched bracket or at a newline inside a string, so that parsing can resume after it.
+/// A mismatched bracket, or a newline inside a string, is treated as the end of the current message. This keeps a
+/// malformed message from swallowing the messages that follow.
 struct JSONRPCFraming {
     enum Failure: Error, Equatable {
         case tooLong(limit: Int)

@@ -10,7 +10,8 @@ struct JSONRPCRequest {
     let method: String
     /// The call's arguments as a JSON object or array; nil if the request has none.
     let params: JSONFragment?
-    /// The values of the non-standard "authorization" member. It carries the bearer token, as plain TCP has no headers.
+    /// The value of each "authorization" field in the request's JSON object, which may repeat a field. This
+    /// non-standard field carries the bearer token, because JSON-RPC over plain TCP has no headers.
     private(set) var authorization: [String] = []
 
     init(_ text: JSONFragment) throws(InvalidCall) {

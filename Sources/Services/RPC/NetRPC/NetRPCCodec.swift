@@ -1,6 +1,5 @@
 import NIOCore
 
-/// The codec of a net/rpc connection. Both clients and servers use it.
 enum NetRPCCodec {
     case gob(NetRPCGob)
     case json(NetRPCJSON)

@@ -64,7 +64,7 @@ struct NetRPCJSON {
             throw Problem.badRequest("A response must have the ID of its call.")
         }
         if let error = members["error"], !error.isNull {
-            // Servers other than Go's may send a structured error.
+            // Go sends the error as a string. Other servers may send an object, whose JSON text becomes the message.
             return (id, .failure(NetRPCError(error.string ?? error.source)))
         }
         return (id, .success(NetRPCJSONPayload(json: members["result"] ?? .null)))

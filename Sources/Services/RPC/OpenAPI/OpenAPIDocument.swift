@@ -99,8 +99,8 @@ package enum OpenAPIDocument {
         return .object(Dictionary(body.contentTypes.map { ($0, media) }) { first, _ in first })
     }
 
-    /// - Parameter shown: the names that the document uses for the path parameters. OpenAPI treats `/a/{x}` and
-    ///   `/a/{y}` as the same path, so these names may differ from those in `route.path`.
+    /// - Parameter shown: the names to publish for the parameters in `route.path`. OpenAPI treats `/a/{x}` and `/a/{y}`
+    ///   as the same path. If `/a/{x}` was added first, `shown` is therefore `["x"]` for both routes.
     private static func input(
         _ route: OpenAPIRoute, _ shown: [String], _ schemas: inout OpenAPISchemas
     ) -> (parameters: [JSONValue], body: JSONValue?) {
@@ -135,9 +135,9 @@ package enum OpenAPIDocument {
         return (parameters, body(object, isRequired: rest.contains { !$0.isOptional }))
     }
 
-    /// Describes a parameter. A list of scalars becomes a repeated parameter. Any other list or object is described as
-    /// a string that contains JSON. The standard way would be OpenAPI's `content` field, but the supported client
-    /// generators cannot handle that in a query.
+    /// Describes a parameter. In a query, a list of scalars is described as a repeated parameter (`?a=1&a=2`). Any
+    /// other list or object is described as a string that contains JSON. OpenAPI's `content` field is the standard way
+    /// to describe JSON, but the supported client generators cannot handle that field in a query.
     private static func parameter(
         _ name: String, _ location: JSONValue, _ schema: TypeSchema?, isRequired: Bool, _ schemas: inout OpenAPISchemas
     ) -> JSONValue {

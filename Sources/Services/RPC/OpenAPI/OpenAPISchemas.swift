@@ -2,7 +2,8 @@
 struct OpenAPISchemas {
     private(set) var components: [String: JSONValue] = [:]
     private var keys: [TypeSchema: String] = [:]
-    /// The component names that are taken. `problem` is ours, and the others are reserved by openapi-python-client.
+    /// The names that a new component cannot use. `problem` is reserved for the schema of error responses. The other
+    /// initial names would clash with names that the code generator openapi-python-client uses.
     private var names: UniqueNames = UniqueNames(taken: ["problem", "client", "file", "response", "unset"])
     /// The structures that are currently being described, outermost first. A recursive `.reference` is looked up here.
     var around: [TypeSchema.Structure] = []

@@ -1,6 +1,5 @@
 import SwiftProtobuf
 
-/// Builds the descriptor of a `.proto` file that has the services of one protobuf package, and their messages.
 struct ProtoFileBuilder {
     typealias Field = Google_Protobuf_FieldDescriptorProto
 

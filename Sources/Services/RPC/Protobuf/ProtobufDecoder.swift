@@ -1,7 +1,8 @@
 struct ProtobufDecoder: Decoder {
     let reader: ProtobufReader
     let field: ProtobufField.Pointer
-    /// The index of the value's `ProtobufSlot` on the reader's stack. For a message, the slots of its fields follow.
+    /// The position, on the reader's stack, of the value being decoded. If the value is a message, its fields start at
+    /// `own + 1`.
     let own: Int
 
     /// Always empty. An error's path is built as the error propagates: each enclosing container adds its own key.

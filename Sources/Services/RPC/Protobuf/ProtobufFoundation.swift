@@ -69,7 +69,8 @@ extension Date: ProtobufScalar {
             timeIntervalSinceReferenceDate: Double(seconds - secondsTo2001) + Double(nanoseconds) / 1_000_000_000)
     }
 
-    /// Returns a timestamp's seconds and nanoseconds. If either occurs more than once, its last value wins.
+    /// Returns the seconds and nanoseconds of the protobuf `Timestamp` in field `number`. If the message repeats that
+    /// field, as protobuf allows, returns the last seconds value and the last nanoseconds value found.
     private static func parts(_ bytes: UnsafeRawBufferPointer, _ number: Int) throws -> (Int64, Int64) {
         var (seconds, nanoseconds): (Int64, Int64) = (0, 0)
         var fields = ProtobufScanner(bytes)

@@ -9,8 +9,8 @@ final class ProtobufReader {
         var allowance: Int
     }
 
-    /// The minimum memory budget for decoded list elements, in bytes. There is a budget because an element that is
-    /// empty on the wire can decode to a large Swift value.
+    /// The minimum memory budget, in bytes, for the decoded lists of one message. Decoding throws if the lists exceed
+    /// their budget. This keeps a short message with many empty elements from becoming a huge Swift array.
     static let minimumAllowance = 64 << 20
     /// The memory budget for list elements is at least this multiple of the message's length.
     static let allowanceFactor = 16

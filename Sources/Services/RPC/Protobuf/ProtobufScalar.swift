@@ -3,8 +3,8 @@ import Foundation
 /// A type that reads and writes its protobuf field directly, without going through a `Decoder` or an `Encoder`.
 protocol ProtobufScalar: Codable {
     func write(_ field: ProtobufField.Pointer, to writer: ProtobufWriter) throws
-    /// - Parameter slot: the value of a numeric field, or where the bytes of a non-numeric field are. It is all zeros
-    ///   if the field is missing.
+    /// - Parameter slot: holds the field's value if the field is numeric, and otherwise the address and length of its
+    ///   bytes. For a missing field, `slot` is all zeros.
     static func read(_ slot: ProtobufSlot, _ field: ProtobufField.Pointer) throws -> Self
 }
 
@@ -26,7 +26,8 @@ extension ProtobufScalar where Self: FixedWidthInteger {
     @inline(__always)
     static func read(_ slot: ProtobufSlot, _ field: ProtobufField.Pointer) throws -> Self {
         guard field.pointee.form == .varint else { throw field.pointee.misfit(Self.self) }
-        // A varint has 64 bits. For a 32-bit type, drop the upper bits, as other protobuf implementations do.
+        // A varint has 64 bits. A 64-bit type keeps them all, and a 32-bit type drops the upper half, as in other
+        // protobuf implementations. A smaller type is read as a 32-bit value, which must then fit in that type.
         if Self.bitWidth >= 32 { return Self(truncatingIfNeeded: slot.bits) }
         let value =
             isSigned

@@ -8,8 +8,8 @@ struct ProtobufShapes {
 
     private static let known = Locked<[ObjectIdentifier: Known]>([:])
 
-    /// Builds and caches the protobuf description of `type`. The description is wrapped in a field, so that the
-    /// top-level message can be handled like a nested one.
+    /// Builds and caches the message layout (`ProtobufShape`) of `type`. Returns a synthetic field that points to the
+    /// layout, so that the code for nested messages can also handle the top-level message.
     ///
     /// - Throws: `TypeSchema.Unknown` for a type without a schema, or with field numbers that protobuf does not allow.
     static func of(_ type: any Decodable.Type) throws(TypeSchema.Unknown) -> ProtobufField.Pointer {

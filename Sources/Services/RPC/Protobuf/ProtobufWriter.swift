@@ -5,8 +5,8 @@ final class ProtobufWriter {
         var start: UnsafeMutableRawPointer
         var count = 0
         var capacity: Int
-        /// Whether the message field that is being written is an `Optional` that encoded itself as nil. The field's tag
-        /// has already been written by then, so `close(_:)` removes it when it ends the field.
+        /// Whether the nested message that is being written turned out to be a nil `Optional`. A nil field must be
+        /// omitted, but its tag is already in the buffer. `close(_:)` checks this flag and removes the tag.
         var sawNil = false
         var depth = 0
     }

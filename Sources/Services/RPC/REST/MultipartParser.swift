@@ -20,10 +20,10 @@ package struct MultipartParser {
     private let maxParts: Int
     private var state: State = .preamble
     private var parts: Int = 0
-    /// The unparsed input. Unless `state` is `.head`, the first two bytes are padding, which the parser skips.
+    /// The unparsed input. Except in state `.head`, it starts with two extra bytes that are not part of the data.
     ///
-    /// At the start of the body or of a part's content, the padding is a CRLF. This lets a boundary in that position
-    /// match `delimiter`, which is "\r\n--" followed by the boundary.
+    /// `delimiter` starts with a CRLF, but a boundary at the very start of the body or of a part's content has no CRLF
+    /// of its own. The two extra bytes supply that CRLF.
     private var buffer: ByteBuffer = ByteBuffer(string: "\r\n")
     /// The number of leading bytes in `buffer` that have been searched without a match.
     private var searched: Int = 0
@@ -95,7 +95,8 @@ package struct MultipartParser {
         self.searched = searched
     }
 
-    /// Advances `searched` to the end of a part's headers or to the next delimiter. Returns false if it finds neither.
+    /// Searches `buffer` for the blank line that ends a part's headers (in state `.head`), or else for `delimiter`.
+    /// Returns whether there is a match. Sets `searched` to the offset of the match, or to where the search resumes.
     private mutating func search() -> Bool {
         let isHead: Bool = state == .head
         let pattern: [UInt8] = isHead ? Array("\r\n\r\n".utf8) : delimiter
@@ -105,7 +106,8 @@ package struct MultipartParser {
             while index < end, let base = bytes.baseAddress, let found = memchr(base + index, 0x0D, end - index) {
                 index = base.distance(to: UnsafeRawPointer(found)) + 1
                 guard memcmp(found, pattern, pattern.count) == 0 else { continue }
-                // A match is a boundary only if "--" or white space follows it. Any other match is ordinary content.
+                // In a part's headers (`isHead`), any match ends the headers. In its content, a match is a boundary
+                // only if "--" or white space follows.
                 let rest: Slice<UnsafeRawBufferPointer> = bytes.dropFirst(index - 1 + pattern.count)
                 if isHead || rest.starts(with: "--".utf8) || " \t\r".utf8.contains(rest.first ?? 0) { return index - 1 }
             }

@@ -5,8 +5,8 @@ package import NIOCore
 /// Serves an RPC method over REST, building the method's input from the request's path, query and body.
 package struct RESTMethod: Sendable {
     let handler: RPCHandler
-    /// The path template. Routers and OpenAPI treat `/a/{x}` and `/a/{y}` as one path, so methods whose paths differ
-    /// only in their parameter names all use the template of the first such method.
+    /// The path template. Routers and OpenAPI treat `/a/{x}` and `/a/{y}` as the same path. If one RPC method declares
+    /// `/a/{x}` and a later one declares `/a/{y}`, both use `/a/{x}`.
     package private(set) var path: String
     package private(set) var pathNames: [String]
     private let call: @Sendable (any RPCPayload) async throws -> ByteBuffer
@@ -114,7 +114,8 @@ package struct RESTMethod: Sendable {
     private func members(_ pairs: [(name: String, value: String)]) throws -> [(name: String, value: JSONFragment)] {
         var (names, values): ([String], [String: [String]]) = ([], [:])
         for (name, value) in pairs {
-            // Ignore repeats of an unknown parameter. Otherwise they would be rejected as duplicates.
+            // If a query parameter is not a field in `schema`, keep only its first value. Otherwise, an unrelated
+            // parameter that is repeated, as in `?ref=a&ref=b`, would fail the request.
             if values[name] != nil, schema != nil, field(name) == nil { continue }
             if values[name] == nil { names.append(name) }
             values[name, default: []].append(value)

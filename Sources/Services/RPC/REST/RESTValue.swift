@@ -1,6 +1,6 @@
 /// Converts between JSON values and text in a URL's path or query. For example, the JSON `"abc"` is `abc` in a URL.
 enum RESTValue {
-    /// The name of the query parameter for an input that has no properties, such as a number or a list.
+    /// The query parameter for an RPC input that has no field names to use, such as a number or a list: `?value=42`.
     static let name = "value"
 
     static func isPlain(_ schema: TypeSchema?) -> Bool {

@@ -26,8 +26,8 @@ final class SchemaRecorder {
     }
 
     @TaskLocal private static var hasMetClass: Locked<Bool>?
-    /// Whether to also list the cases of enums that are not `CaseIterable`. Keep this false when generating `.proto`
-    /// files, or fields that existing files declare as integers would become protobuf enums.
+    /// Whether the schema also lists the cases of enums that are not `CaseIterable`. Keep it false when generating a
+    /// `.proto` file, or fields of such enum types would change from integers to protobuf enums in that file.
     @TaskLocal static var findsAllCases: Bool = false
 
     /// Returns whether `type` and everything that it decodes are value types; false if that cannot be determined.
@@ -47,13 +47,16 @@ final class SchemaRecorder {
         if let type = type as? any SchemaContainer.Type { return (try type.schema(within: around), type.empty) }
         if let type = type as? any RawRepresentable.Type, let learned = enumeration(type) { return learned }
         if !needsValue, let index = around.lastIndex(where: { $0.type == type }) {
-            // A single-value wrapper has no structure to refer to, so describe the type that it wraps.
+            // `type` contains itself, so refer to it by name. A single-value wrapper has no name in the schema, so use
+            // the schema of the wrapped type instead. The `index` check prevents endless recursion when a wrapper
+            // contains itself directly, such as a `Tree` that wraps `[Tree]`.
             if let wrapped = around[index].wrapped, index + 1 < around.count {
                 return (try schema(of: wrapped, within: around), nil)
             }
             for inner in around[(index + 1)...] {
                 inner.outerTypes.insert(ObjectIdentifier(type))
-                // References are resolved by name, innermost first. So an inner type with this name needs another one.
+                // A `.reference` finds its type by name, and the innermost match wins. If `A.Node` contains `B.Node`,
+                // rename `B.Node` to "NodeInner", so that a reference to "Node" still finds `A.Node`.
                 if inner.name == around[index].name { inner.name += "Inner" }
             }
             return (.reference(around[index].name), nil)
@@ -65,8 +68,8 @@ final class SchemaRecorder {
         } catch let error as TypeSchema.Unknown {
             throw TypeSchema.Unknown(place: "\(name(of: type)).\(error.place)", reason: error.reason)
         } catch {
-            // `init(from:)` threw, so the type may have fields that `recorder` never saw. One of those fields could be
-            // a class. To be safe, set `hasMetClass`, which makes `hasOnlyValues` return false.
+            // `init(from:)` threw, so `recorder` may have missed some fields. Assume that a missed field is a class, so
+            // that `type` is not wrongly reported as containing only value types.
             Self.hasMetClass?.withLock { $0 = true }
             let example = (type as? any SchemaExample.Type)?.schemaExample
             guard example != nil || recorder.schema == .array(.json) && !needsValue else {
@@ -78,7 +81,8 @@ final class SchemaRecorder {
         }
     }
 
-    /// Runs `init(from:)`, and again if that changed `name`, because the recorded fields may refer to the old name.
+    /// Records the type's fields by running its `init(from:)`. During that call, the type may be renamed because an
+    /// enclosing type has the same name. If so, records again, since recursive fields may still use the old name.
     private func record() throws -> any Decodable {
         let oldName: String = name
         let value: Result<any Decodable, any Error> = Result { try type.init(from: self) }

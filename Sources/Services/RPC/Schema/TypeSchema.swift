@@ -40,8 +40,9 @@ public indirect enum TypeSchema: Hashable, Sendable {
         public let name: String
         /// The fields, in the order in which the type decodes them.
         public let fields: [Field]
-        /// The enclosing types that the fields refer to. For example, `V1.File` and `V2.File` may both refer to
-        /// "Folder" and mean different types, so they must not compare as equal.
+        /// The outer types that this structure refers back to. If a `Folder` holds a `File` that has a `parent` folder,
+        /// the set of `File` contains `Folder`. Fields store only the type's name, so `==` needs this set to tell
+        /// `V1.Folder` from `V2.Folder`.
         var outerTypes: Set<ObjectIdentifier> = []
 
         /// Returns the field whose coding key has this name.

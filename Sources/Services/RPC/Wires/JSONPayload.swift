@@ -5,7 +5,8 @@ struct JSONPayload: RPCPayload {
     /// The field name to use in error messages if the input is a single value, such as the path parameter "id".
     var name: String?
     var isStrict: Bool = true
-    /// The query parameters with an empty value, as in `?limit=`. They count as absent if "" is not a valid value.
+    /// The names of query parameters with an empty value, as in `?limit=`. If such a parameter's type cannot be decoded
+    /// from "", as with `Int`, the parameter is treated as absent.
     var emptyMembers: Set<String> = []
     /// The input's size, for checking the method's size limit. REST calls leave it at 0 to skip that check, because the
     /// host has already limited the HTTP body.

@@ -79,9 +79,10 @@ package final class LocalEndpoint: Sendable {
 }
 
 private final class LocalMethods: Sendable {
-    /// A method whose input and output contain only value types, so that they can be passed in memory without encoding.
+    /// A method that can be called without encoding, because its input and output contain only value types.
     ///
-    /// `body` reads the input from its `LocalValues` argument and stores the output there. Its return value is unused.
+    /// The payload passed to `body` (a `LocalValues`) holds the input and receives the output. The `ByteBuffer` that
+    /// `body` returns is unused.
     private struct Direct {
         let input: ObjectIdentifier
         let output: ObjectIdentifier
@@ -157,7 +158,8 @@ private final class LocalValues<Input, Output>: RPCPayload, @unchecked Sendable 
         hasOutput ? decodeOutput() : unsafeBitCast(input, to: type)
     }
 
-    /// Returns the output. This function is not inlined, so that `decode` stays fast when it returns the input.
+    /// Returns the output that the handler stored with `encode`. This function is not inlined, so that `decode` stays
+    /// small and fast when the handler calls `decode` to get its input.
     @inline(never)
     private func decodeOutput<Value>() -> Value {
         unsafeBitCast(output!, to: Value.self)

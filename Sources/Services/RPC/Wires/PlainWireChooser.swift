@@ -20,7 +20,8 @@ package final class PlainWireChooser: ChannelInboundHandler, RemovableChannelHan
     private var framing: JSONRPCFraming
     private var isChosen = false
 
-    /// - Parameter maxBytes: the maximum size of the first JSON text.
+    /// - Parameter maxBytes: the size limit for a JSON-RPC client's first message, which is read to detect the
+    ///   protocol.
     /// - Parameter serve: adds the protocol's handlers to the pipeline, on the event loop.
     package init(maxBytes: Int, serve: @escaping @Sendable (PlainWire, any Channel) throws -> Void) {
         framing = JSONRPCFraming(maxBytes: maxBytes)

@@ -25,7 +25,8 @@ extension Problem {
         return problem.markedAsNotSent
     }
 
-    /// A copy that says that the request was never sent. Sagas and workflows treat this as an outage of the service.
+    /// A copy of this problem, marked to show that the request was never sent. Sagas and workflows do not count such a
+    /// failure against a step's `maxAttempts`, unless the service stays unreachable for a long time.
     var markedAsNotSent: Problem {
         var problem = self
         problem.wasNotSent = true

@@ -6,7 +6,6 @@ import NIOCore
 import NIOPosix
 import ServiceLifecycle
 
-/// Serves a `DNSResponder` over UDP and TCP on one port.
 package final class DNSServer: Service {
     struct CannotListen: Error, CustomStringConvertible {
         let description: String

@@ -10,7 +10,6 @@ struct NetworkTable: Sendable {
         let sites: [String]
     }
 
-    /// A range of addresses in CIDR notation.
     struct Network: Hashable {
         let first: UInt128
         /// The prefix length, out of 128 bits.

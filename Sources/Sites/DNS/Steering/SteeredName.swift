@@ -3,7 +3,6 @@ import Foundation
 
 /// A name whose addresses are those of a site that is chosen for each query.
 struct SteeredName: Sendable {
-    /// How to choose among the healthy sites.
     enum Method: String, Sendable {
         /// The nearest to the client according to the network table; for unknown clients, like `latency`.
         case distance

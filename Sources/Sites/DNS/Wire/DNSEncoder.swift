@@ -1,6 +1,5 @@
 import NIOCore
 
-/// Encodes responses into a reusable buffer.
 struct DNSEncoder {
     private static let authoritativeFlag: UInt16 = 0x0400
     private static let truncatedFlag: UInt16 = 0x0200

@@ -3,7 +3,8 @@ import ApusSiteHealth
 
 /// Opens authenticated connections to one site endpoint. It prefers TLS to the legacy handshake.
 ///
-/// An endpoint accepts only one key. During a key rotation the caller has two, and simply tries both.
+/// An endpoint accepts only one authentication key. During a key rotation, that may be either the old key or the new
+/// key, so the dialer tries both.
 struct LinkDialer: Sendable {
     let endpoint: DoorID
     let address: SiteAddress

@@ -16,8 +16,8 @@ struct LinkListener: Sendable {
 
     /// The time that a new connection has to authenticate: enough for two slow round trips and a retransmission.
     static let authenticationTimeout = TimeAmount.seconds(5)
-    /// The maximum number of authenticated connections. Each calling process keeps two for probes and one for calls,
-    /// and a few more on a slow link.
+    /// The maximum number of authenticated connections. A client process normally opens three connections: two for
+    /// health probes and one for RPC calls. It opens a few more if the network is slow.
     private static let maxAuthenticated = 2048
     private static let maxUnauthenticated = 512
     private static let backlog: Int32 = 4096

@@ -11,8 +11,8 @@ protocol LinkTransport: Sendable {
 }
 
 extension FrameSettings {
-    /// The RPC settings for calling another site. The message size limit is raised, because a page of changes that a
-    /// `CRDTStore` replicates can be several times as large as the largest single write.
+    /// The RPC settings for calling another site. The message limit is high because `CRDTStore` replicates each value
+    /// in a single response, and merging writes from several sites can make a value very large.
     static var ofLinkClient: FrameSettings {
         var settings = FrameSettings()
         settings.maxMessageBytes = 64 << 20

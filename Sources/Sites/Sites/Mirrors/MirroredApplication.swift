@@ -16,8 +16,7 @@ struct MirroredApplication: Sendable {
         var incoming: SharedSetting?
     }
 
-    /// The name of the store entry that records when each setting was written. It must match the name in
-    /// `ConfigLayout`.
+    /// The key of the table that records when each setting was written. It must equal `ConfigLayout.stamps`.
     private static let writeTimesKey: Bytes = ".written"
     /// The key prefix of config files. It must equal `ConfigLayout.files`.
     private static let files: Bytes = ".files/"
@@ -145,11 +144,11 @@ struct MirroredApplication: Sendable {
         return request
     }
 
-    /// Returns the value to store locally for a setting from another site. Only config files need adjusting.
+    /// Returns the value to store locally for a setting from another site. Most values are returned unchanged.
     ///
-    /// A file's `serial` is the time of its last edit, by this machine's clock. The incoming `serial` and `version` are
-    /// raised above those of the local file. A service that saw `serial` decrease would assume that the store had lost
-    /// data, and would overwrite the file with its cached copy.
+    /// A config file gets its `serial` (edit time in milliseconds) converted to this machine's clock. Its `serial` and
+    /// `version` are also raised above those of the local file. If `serial` went down, a service would assume that the
+    /// store had lost data, and would overwrite the file with its cached copy.
     private func localized(_ setting: SharedSetting, at entry: Bytes, _ now: SharedClock.Reading) throws -> Bytes? {
         guard var incoming = configFile(setting.value, at: entry) else { return setting.value }
         let old = configFile(values.entries[entry]?.value, at: entry)

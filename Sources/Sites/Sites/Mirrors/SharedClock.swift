@@ -22,8 +22,8 @@ struct SharedClock: Sendable {
     private static let tolerance: UInt64 = 1_000_000
 
     private let key: Bytes
-    /// How far the clocks of the other sites differ from this machine's, in microseconds. The values are also saved in
-    /// the store, for use while a site is unreachable.
+    /// The clock offsets last saved under `key`, by site name; nil until loaded. They are the fallback for sites with
+    /// no current measurement. An offset is how many microseconds the site's clock is ahead of this machine's.
     private var stored: [String: Int64]?
 
     init(site: String) { key = Bytes("apus/sites/clocks/\(site)") }

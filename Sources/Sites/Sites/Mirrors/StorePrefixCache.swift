@@ -3,7 +3,8 @@ import ApusKV
 import ApusPrimitives
 import ApusResilience
 
-/// Caches the store's keys under one prefix. It polls, because a watch would miss a restore of the store from a backup.
+/// Caches the coordination store's entries whose keys start with `prefix`. The cache polls for changes instead of using
+/// an etcd watch, because a watch would not notice when the store is restored from a backup.
 struct StorePrefixCache: Sendable {
     static let timeout = Duration.seconds(5)
     /// The maximum number of keys in one transaction. etcd allows 128 operations, and we need two per key plus one, so

@@ -2,7 +2,7 @@ import ApusConsistency
 
 /// The impact of a failover drill. Its times are measured from when the drill command was sent.
 public struct DrillReport: Sendable, Codable {
-    /// The unreplicated keys of one store.
+    /// The keys in one data store whose changes have not yet been replicated to other sites.
     public struct Keys: Sendable, Codable, Equatable {
         public var store: String
         public var count: Int

@@ -43,15 +43,17 @@ extension SiteOperator {
 }
 
 extension DrillReport {
-    /// Updates the report with the state of the sites in `survey`.
+    /// Updates the drill's progress from `survey`, the latest status of all sites.
     ///
     /// - Parameters:
-    ///   - sinceOrder: the time since the site confirmed the command. Older reports of the site are ignored.
-    ///   - elapsed: the time since the command was sent, which the report shows to the user.
+    ///   - sinceOrder: the time since `site` confirmed the command to start or end the drill. Older reports are
+    ///     ignored.
+    ///   - elapsed: the time since that command was sent. It is used for the timings shown to the user.
     fileprivate mutating func take(_ survey: SiteSurvey, sinceOrder: Duration, elapsed: Duration) {
         guard let status = survey[site]?.status else {
-            // `site` is unreachable, so its unreplicated keys count as lost. Prefer the last report that it sent to
-            // another site, if that is newer than the drill command. Otherwise use the keys from our own last survey.
+            // `site` is unreachable, so the keys that it had not yet replicated count as lost. `lastReport` is the last
+            // report that `site` sent to another site. Take the keys from that report if it is newer than the drill
+            // command. Otherwise use `self.uncopied`, from our last successful poll of `site`.
             let kept = survey[site]?.lastReport.flatMap { $0.ageMilliseconds < sinceOrder.milliseconds ? $0 : nil }
             lost = kept?.report.uncopied ?? uncopied
             return waitingFor = ["\(site) no longer responds"]
@@ -67,12 +69,12 @@ extension DrillReport {
             if !status.report.isReady {
                 copying.append("\(site) is not ready, so its report may omit unreplicated keys")
             }
-            // Even if everything is replicated, keep waiting while some sites have not noticed the drain. They may
-            // still send writes to this site.
+            // The sites in `disagreeing` have not noticed the drain, and may still send writes to `site`. Even if
+            // nothing is left to copy now, replication is not finished, so return without setting `copiedMilliseconds`.
             if copying.isEmpty, !disagreeing.isEmpty { return waitingFor = disagreeing }
         case nil:
-            // The operator is ending the drill, so also wait until `site` has fetched the changes that it missed. Skip
-            // this if no other site is alive to fetch them from.
+            // The drill is ending. Also wait until `site` and the other live sites have fetched each other's changes.
+            // If no other site is alive, there is nothing to fetch.
             guard survey.alive.contains(where: { $0.name != site }) else { return waitingFor = disagreeing + copying }
             copying = survey.lagging(around: site, by: sinceOrder)
         }

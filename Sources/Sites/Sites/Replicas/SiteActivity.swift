@@ -15,8 +15,8 @@ public final class SiteActivity: Sendable {
         fileprivate let activity: SiteActivity
         fileprivate let lastStart: Locked<MonotonicTime> = Locked(MonotonicTime(nanoseconds: .min))
 
-        /// Waits until data has changed at some site, as `SiteActivity.wait` does, and then runs `work`. If `work`
-        /// throws, the next call does not wait.
+        /// Waits until any site changes data or `SiteActivity.resyncInterval` has passed, and then runs `work` once.
+        /// Skips the wait if data changed recently, or if `work` threw in the previous call.
         ///
         /// - Throws: the error of `work`, or `CancellationError`.
         public func run(_ work: () async throws -> Void) async throws {
@@ -37,7 +37,6 @@ public final class SiteActivity: Sendable {
         /// When this process last received a health probe whose sender had recently changed replicated data.
         var relayed: MonotonicTime
         var woken: MonotonicTime
-        /// The most recent idle period that has ended.
         var idlePeriod: ClosedRange<MonotonicTime>?
         /// Resumes the background loops that are paused in `wait(since:)`; nil while none is paused.
         var wakeUp: Signal<Void>?
@@ -82,8 +81,8 @@ public final class SiteActivity: Sendable {
         try Task.checkCancellation()
     }
 
-    /// Returns the replication lag of a copy that was last fetched `age` ago. The lag is normally `age`. If the copy
-    /// was fetched while all sites were idle, that idle period does not count, because no data changed during it.
+    /// Returns the replication lag of data that was fetched from another site `age` ago. This is normally `age`. But
+    /// data fetched while all sites were idle is still current, and its lag only starts when the idle period ends.
     public func lag(ofCopyAged age: Duration) -> Duration {
         state.withLock { state in
             let now: MonotonicTime = time.now()
@@ -98,7 +97,7 @@ public final class SiteActivity: Sendable {
     /// Whether this process has changed data recently. Each outgoing health probe carries this flag.
     var hasOwnChange: Bool { state.withLock { time.now() - $0.recorded < linger } }
 
-    /// Whether any process has changed data recently. An endpoint announces this in its replies to health probes.
+    /// Whether this process has recently changed data, or has been notified of a change by another process (`relay`).
     var hasKnownChange: Bool { state.withLock { time.now() - max($0.recorded, $0.relayed) < linger } }
 
     func relay() {
@@ -106,8 +105,8 @@ public final class SiteActivity: Sendable {
         wake()
     }
 
-    /// Resumes the paused background loops of this process. Other sites are not notified, since otherwise the sites
-    /// would keep waking each other forever.
+    /// Resumes the paused background loops of this process only. Unlike `record()`, it announces no change to other
+    /// sites. If every wake-up were announced, the sites would keep waking each other forever.
     func wake() {
         let wakeUp: Signal<Void>? = state.withLock { state in
             let now: MonotonicTime = time.now()

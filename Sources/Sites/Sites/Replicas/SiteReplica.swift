@@ -88,11 +88,11 @@ public final class SiteReplica: Service {
         }
     }
 
-    /// Returns a background service that replicates the `CRDTStore`, and that pauses while no site changes any data.
-    /// Use it instead of `CRDTStore.run`.
+    /// Returns a background service that replicates the `CRDTStore`. Use it instead of `CRDTStore.run`.
     ///
-    /// Replication resumes when this process updates the store. Updates by other processes go unnoticed, unless the
-    /// site's health check lists this replica's `State.progress` in `SiteReport.copies`.
+    /// Replication pauses while no site changes any data. A write by this process resumes replication, but a write by
+    /// another process can go unnoticed. To detect such writes, make the site's health check return this replica's
+    /// `State.progress` in `SiteReport.copies`.
     public func replication() -> any Service {
         sleepsWhenIdle.withLock { $0 = true }
         return ClosureService(replicate)
@@ -126,8 +126,8 @@ public final class SiteReplica: Service {
 
     /// Fetches the changes of all reachable sites, within `timeout`.
     ///
-    /// Errors are ignored on purpose. Local services call this by RPC. If another site's outage made that call fail,
-    /// they would open their circuit breakers for this healthy instance.
+    /// Errors are ignored on purpose. Other services at this site call this method by RPC. If the method failed
+    /// whenever a remote site was down, the callers' circuit breakers would block calls to this healthy instance.
     public func catchUp() async {
         let reachable = site.reachable
         await withDiscardingTaskGroup { group in

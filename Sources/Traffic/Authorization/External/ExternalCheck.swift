@@ -47,7 +47,6 @@ public struct ExternalCheck: Hashable, Sendable {
     /// Creates a check that sends all headers, passes none upstream, and fails closed.
     public init(_ style: Style) { self.style = style }
 
-    /// Describes the first invalid setting.
     package var validationError: String? {
         if let path, !path.hasPrefix("/") && !path.isEmpty || !path.utf8.allSatisfy(Self.isVisible) {
             return "the path of an authorization service must begin with / and have only visible ASCII characters"

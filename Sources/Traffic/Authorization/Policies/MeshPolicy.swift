@@ -21,7 +21,6 @@ package struct MeshPolicy: Hashable, Sendable {
 
     package let namespace: String
     package let name: String
-    /// The labels that a workload must have.
     package let selector: [String: String]
     package let spec: Spec
     /// The provider of a `CUSTOM` policy. Such a policy has the action `deny`, unless the provider allows the request.

@@ -21,7 +21,7 @@ final class ACMEManager: Sendable {
     private struct Entry {
         let failures: Gauge
         var schedule: ACMESchedule = ACMESchedule()
-        /// The `FileStamp` of the certificate file when `schedule.validity` was read from it.
+        /// The certificate file's inode, size and change time. If they change, `schedule.validity` is reloaded.
         var certificateStamp: FileStamp?
         /// The `FileStamp` of the schedule file when that file was last read or written.
         var scheduleStamp: FileStamp?
@@ -69,7 +69,8 @@ final class ACMEManager: Sendable {
         for entry in removed { entry.failures.destroy() }
     }
 
-    /// Reloads changed files, and returns the hosts whose certificates must be ordered now.
+    /// Returns the hosts that are due for a certificate order, and marks them `isOrdering`, up to `maxConcurrentOrders`
+    /// in total. Reloads a host's certificate and schedule files first if they have changed.
     private func claimDue(_ hosts: [String], _ acme: ACMESettings, core: GatewayCore) -> [String] {
         var room: Int = Self.maxConcurrentOrders - entries.withLock { $0.values.count(where: \.isOrdering) }
         var due: [String] = []

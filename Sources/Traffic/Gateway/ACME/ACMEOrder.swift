@@ -10,8 +10,9 @@ struct ACMEOrder: Codable, Sendable {
     /// The creation time, in seconds since 1970.
     let createdAt: Int64
 
-    /// Returns whether the certificate on disk, which is valid during `validity`, is newer than this order. That
-    /// happens if an older gateway version, which does not resume orders, has obtained a certificate in the meantime.
+    /// Returns whether this order is obsolete, because the certificate on disk became valid between `createdAt` and
+    /// `now`. This can happen after a temporary downgrade: old gateway versions ignore stored orders and place their
+    /// own. `validity` is the validity period of the certificate on disk.
     func isSuperseded(by validity: ClosedRange<Int64>?, at now: Int64) -> Bool {
         validity.map { createdAt < $0.lowerBound && $0.lowerBound <= now } ?? false
     }

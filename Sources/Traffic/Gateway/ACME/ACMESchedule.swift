@@ -32,7 +32,8 @@ struct ACMESchedule: Codable, Sendable {
     }
 
     func isDue(at now: Int64) -> Bool {
-        // Ignore a wait that is implausibly long. It must have been stored while the system clock was wrong.
+        // Returns whether to keep waiting until `end` before ordering a certificate. No valid wait is longer than
+        // `seconds`. An `end` that is further away was saved while the system clock was wrong, and is ignored.
         func waits(until end: Int64, atMost seconds: Int64) -> Bool { now < end && end <= now + seconds }
         return needsCertificate(at: now) && !waits(until: notBefore, atMost: Self.maxRetryAfter.components.seconds)
             && !waits(until: validity == nil ? replaceAfter : renewAfter, atMost: Self.day)

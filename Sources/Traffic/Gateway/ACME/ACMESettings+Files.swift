@@ -17,7 +17,7 @@ extension ACMESettings {
             do throws(DiskError) {
                 try DiskFolder.create(fileAt: path, with: Array(P256.Signing.PrivateKey().pemRepresentation.utf8))
             } catch {
-                // A concurrent order may have created the key file first.
+                // A concurrent request for another certificate may have just created the key file. Use that key.
                 guard error.number == EEXIST else { throw error }
             }
         }

@@ -28,8 +28,9 @@ struct AccessState: Sendable {
         return filters
     }
 
-    /// Returns the state for a new configuration, without affecting the running one. Both share the rate limit
-    /// counters. To apply the new limits to those counters, call `takeOver` once the new configuration is live.
+    /// Builds the state for a new configuration, and leaves `self` unchanged. The new state reuses the existing rate
+    /// limit counters, which keep enforcing the old limits. Once the new configuration is live, call `takeOver` on the
+    /// new state to apply the new limits.
     func prepared(for routes: GatewayPolicy, _ settings: GatewaySettings, logger: Logger) throws(GatewayError) -> Self {
         var next = AccessState(time: time)
         next.identityHeaders.formUnion(routes.listenerPolicies.providers.values.flatMap(\.check.reservedHeaders))

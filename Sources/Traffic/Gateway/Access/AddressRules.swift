@@ -11,7 +11,8 @@ public struct AddressRules: Hashable, Sendable {
 
     public init() {}
 
-    /// Returns the address of the nearest hop that is not a trusted proxy, or nil if that is not a valid IP address.
+    /// Returns the client's IP address, or nil if the address is invalid. If the connection comes from a trusted proxy,
+    /// the client is the last address in the forwarding header that is not a trusted proxy.
     func client(of request: Request) -> IPAddress? {
         let peer = IPAddress(request.peer.address)
         var forwarded = request.isFromTrustedProxy ? request.forwarded : nil
@@ -26,8 +27,8 @@ public struct AddressRules: Hashable, Sendable {
     /// Returns whether the rules allow the request. `client` is the address that `client(of:)` returned for it.
     func admits(_ client: IPAddress?, of request: Request) -> Bool {
         guard trustedProxies.isEmpty, request.forwarded?.isListed == false else { return admits(client) }
-        // The gateway accepts forwarding headers from any peer, because it has no list of trusted proxies. `client` may
-        // therefore be forged. So the connection's own address must be allowed, and `client` can only cause a denial.
+        // `client` came from a forwarding header, and may be forged because no trusted proxies are configured. So check
+        // the peer's own address against both `allow` and `deny`, and check `client` only against `deny`.
         return admits(IPAddress(request.peer.address)) && !denies(client)
     }
 

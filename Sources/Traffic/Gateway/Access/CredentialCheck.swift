@@ -34,8 +34,8 @@ struct CredentialCheck: Sendable {
                 (verifiers.isEmpty ? [] : ["a bearer token"]) + (keys.isEmpty ? [] : ["a key in \(rules.apiKeyHeader)"])
             throw unauthorized("This route needs \(ways.isEmpty ? "credentials" : ways.joined(separator: " or ")).")
         }
-        // No bearer token was found above, but the request may still have an `Authorization` header. Reject it if so.
-        // The service might parse a token from that header, and wrongly assume that the gateway has verified it.
+        // If this route accepts bearer tokens, reject a request whose `Authorization` header held no such token. The
+        // service might still parse a token from that header, and wrongly assume that the gateway has verified it.
         guard verifiers.isEmpty || request.headers("authorization").isEmpty else {
             throw Self.invalidToken("the Authorization header has no bearer token")
         }

@@ -3,8 +3,8 @@ import ApusPrimitives
 
 /// The original client of a request, as trusted proxies report it in `X-Forwarded-*` or `Forwarded` (RFC 7239).
 ///
-/// Each proxy appends to these headers, so they are read from the end, for as long as the hops are trusted proxies.
-/// A client can forge every entry to the left of those that trusted proxies added.
+/// Each proxy appends the address that it received the request from. The list is read from right to left, and the first
+/// address that is not a trusted proxy is taken as the client. Entries further left may be forged.
 final class ForwardedClient {
     private static let schemes: [String: Bool] = ["https": true, "wss": true, "http": false, "ws": false]
 

@@ -17,11 +17,13 @@ struct ProxyTrust {
         proxies = Array(Set(policies.flatMap { $0?.addresses.trustedProxies ?? [] }))
     }
 
-    /// Whether any access policy has `trustedProxies`. If none has, every route trusts the same peers.
+    /// Whether any access policy sets `trustedProxies`. If so, a proxy may be trusted on one route but not on another.
     var listsProxies: Bool { !proxies.isEmpty }
 
-    /// Returns whether `peer` is a trusted proxy. A mutual TLS identity is enough. Otherwise `trustForwarded` must be
-    /// on, and `peer` must be in `trustedProxies`, if any are set. A list in `access` overrides those of all routes.
+    /// Returns whether `peer` is a trusted proxy. A peer with a mutual TLS identity is always trusted.
+    ///
+    /// For other peers, `isEnabled` must be true, and the peer's address must be in the `trustedProxies` of `access`.
+    /// If `access` lists none, `proxies` is used instead. If `proxies` is empty too, any address is accepted.
     func trusts(_ peer: Peer, on access: AccessPolicy? = nil) -> Bool {
         if peer.mutual?.identity != nil { return true }
         guard isEnabled, !proxies.isEmpty else { return isEnabled }

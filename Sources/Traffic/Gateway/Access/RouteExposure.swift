@@ -14,9 +14,11 @@ final class RouteExposure {
     private struct Entry {
         let rule: GatewayRulesHeader.Rule
         let (allowed, denied): (String, String)
-        /// The access checks of the path. If set, the header allows the path only to a client that passes them.
+        /// The access checks for the path in `rule`. The header lists the path as allowed if the client passes these
+        /// checks, and as denied otherwise. If `check` is nil, `rule.isAllowed` decides for all clients.
         let check: RouteGuard?
-        /// Conditions on the request's headers or query. The rule is sent only with requests that meet them.
+        /// Conditions on a request's headers or query. If a request does not meet the conditions, `rule` is left out of
+        /// that request's `apus-gateway-rules` header.
         let conditions: RequestMatch?
 
         init(_ rule: GatewayRulesHeader.Rule, check: RouteGuard? = nil, conditions: RequestMatch? = nil) {
@@ -90,8 +92,8 @@ final class RouteExposure {
 
     /// Returns whether the `apus-gateway-rules` header for the route `own` must include the rules of the route `other`.
     ///
-    /// `other` is left out only if it rewrites paths and shares no service with `own`. Even then, a restriction on a
-    /// specific path (`/admin`, but not `/`) is included, because both routes might still lead to the same server.
+    /// The rules are needed if `other` does not rewrite paths, or shares a service with `own`. They are also needed if
+    /// `other` restricts a specific path (`/admin`, but not `/`), because two services might run on the same server.
     private static func isRelevant(_ other: TrafficRoute, path: TextMatch, isRestricted: Bool, to own: TrafficRoute)
         -> Bool
     {
@@ -101,7 +103,8 @@ final class RouteExposure {
 
     /// Returns the value of the `apus-gateway-rules` header, which lists the allowed and denied paths for this client.
     ///
-    /// Returns nil if the request cannot be an RPC call, because a service needs the header only for RPC calls.
+    /// Only RPC calls need the header. Returns nil if the request cannot be an RPC call: it is not a POST, and its
+    /// route is not a catch-all (the prefix `/` or a regex).
     func header(for request: Request) -> String? {
         let mayBeRPCCall: Bool = isCatchAll || request.head.method == .post
         guard mayBeRPCCall else { return nil }
@@ -149,8 +152,9 @@ extension RequestMatch {
 }
 
 extension TrafficRoute {
-    /// Translates a pattern of client paths into the pattern of the paths that the service receives after rewriting.
-    /// Returns nil if the rewrite uses a regex, or if only the route's destinations have rewrites (`pathRewrites`).
+    /// Applies this route's path rewrite to the pattern `path`. For example, if the route rewrites `/v1` to `/api`, the
+    /// prefix `/v1` becomes the prefix `/api`. Returns nil if there is no simple result: the rewrite depends on a
+    /// regex, or rewrites are set on individual destinations instead of on the route.
     func pathAtService(_ path: TextMatch) -> TextMatch? {
         switch (pathRewrite, path.kind) {
         case (nil, _): pathRewrites.isEmpty ? path : nil

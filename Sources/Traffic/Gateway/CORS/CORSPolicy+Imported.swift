@@ -2,7 +2,6 @@ import ApusPatterns
 package import ApusTraffic
 
 extension CORSPolicy {
-    /// The handling of preflights from origins that are not allowed.
     package enum OtherPreflights: Sendable {
         /// The gateway responds with 403.
         case refused

@@ -29,8 +29,8 @@ extension CORSPolicy {
         if !isVaried { out.writeStaticString("vary: origin\r\n") }
     }
 
-    /// Returns the preflight response, without the headers that `write` adds. Returns nil if the preflight must be
-    /// forwarded to the service.
+    /// Returns the response to a CORS preflight request, or nil if the request must be forwarded to the service.
+    /// Headers that all CORS responses share, such as `Access-Control-Allow-Origin`, are added later by `write`.
     func preflight(_ head: RequestHead) -> LocalReply? {
         head.withValue(of: "origin") { origin in
             guard let origin else { return nil }

@@ -16,7 +16,6 @@ public struct CORSPolicy: Sendable, Hashable {
     let allowsPrivateNetwork: Bool
     /// The serialized header lines that accompany every `Access-Control-Allow-Origin` header.
     var responseFields: [UInt8]
-    /// The value of `Access-Control-Allow-Methods` in a preflight response.
     let methods: String
     let headers: String
     let maxAgeSeconds: Int64

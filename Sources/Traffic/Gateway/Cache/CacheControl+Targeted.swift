@@ -2,7 +2,8 @@ import ApusHTTP
 
 /// Parses "targeted" cache headers such as `CDN-Cache-Control`, which are meant for a gateway or CDN, not for browsers.
 extension CacheControl {
-    /// The header in which a service sets the lifetime for nginx's cache. It is not passed on to clients.
+    /// A response header that says how long the response may be cached. It comes from nginx, and this gateway supports
+    /// it too. The gateway does not pass the header on to clients.
     static let accelExpires: String = "x-accel-expires"
 
     /// Returns the directives that override `Cache-Control` and `Expires`, taken from the first valid header among

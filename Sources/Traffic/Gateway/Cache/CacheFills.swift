@@ -40,7 +40,8 @@ struct CacheFills {
     }
 
     /// Removes and returns the `CacheFill` that is in progress for `key`.
-    /// - Parameter expected: if not nil, the fill is removed only if it is this same object.
+    ///
+    /// - Parameter expected: the fill to remove, or nil for any. If a different fill is in progress, returns nil.
     mutating func remove(_ key: String, expected: CacheFill?) -> CacheFill? {
         expected == nil || running[key] === expected ? running.removeValue(forKey: key) : nil
     }

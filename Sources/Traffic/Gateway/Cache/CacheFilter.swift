@@ -63,8 +63,9 @@ struct CacheFilter: RequestFilter {
         guard request.head.method == .get, left > .zero, waits < Self.maxWaits, !control.has("no-cache"),
             control.seconds("max-age") != 0
         else { return forward(request, lookup) }
-        // On a cache miss, one request fetches the response while the others wait. A conditional request may get a 304,
-        // which has no body to share. So it fetches for the others only if a 304 can refresh a cached copy.
+        // On a cache miss, one request fetches the response, and the others wait to share it. A conditional request
+        // (such as `If-None-Match`) may get a 304, which has no body. Such a request may do the shared fetch only if
+        // the cache has a stale copy to revalidate, because that copy then supplies the body.
         let isConditional: Bool = Self.conditions.contains { request.header($0) != nil }
         let canRefreshStoredCopy: Bool = lookup.stored?.conditions.isEmpty == false
         let mayFetch: Bool = !isConditional || canRefreshStoredCopy

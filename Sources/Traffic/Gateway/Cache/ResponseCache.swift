@@ -8,8 +8,8 @@ public final class ResponseCache: Sendable {
         var fills: CacheFills = CacheFills()
         /// The total size of the response bodies that are still being received, and are not yet in `table`.
         var arrivingBytes = 0
-        /// The number of invalidations of each URL (by a successful POST, say), indexed by the URL's hash. A response
-        /// is not stored if its URL's count changed while it was being fetched, because it may already be outdated.
+        /// Invalidation counters. Invalidating a URL (after a POST, say) increments the counter that the URL hashes to.
+        /// If that counter changes while a response is being fetched, the response may be stale and is not stored.
         var writes = [Int](repeating: 0, count: ResponseCache.writeCounters)
     }
 
@@ -79,8 +79,9 @@ public final class ResponseCache: Sendable {
         withFills { $0.remove(key, expected: fill) }?.end(outcome)
     }
 
-    /// Ends the running fetch of `key`, whichever request started it, and wakes the requests that wait for it. If the
-    /// response was not reusable, waiting was pointless, so for a while requests for `key` go straight to the service.
+    /// Ends the running fetch of `key`, whichever request started it, and wakes the requests that wait for the
+    /// response. If `isReusable` is false, requests for `key` cannot share a response. For the next two minutes, they
+    /// then go straight to the service instead of waiting for each other.
     func endFill(of key: String, isReusable: Bool) {
         let now = now()
         let fill = withFills { fills in

@@ -23,7 +23,8 @@ struct StoredResponse: Sendable {
     /// The header fields, with names in lower case.
     private(set) var fields: Fields
     var body: [UInt8] = []
-    /// The route that produced the response; see `CacheFilter.scope`.
+    /// Identifies the route, destination and scheme of the original request, and any origin that a trusted proxy
+    /// reported. The response is served only to requests with the same `scope`.
     var scope = ""
     /// The request headers that are listed in `Vary`, with their values in the original request.
     var selectors: [String: String?] = [:]
@@ -70,8 +71,10 @@ struct StoredResponse: Sendable {
             + selectors.reduce(0) { $0 + $1.key.utf8.count + ($1.value?.utf8.count ?? 0) + 64 }
     }
 
-    /// Whether the response may be cached (RFC 9111, section 3). It must state a lifetime, and must not set a cookie.
-    /// If that lifetime is zero, the response is stored only if it can be revalidated or served stale.
+    /// Whether the response may be cached (RFC 9111, section 3).
+    ///
+    /// `unseen` holds the `Vary` values that the cache cannot match against a request. A response with a zero lifetime
+    /// is stale immediately, so it is stored only if it can be revalidated (`conditions`) or may be served stale.
     var isStorable: Bool {
         guard let lifetime, Self.statuses.contains(status), !control.forbidsStoring else { return false }
         return self["set-cookie"] == nil && !varies.contains(where: Self.unseen.contains)

@@ -13,9 +13,9 @@ extension ClientHandler: Downstream {
         let isTunnel = request.isTunnel
         guard isTunnel || !isBareTunnel else { return abort() }
         let framing = isTunnel ? .close : head.framing(forHTTP10: request.head.isHTTP10)
-        // Reuse the connection only if no unread body bytes could be mistaken for the next request. For a service's
-        // response, the whole request must have been read. For the gateway's own reply (`isOwn`), a short rest of the
-        // body may be unread, because the gateway will discard those bytes.
+        // `isInStep` means that no leftover bytes of this request can be mistaken for the next request. If a service
+        // responds, the request must be fully read. If the gateway itself responds (`isOwn`), the request head must be
+        // parsed (`!takesRequests`), and the unread body must be short enough to discard.
         let isInStep = isOwn ? !state.takesRequests && restIsShort : request.isComplete
         if !isInStep || framing == .close || request.endsConnection || request.head.method == .connect {
             state.closeAfterResponse()

@@ -57,7 +57,8 @@ struct ClientState: Hashable {
 
     var takesRequests: Bool { phase == .idle || phase == .head }
 
-    /// Whether the connection is idle or its response is finished, so that at most some buffered output remains.
+    /// Whether all responses have been written, although some bytes may still be in the output buffer. The phases
+    /// `discarding` and `lingering` follow a response, and only throw away the client's remaining input.
     var waitsForOutput: Bool { phase == .idle || phase == .discarding || phase == .lingering }
 
     mutating func bytesArrived(at now: NIODeadline) {
@@ -118,7 +119,7 @@ struct ClientState: Hashable {
                 linger(at: now)
             }
         case .idle:
-            linger(at: now)  // No request is open, because the connection was rejected or is being drained.
+            linger(at: now)  // The gateway is rejecting or draining a connection that has no request.
         case .discarding, .lingering, .closed: break
         }
     }

@@ -15,7 +15,7 @@ final class HTTP2ClientStream: Downstream {
     private var drainDeadline = NIODeadline.distantFuture
     /// How long the client may pause reading after the whole response is queued. A copy of `request.stallTimeout`.
     private var drainTimeout: TimeAmount?
-    /// The stream does not time out before this time. It is postponed whenever a check finds the client still reading.
+    /// If a timeout expires while the client is still reading the response, the timeout is postponed until this time.
     private var nextCheck: NIODeadline = .distantPast
     private var unsentWatch: UnsentWatch = UnsentWatch()
     private(set) var isWritable = true
@@ -76,8 +76,8 @@ final class HTTP2ClientStream: Downstream {
     private func outputMoves(at now: NIODeadline) -> Bool {
         guard request == nil || !isWritable else { return false }
         let limit = request?.stallTimeout ?? drainTimeout ?? connection.worker.timeouts.stall
-        // `hasMoved` only needs a number that changes when the client reads. If this stream's flow-control window is
-        // used up, use the stream's queue size. Otherwise use the total bytes sent on the connection.
+        // Pick a counter that changes when the client reads. If this stream is blocked by its own flow-control window,
+        // watch the size of its queue. Otherwise only the connection can hold it up, so watch the connection's output.
         let position = connection.http2.bytesAwaitingWindow(of: id) ?? connection.http2.dequeuedBytes
         return unsentWatch.hasMoved(to: position, at: now, within: limit)
     }

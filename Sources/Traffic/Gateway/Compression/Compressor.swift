@@ -30,8 +30,9 @@ final class Compressor: ExchangeObserver {
         guard response.status == 304 || isCovered(response) else { return }
         var edits = HeadEdits()
         let varies = CacheControl.elements(of: response.header("vary")?.lowercased())
-        // A 304's `Vary` replaces the one that the client has cached, so it must list `Accept-Encoding` too. A 304
-        // without any `Vary` replaces nothing, so leave it alone.
+        // Add `Accept-Encoding` to `Vary`, so that caches keep compressed and uncompressed responses apart. The
+        // exception is a 304 without `Vary`: a header added here would replace the `Vary` that the client has cached,
+        // which may list other names.
         if !varies.contains("accept-encoding"), !varies.contains("*"), response.status != 304 || !varies.isEmpty {
             edits.add = [("vary", "Accept-Encoding")]
         }

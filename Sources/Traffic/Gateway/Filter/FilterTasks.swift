@@ -12,8 +12,9 @@ final class FilterTasks: Sendable {
         cancellations.withLock { $0[id] = { promise.fail(CancellationError()) } }
         Task {
             let value = await work()
-            // `execute` must not be called on a stopped event loop. Shutdown first calls `abandon`, which takes this
-            // lock and removes `id`. So the loop cannot stop between the `guard` and `execute`.
+            // Call `execute` while holding the lock, so that the event loop cannot stop first. Before the loop stops,
+            // `abandon` takes the same lock and empties `cancellations`. After that, the `guard` fails, and `execute`
+            // is never called on the stopped loop.
             cancellations.withLock {
                 guard $0.removeValue(forKey: id) != nil else { return }
                 promise.futureResult.eventLoop.execute { promise.succeed(value) }

@@ -46,8 +46,8 @@ extension Request {
         }
     }
 
-    /// Whether the `X-Forwarded-*` headers in `head` can be trusted. They can if a trusted proxy sent them, or if the
-    /// gateway has already rebuilt `head`, which removes untrusted ones. `received` is non-nil after such a rebuild.
+    /// Whether the `X-Forwarded-*` headers in `head` can be trusted. They can if a trusted proxy sent the request. They
+    /// also can after a successful `edit` (`received != nil`), because `edit` removes the untrusted headers.
     var trustsForwarded: Bool { received != nil || isFromTrustedProxy }
 
     private func rewritten(by edits: HeadEdits) -> ByteBuffer {

@@ -16,9 +16,9 @@ public struct GatewayListener: Sendable, Hashable {
     public var proxyProtocolSources: [IPNetwork] = []
     /// Whether the host of a request over TLS must equal the connection's server name (SNI). A mismatch gets 421.
     public var requiresMatchingServerName: Bool = false
-    /// Whether the listener serves HTTP. A TLS listener can also have TCP routes, which select connections by server
-    /// name. Any other connection is served as HTTPS if this is true, and closed otherwise. A plaintext listener with
-    /// TCP routes never serves HTTP.
+    /// Whether the listener serves HTTP. On a TLS listener, the setting applies to connections whose server name (SNI)
+    /// matches no TCP route: true serves them as HTTPS, and false closes them. A plaintext listener with TCP routes
+    /// never serves HTTP.
     public var servesHTTP: Bool = true
     /// The listener's role in a sidecar; nil in a gateway.
     package var role: SidecarRole?

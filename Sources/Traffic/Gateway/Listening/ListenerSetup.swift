@@ -21,7 +21,8 @@ struct ListenerSetup: Sendable {
         }
     }
 
-    /// The errors in the listener's TLS files, except for those of certificates that are obtained by ACME.
+    /// The errors from loading the listener's TLS files. Certificates that the gateway obtains by ACME (`isAutomatic`)
+    /// are skipped, because their files may not exist yet.
     var faults: [String] {
         fault.map { [$0] } ?? tls?.certificates.compactMap { $0.isAutomatic ? nil : $0.fault } ?? []
     }

@@ -14,15 +14,17 @@ import NIOPosix
 final class ParkedConnections {
     /// How long a connection is idle before it is parked.
     static let delay = TimeAmount.seconds(1)
-    /// The idle time before a connection is parked again. It is longer than `delay`, as each restore is expensive.
+    /// Replaces `delay` for a connection that has been parked before. It is longer, because rebuilding the NIO channel
+    /// each time that the connection becomes active is expensive.
     static let laterDelay = TimeAmount.seconds(15)
     /// The most connections that are parked in one iteration of the event loop.
     private static let batch = 64
     /// Free memory is returned to the system after this many connections have been parked.
     private static let releaseEvery = 256
 
-    /// A parked connection. It copies the fields of the connection's `Peer` object, so that the object can be freed.
-    /// Keeping thousands of `Peer` objects would fragment the heap, and keep memory from being returned to the system.
+    /// An idle connection that has a socket but no NIO channel. The fields are copied from its `Peer`, so that the
+    /// `Peer` can be freed. Thousands of long-lived `Peer` objects would fragment the heap, which prevents returning
+    /// memory to the system.
     private struct Entry {
         let address: String
         let listener: String

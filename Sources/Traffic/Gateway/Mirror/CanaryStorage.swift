@@ -8,10 +8,10 @@ import ApusTraffic
 import Logging
 import NIOPosix
 
-/// Keeps the progress of canaries in the state directory and in the coordination store.
+/// Saves the progress of canary rollouts, so that it survives restarts and is shared between gateways.
 ///
-/// Each synchronization adopts the most advanced state from memory, disk and store, and writes it over older copies. So
-/// if another gateway overwrites the stored state with an older one, the next synchronization repairs it.
+/// The progress has three copies: in memory, on disk, and in the shared coordination store. Each synchronization writes
+/// the copy that is furthest along over the others. This also repairs an outdated write by another gateway.
 final class CanaryStorage: Sendable {
     /// How often the stored state is read. A change made by another gateway can take this long to be noticed.
     static let pollInterval: Duration = .seconds(1)
@@ -73,8 +73,8 @@ final class CanaryStorage: Sendable {
                 if own.supersedes(stored) { try await write(JSONCoding.encode(own)) }
             } catch {
                 failure = "\(canary.id): \(error)"
-                // A canary gets no traffic until its state has been read once, since it may have been stopped.
-                // "Permission denied" counts as a read, because it means that this gateway does not use the store.
+                // The canary may have been stopped earlier, so it gets no traffic until its stored state has been read
+                // (`isRead`). If permission is denied, no read will ever succeed, so let the canary run anyway.
                 if !hasRead, (error as? CoordinationError)?.code.rawValue != "permission denied" { isRead = false }
             }
         }

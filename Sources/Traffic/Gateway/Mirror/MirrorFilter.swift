@@ -47,8 +47,9 @@ final class MirrorFilter: RequestFilter {
 private final class MirroredExchange: ExchangeObserver {
     private let filter: MirrorFilter
     private let request: Request
-    /// The request's head, copied in `init` so that the mirror never sees credentials that are added afterwards.
-    /// `current` includes the filters' edits so far. `received` is what the client sent, or nil if there are no edits.
+    /// Copies of the request's head, taken in `init` so that credentials added later are never sent to the mirror.
+    /// `current` is the head as earlier filters have edited it. `received` is the client's original head, or nil if the
+    /// head was not edited.
     private let heads: (current: RequestHead, received: RequestHead?)
     private let title: String
     private var body: ByteBuffer? = ByteBuffer()
@@ -103,7 +104,8 @@ private final class MirroredExchange: ExchangeObserver {
         var sample = mirrored.sample
         sample.difference = mirrored.difference(from: real, by: filter.record.rule.body).map { "\(title): \($0)" }
         filter.record.record(real: real.sample, mirrored: sample)
-        // If either response failed, do not hold the difference against the canary. Failures are checked separately.
+        // The canary is judged separately on its rate of failures and its rate of differing responses. If either
+        // response failed, do not count the pair as differing.
         if sample.isFailure || real.sample.isFailure { sample.difference = nil }
         filter.canary?.record(sample, at: filter.now(), core: request.worker.core)
     }

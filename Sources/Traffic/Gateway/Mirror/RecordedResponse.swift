@@ -14,7 +14,6 @@ struct RecordedResponse {
     var body: [UInt8]?
     var checksum = CRC32C()
     var isBroken = false
-    /// Whether the client disconnected before the response ended.
     var isAbandoned = false
     /// Whether this response comes from a shadow service that declined to run the mirrored request. For example, a
     /// service with the `MirroredWrites` middleware declines requests that write.

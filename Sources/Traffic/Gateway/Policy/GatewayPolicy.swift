@@ -12,14 +12,14 @@ package struct GatewayPolicy: Sendable {
         }
     }
 
-    /// The name of the listener that serves `/traffic`.
     package static let adminListener = "admin"
 
     package var routes: [Route] = []
     /// The HTTP rules, by listener name.
     package var tables: [String: RuleTable] = [:]
-    /// The rules that route whole connections, by listener name. A rule selects a TCP route or an HTTP server, either
-    /// for every connection or by TLS server name (SNI). Most listeners have no such rules.
+    /// The rules that route whole connections, by listener name. Most listeners have none. A rule matches either
+    /// certain TLS server names (SNI) or all connections. It forwards a matching connection as TCP, serves it as HTTP,
+    /// or rejects it.
     package var serverNames: [String: ServerNameTable] = [:]
     /// The default HTTP rules, for every listener that has no entry in `tables`. Only listeners with these default
     /// rules serve `/livez`, `/readyz` and `/metrics`.

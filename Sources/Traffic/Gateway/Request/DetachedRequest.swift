@@ -52,8 +52,8 @@ extension Worker {
         copy.send(body, by: forwarding, observer: observer)
     }
 
-    /// Returns a copy of `original` that has no client, or nil if the worker already has `DetachedRequest.maxCount`
-    /// such requests. The caller must `send` the copy.
+    /// Copies `original` for use in the background, without a client connection. The caller must `send` the copy, or it
+    /// leaks. Returns nil if the worker already has `DetachedRequest.maxCount` background requests.
     func copy(of original: Request, heads: (current: RequestHead, received: RequestHead?)) -> Request? {
         guard let copy = detachedRequest(from: original.peer, isHTTP2: original.isHTTP2) else { return nil }
         (copy.head, copy.received, copy.routingKey) = (heads.current, heads.received, original.routingKey)
@@ -90,8 +90,8 @@ extension Request {
         exchange?.flushToUpstream()
     }
 
-    /// Replaces a disconnected client with a `DetachedRequest`, if an observer still needs the response. Returns true
-    /// if the client was replaced.
+    /// Keeps the request running after its client disconnects, if an observer such as the cache still needs the
+    /// response. A `DetachedRequest` then stands in for the client. Returns whether the request continues.
     func continuesDetached() -> Bool {
         guard exchange != nil, !(downstream is DetachedRequest), observers.contains(where: \.outlivesClient),
             let client = worker.makeDetached()

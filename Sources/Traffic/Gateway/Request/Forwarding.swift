@@ -21,7 +21,6 @@ final class Forwarding {
     var isUndefined: Bool = false
     var cors: CORSPolicy?
     var partitionKey: PartitionKeySource?
-    /// Whether CONNECT opens a tunnel to an instance.
     var allowsConnect = false
 
     init(label: String, to plan: UpstreamCluster?, worker: Worker) {

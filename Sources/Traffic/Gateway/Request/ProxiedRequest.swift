@@ -22,8 +22,12 @@ final class Request {
     var forwarded: ForwardedClient?
     /// The request ID. It is generated lazily, when a configured header first needs it.
     var id: String?
-    /// Filters to run before the route's remaining filters: a filter that is waiting for the request body, and the
-    /// access checks of other routes that the request might mean, such as the route `/admin` for the path `/ADMIN`.
+    /// Filters to run before the route's remaining filters. There are two kinds:
+    ///
+    /// - A filter that needs the request body. It runs a second time, once the body is buffered.
+    ///
+    /// - The access checks of other routes that the path could mean. For example, `/ADMIN` must also pass the checks of
+    ///   the `/admin` route, because the service may ignore case.
     var extraFilters: [any RequestFilter] = []
     /// Builds the `apus-gateway-rules` header, which tells the service which paths are restricted; nil in a sidecar.
     var exposure: RouteExposure?
@@ -46,8 +50,9 @@ final class Request {
     var downstream: (any Downstream)?
     var exchange: Exchange?
     var observers: [any ExchangeObserver] = []
-    /// The number of observers, at the end of `observers`, that are not shown the response. When a response is
-    /// replaced, the observers that saw the original are muted. A tunnel has no HTTP body, so it mutes all observers.
+    /// The number of observers at the end of `observers` that get no more response data. When an observer replaces the
+    /// response, this count covers the observers that already saw the original. Once a tunnel opens, it covers all
+    /// observers.
     var mutedObservers = 0
     var replacement: LocalReply?
     /// The status of the response; 0 until the response has begun.
@@ -96,7 +101,8 @@ final class Request {
         status == 101 || head.method == .connect || isGRPC && forwarding?.pool?.usesHTTP2(for: self) == true
     }
 
-    /// Routes the request, once `head` is parsed. Passing a `forwarding` bypasses the router.
+    /// Routes the request. Call this method after `head` is parsed.
+    /// - Parameter forwarding: the destination to send the request to, without routing; nil lets the router choose.
     func start(by forwarding: Forwarding? = nil) {
         isComplete = head.body == .none
         isGRPC = isHTTP2 && head.isGRPC
@@ -139,9 +145,9 @@ final class Request {
         if let editFault { return reject(editFault) }
         switch verdict {
         case .reply(let response):
-            // Before the filters of its own route, a request may have to pass the access checks of another route. For
-            // example, a request for `/ADMIN` is also checked as `/admin`. If that check returns 401, send 403 instead,
-            // so that the client is not asked for the other route's credentials.
+            // A service may read `/ADMIN` as `/admin`, so a request for `/ADMIN` must also pass the access checks of
+            // the `/admin` route. Those checks run before the request's own filters. If they return 401, send 403
+            // instead, because a 401 would ask the client for another route's credentials.
             let isBeforeOwnFilters: Bool = nextFilter == 0
             respond(response.status == 401 && isBeforeOwnFilters ? .forbiddenReading : response)
         case .later: downstream.dueChanged(due)

@@ -11,7 +11,8 @@ extension Request {
         guard peer.mutual?.identity == nil, !isGRPC, head.method != .connect else { return nil }
         let forwarding: Forwarding? = if case .forward(let forwarding) = decision { forwarding } else { nil }
         let isRead = head.method == .get || head.method == .head
-        // A browser that connects directly puts the gateway's port in `Host`. Another port means a proxy is in between.
+        // Whether the client connected to a loopback address with no proxy in between. A proxy reveals itself by a
+        // PROXY protocol header (`peer.proxied`), or by a port in `Host` that differs from the gateway's port.
         var isDirect: Bool {
             peer.loopbackPort != nil && peer.proxied == nil
                 && CrossSiteGuard.split(authority ?? "").port ?? 80 == peer.loopbackPort
@@ -30,7 +31,8 @@ extension Request {
         case .inbound: checksHost = true
         case .upstream(let service): checksHost = authority?.hasPrefix(service) != true || isDirect
         case .proxy:
-            // Skip the check for proxy-style requests (absolute URL or CONNECT), which a page's script cannot create.
+            // Skip the check if the request line has an absolute URL (`head.authority`), or if the connection began
+            // with a CONNECT (`peer.destination`). A web page's script can send neither.
             guard head.authority == nil, peer.destination == nil else { return nil }
             checksHost = isDirect
         case .inboundTCP, .redirected: return nil

@@ -17,15 +17,15 @@ extension Request {
             observers[index].responseBegan(&response)
             guard response.replacement == nil else {
                 replacement = response.replacement
-                // This observer wants a different response to be sent. Do not show that second response to the
-                // observers that have seen the first one, which are those from `index` on.
+                // This observer has replaced the response. The loop runs backwards, so `observers[index...]` have
+                // already seen the original response. Mute them, so that they do not also see the replacement.
                 mutedObservers = observers.count - index
                 return false
             }
         }
         status = head.status
         if isGRPC, peer.role != nil { grpcStatus = head.values(of: "grpc-status").first.flatMap { Int($0) } }
-        // A tunnel carries raw bytes instead of an HTTP body, so observers do not get them.
+        // Mute all observers during a tunnel. They expect an HTTP body, but a tunnel carries raw bytes.
         if isTunnel { mutedObservers = observers.count }
         hasResponseBody = head.body != .none
         downstream?.sendHead(response.head, of: self, isOwn: isOwn)

@@ -1,7 +1,6 @@
 import ApusPatterns
 import ApusTraffic
 
-/// Matches paths against `GatewaySettings.hiddenPrefixes`, ignoring case.
 struct HiddenPaths: Sendable {
     let prefixes: [TextMatch]
 

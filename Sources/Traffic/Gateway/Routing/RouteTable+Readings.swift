@@ -28,14 +28,15 @@ extension RouteTable {
                 others.append(route)
             }
         }
-        // `view` is the request as a service might read it, such as `/a/b` for `/a//b`. The request must also pass the
-        // access checks of the rule for `view`. If there is no such rule and `needsRoute` is true, sets `isUnrouted`.
+        // A service may interpret the request differently, such as `/a//b` as `/a/b`. `view` is one such
+        // interpretation. Add the access checks of the rule that matches `view`. If no rule matches and `needsRoute` is
+        // true, mark the request for rejection.
         func checkStrictly(_ view: RequestView, needsRoute: Bool = true) {
             if case .rule(let other) = rules.match(view) { addChecks(other) } else if needsRoute { isUnrouted = true }
         }
-        // Adds the access checks of the rule that matches `view` when case is ignored, because a service may treat
-        // `/ADMIN` as `/admin`. Only a rule that comes before the request's own rule counts (`other < index`). Later
-        // rules are only fallbacks, such as a catch-all.
+        // A service may treat `/ADMIN` as `/admin`. Match the path ignoring case, then in lower case, and add the
+        // access checks of each matching rule. Skip rules listed after the request's own rule (`index`), because they
+        // are only fallbacks, such as a catch-all.
         func checkLeniently(_ view: RequestView) {
             if case .rule(let other)? = guardedRules?.match(view), other < index { addChecks(other) }
             guard guardedRules != nil, view.path.contains(where: { ASCII.lowercase($0) != $0 }) else { return }
@@ -58,7 +59,8 @@ extension RouteTable {
             }
         }
         checkAllPaths(view, strictly: true)
-        // A service may treat HEAD as GET, or lowercase `delete` as DELETE. Apply that method's access checks too.
+        // A service may treat HEAD as GET, or ignore the case of a method (`delete` as DELETE). So also apply the
+        // access checks for GET, or for the method in upper case.
         if head.method == .head || head.method == .other {
             let method = head.method == .head ? "GET" : head.text(head.methodSpan).uppercased()
             view.withMethod(method) { checkAllPaths($0, strictly: false) }
@@ -69,8 +71,8 @@ extension RouteTable {
                 checkAllPaths($0, strictly: true)
             }
         }
-        // A service may treat `/a;v=1` as `/a`, so the request is normally rejected if `/a` has no route. Allow it if
-        // the matched rule (`own`) itself has a `;` in its path, and no header overrides the method.
+        // A service may treat `/a;v=1` as `/a`, so `/a` normally needs a route too. Drop that requirement if the
+        // matched rule (`own`) explicitly has a `;` in its path, unless a header overrides the HTTP method.
         if isUnrouted, own.match.path.bytes.contains(UInt8(ascii: ";")), overrides.isEmpty { isUnrouted = false }
         guard !isUnrouted, !others.contains(where: { guards[$0].rejectsAll }) else {
             return .reply(.forbiddenReading, route: own.route)

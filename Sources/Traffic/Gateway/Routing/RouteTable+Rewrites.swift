@@ -5,8 +5,9 @@ import ApusTraffic
 /// Keeps a rewrite from bypassing access checks. If one route rewrites `/public/*` to `/api/*`, then a request for
 /// `/public/admin` must also pass the checks of the route for `/api/admin`.
 extension RouteTable {
-    /// Returns the request's path after the rule `own` has rewritten it, in every form to which a service might
-    /// normalize it. The result is empty if there is no rewrite, or if no route restricts access.
+    /// Applies the path rewrite of the rule `own` to the request. Returns every way in which a service might read the
+    /// new path, such as decoded or in lower case. Returns `[]` if there is no rewrite, or if no route restricts
+    /// access.
     func rewrittenPaths(of head: RequestHead, by own: RuleTable.Rule) -> [[UInt8]] {
         guard guardedRules != nil else { return [] }
         let paths: [[UInt8]] = traffic[own.route].pathRewrites.flatMap { rewrite -> [[UInt8]] in
@@ -22,18 +23,17 @@ extension RouteTable {
         }
     }
 
-    /// Returns the index of the rule whose access checks also apply to the rewritten request `view`, or nil if none.
-    ///
-    /// If a request was rewritten to `/api/admin`, the result is the rule for direct requests to `/api/admin`. That
-    /// rule is ignored if it leads to another service, or if it has a path rewrite of its own.
+    /// Keeps a path rewrite from bypassing access checks. If the rule `own` rewrote the request `view` to `/api/admin`,
+    /// this returns the index of the rule for `/api/admin`, whose checks must pass too. Returns nil if no such checks
+    /// apply, for example because the two rules lead to different services.
     func rule(protecting view: RequestView, rewrittenBy own: RuleTable.Rule) -> Int? {
         guard case .rule(let index)? = guardedRules?.match(view) else { return nil }
         let (other, ownRoute): (RuleTable.Rule, TrafficRoute) = (rules.rules[index], traffic[own.route])
         let isSameService: Bool = traffic[other.route].clusters.contains(where: ownRoute.clusters.contains)
         guard isSameService, traffic[other.route].pathRewrite == nil else { return nil }
-        // Suppose that `ownRoute` rewrites `/public` to `/api`. That exposes `/api`, the `target`, on purpose. So
-        // ignore `other` if it is a rule for `/api` or `/`, but not if it is a narrower rule, such as `/api/admin`. If
-        // the rewrite uses a regex, `target` is empty.
+        // Suppose `own` rewrites `/public` to `/api` (`target`). That exposes `/api` on purpose, so ignore a rule for
+        // `/api` or a catch-all rule for `/`. A narrower rule, such as `/api/admin`, still protects its paths. For a
+        // regex rewrite, `target` is empty.
         let target: [UInt8] = ownRoute.pathAtService(own.match.path)?.bytes ?? []
         let isExposedOnPurpose: Bool = [target, Array("/".utf8)].contains {
             $0.withUnsafeBytes(other.match.path.matches)

@@ -44,10 +44,10 @@ final class RouteTable: Sendable {
         defaultCORS = settings.cors
     }
 
-    /// Returns a safe substitute for a routing condition on `header`, for requests from peers that could forge headers.
+    /// Returns the value that a routing rule tests in place of `header` when the client is not a trusted proxy.
     ///
-    /// For example, the connection's real scheme replaces `X-Forwarded-Proto`. A forgeable header without such a
-    /// substitute becomes `.untrustedHeader`, which is treated as absent. Ordinary headers stay as they are.
+    /// Such a client could forge proxy headers like `X-Forwarded-Proto`. The rule tests the real value instead, such as
+    /// the connection's scheme, or else treats the proxy header as absent. Other headers are tested as usual.
     private static func asForwarded(_ header: String) -> RequestCondition.Subject {
         switch FieldKind(header) {
         case .forwardedProto: .scheme
@@ -90,9 +90,9 @@ final class RouteTable: Sendable {
         }
     }
 
-    /// Returns the spelling of the path to route by. An irregular path such as `/a//b` can be routed in its normalized
-    /// form, `/a/b`, or with its repeated slashes kept. The form that matches the earlier rule wins, and the normalized
-    /// one wins a tie.
+    /// Chooses which form of `path` to use for routing. For example, `/a//b` has the normalized form `/a/b` and the
+    /// literal form `/a//b`. If the forms match different rules, the rule with the lowest index decides. In a tie, the
+    /// normalized form is used.
     func spelling(of path: RoutingPath, in view: RequestView) -> [UInt8] {
         guard path.isIrregular else { return path.bytes }
         func rank(_ spelling: [UInt8]) -> Int {

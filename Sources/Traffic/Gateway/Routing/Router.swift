@@ -71,7 +71,8 @@ final class Router {
     func route(_ request: Request) throws(RequestFault) -> Decision {
         if request.peer.isTCP { return TCPConnectionObserver.route(request) }
         if let decision = connections?.decision(for: request) { return decision }
-        // A connection can briefly outlive a listener that an update has removed.
+        // A configuration update may have just removed this connection's listener. If all listeners have the same
+        // routes, use another listener (`sharedListener`). Otherwise reply with 404.
         guard let listener = listeners.first(where: { $0.name == request.peer.listener }) ?? sharedListener else {
             return .reply(.notFound, cors: nil)
         }
@@ -97,8 +98,8 @@ final class Router {
             return forward(request, by: rule, of: table, on: listener)
         case .rejected(let fault): throw fault
         case .reply(let response, let route):
-            // If this process is an outbound sidecar, and no route has the request's host and port, use the fallback
-            // routes in `outbound` instead of sending the reply.
+            // `response` is typically a 404. But if no route covers the request's host and port, an outbound sidecar
+            // uses its fallback routes (`outbound`) instead of sending `response`.
             if let outbound, peer.role != nil,
                 !table.hasPort(of: request.head, isTLS: request.isSecure, to: peer.destination)
             {

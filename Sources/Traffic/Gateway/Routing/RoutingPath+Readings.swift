@@ -9,7 +9,7 @@ extension RoutingPath {
 
     /// How many times a path may be percent-decoded: once by a proxy, and once by the server behind it.
     private static let maxDecodings: Int = 2
-    /// The memory limit for the result of `allReadings`. Each path in it counts with its length plus `readingOverhead`.
+    /// The memory limit for the paths that `allReadings` derives. Each path costs its length plus `readingOverhead`.
     static let maxReadingBytes: Int = 128 << 10
     private static let readingOverhead: Int = 256
 

@@ -13,12 +13,14 @@ struct RoutingPath {
 
     /// The path as nginx matches it: decoded, with slashes merged and dot segments resolved.
     let bytes: [UInt8]
-    /// The decoded path with repeated slashes kept, in two forms that routing also tries. For `/a//b%2Fc`, they are
-    /// `/a//b/c` and `/a//b\0c` (see `escapedSlash`). The array is empty if the path has a `.` or `..` segment.
+    /// Two less normalized forms of the path, which routing also tries. For `/a//b%2Fc`, they are `/a//b/c` and
+    /// `/a//b\0c`, where NUL (`escapedSlash`) stands for a slash that does not separate segments. The array is empty if
+    /// the path has a `.` or `..` segment.
     let literal: [[UInt8]]
     /// Whether servers may split the path differently, because it has `%2F`, `//`, `..`, a backslash or the like.
     let isIrregular: Bool
-    /// The path after decoding only `%2F` and `%2E`, and then merging slashes and resolving dot segments.
+    /// The normalized path for rewrites and redirects. Like `bytes`, but only `%2F` and `%2E` are decoded:
+    /// `/a//b%2Fc%20d` gives `/a/b/c%20d`.
     private let escaped: [UInt8]
 
     /// Normalizes the path `sent`. Returns nil if it needs no normalization, as is the case for nearly every path.
@@ -46,8 +48,8 @@ struct RoutingPath {
             || decoded.contains { $0 < ASCII.space || $0 == Self.backslash }
     }
 
-    /// Returns whether `reading`, a decoded path as some server might see it, is the normalized path in `bytes`.
-    /// Repeated slashes are ignored, and a backslash in `bytes` counts as a slash.
+    /// Returns whether `reading`, the request path as some server might decode it, equals the gateway's normalized path
+    /// (`bytes`). Repeated slashes count as one, and a backslash in `bytes` counts as a slash.
     func isEquivalent(to reading: [UInt8]) -> Bool {
         Self.merged(Self.matchable(reading)) == Self.merged(Self.withSlashes(bytes))
     }

@@ -22,7 +22,7 @@ final class ZoneFailover {
         let now = NIODeadline.now()
         let healthy = occupied.first { tier in
             guard let set = tier.pool?.set else { return false }
-            // Endpoints are normally refreshed by requests, so a standby tier without traffic must be refreshed here.
+            // A tier updates its endpoint list when it gets a request. A standby tier gets none, so update it here.
             set.refresh(at: now)
             return set.hasAlternative(to: [], at: now) && set.locator?.isFailingOpen != true
         }

@@ -41,8 +41,8 @@ package enum InboundVerdict: Sendable {
 
 final class InboundFilter: RequestFilter {
     private let admit: @Sendable (InboundCall) -> InboundVerdict
-    /// A box in which an asynchronous check can store its verdict. Most calls need no such check, so the box stays
-    /// empty and is reused, which saves an allocation.
+    /// The empty `InboundCall.verdict` that calls share to save an allocation. Only an asynchronous authorization check
+    /// (`.later`) writes to it. In that case, the call keeps the old value and `spare` is replaced.
     private var spare: Locked<MeshVerdict?> = Locked(nil)
 
     init(admit: @escaping @Sendable (InboundCall) -> InboundVerdict) { self.admit = admit }

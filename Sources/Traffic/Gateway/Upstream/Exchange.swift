@@ -6,15 +6,15 @@ import NIOCore
 
 /// Forwards one request to a service, including all retries. It does the I/O, and `ExchangeState` makes the decisions.
 final class Exchange {
-    /// The request. It also references this exchange, and breaks that reference cycle when it ends.
+    /// The request, which in turn references this exchange. The request breaks this cycle when the request ends.
     let request: Request
     let forwarding: Forwarding
     let pool: UpstreamPool
     private(set) var usesHTTP2: Bool
     /// The trace span that the gateway creates for all attempts; nil if it only passes the client's trace on.
     let newTrace: NewTrace?
-    /// Whether the route's timeout applies. If false, the client asked for a shorter timeout, whose expiry does not
-    /// count as a failure of the instance.
+    /// True if the exchange uses the route's timeout; false if it uses a shorter timeout that the client asked for. The
+    /// service instance is not blamed for missing the client's shorter timeout.
     let deadlineIsOurs: Bool
     var state: ExchangeState
     var upstream: (any UpstreamLink)?
@@ -100,8 +100,9 @@ final class Exchange {
     }
 
     private func facts(at now: NIODeadline) -> ForwardedFacts {
-        // Send the remaining time to the service if the client set a deadline, or if the route has a timeout and this
-        // is not a long upload. A gRPC call carries its own `grpc-timeout` instead.
+        // Tell the service how much time is left, except for gRPC, which has its own `grpc-timeout` header. A deadline
+        // exists if the client shortened the gateway's timeout (`!deadlineIsOurs`), or if the route has a timeout and
+        // no long upload is in progress.
         let hasDeadline = !request.isGRPC && (!deadlineIsOurs || forwarding.timeout != nil && !isLongUpload)
         return ForwardedFacts(
             clientAddress: request.peer.address, via: worker.settings.via, trustsForwarded: request.trustsForwarded,
@@ -130,8 +131,9 @@ final class Exchange {
         state.requestCompleted()
         uploadProgressed()
         bodyDue = .distantFuture
-        // The client of a tunnel has closed its sending side, and may have left. So switch from the tunnel's long idle
-        // timeout to the shorter `stall` limit.
+        // In a tunnel (CONNECT or an upgrade), the end of the body means that the client has half-closed or
+        // disconnected. Switch to the shorter `stall` timeout, to avoid a long wait for a client that is gone. Raw TCP
+        // routes are exempt.
         if request.isTunnel, !request.peer.isTCP { expectProgress(within: forwarding.limits.stall, at: .now()) }
         upstream?.sendEnd(request.trailers)
     }
@@ -170,7 +172,8 @@ final class Exchange {
         replay = nil
         (bodyDue, attemptDue) = (.distantFuture, .distantFuture)
         let isStream = head.status == 101 || request.isStream
-        // From now on, limit how long the response may pause. A raw TCP connection keeps its idle timeout instead.
+        // The response has begun, so from now on only inactivity times out. A raw TCP connection keeps its current
+        // timeout. A stream (WebSocket, tunnel or gRPC) gets `streamIdle`, and any other response gets `stall`.
         let limit = request.peer.isTCP ? timeout : isStream ? forwarding.limits.streamIdle : forwarding.limits.stall
         expectProgress(within: limit, at: now)
         if !request.responseBegan(head, isOwn: false), head.body != .none { responseEnded(nil, keep: nil) }

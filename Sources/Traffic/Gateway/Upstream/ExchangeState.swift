@@ -60,8 +60,8 @@ struct ExchangeState: Hashable {
     private(set) var mayHaveActed = false
     let isRepeatable: Bool
     let maxAttempts: Int
-    /// Whether the request is idempotent. If so, it may be retried when a reused connection turns out to be closed,
-    /// even if `retriesResets` is false.
+    /// Whether the request is idempotent. If a reused connection closes before the response, an idempotent request may
+    /// be retried even when `retriesResets` is false.
     var isIdempotent = true
     var retriesConnects = true
     var retriesResets = true
@@ -125,8 +125,8 @@ struct ExchangeState: Hashable {
             phase = .finished
             return .truncate
         case (.connecting, _):
-            // An attempt that `resend()` began does not count if it could not even connect. (With `resendsForFree`,
-            // `resend()` has already decremented `attempts`.)
+            // A failed reconnect (after the instance closed a connection) does not count towards `maxAttempts`.
+            // Decrement `attempts` here, unless `resend()` has already done so because `resendsForFree` is set.
             if isReconnecting, !resendsForFree, attempts > 1 { attempts -= 1 }
             isReconnecting = false
             guard attempts < maxAttempts, retriesConnects else { return noInstanceAvailable() }
@@ -180,7 +180,8 @@ struct ExchangeState: Hashable {
         return .retry
     }
 
-    /// Handles a response head. Returns `.retry` for another attempt, or `.ignore` if the response is to be forwarded.
+    /// Decides whether to retry when a response head arrives. `.ignore` means no retry: the client gets this response.
+    ///
     /// - Parameter wantsRetry: whether another attempt might succeed.
     mutating func responded(wantsRetry: Bool) -> Verdict {
         guard phase == .sending else { return .ignore }

@@ -87,8 +87,9 @@ final class HTTP2UpstreamHandler: BatchingHTTP2Driver, AlarmTarget {
         let waiting = endpoint.awaitingHTTP2.take() ?? []
         guard isUsable else {
             closeWhenWritten()
-            // Count the failed handshake against the instance only if it is configured for HTTP/2. Otherwise a client
-            // could get a healthy HTTP/1.1-only instance ejected by sending it gRPC requests.
+            // The HTTP/2 handshake failed. Count the failure against the instance's health only if its pool is set to
+            // HTTP/2, or the instance announced HTTP/2 support (`isMultiplexed`). Without this check, a client could
+            // get a healthy HTTP/1.1-only instance ejected just by sending it gRPC requests.
             let isExpected = pool.plan.version == .http2 || endpoint.isMultiplexed
             for exchange in waiting { exchange.notConnected(blamesInstance: isExpected) }
             return

@@ -8,7 +8,8 @@ final class HTTP2UpstreamStream: UpstreamLink, BatchWriter {
     private var id: HTTP2Stream?
     private var exchange: Exchange?
     private var isHeadRequest = false
-    /// The number of response bytes whose flow-control credit is withheld from the instance while the client is slow.
+    /// The number of response bytes received for which no HTTP/2 flow-control credit has been returned yet. While the
+    /// client reads slowly, the gateway holds the credit back, which makes the upstream server stop sending.
     private var unconsumed = 0
     private(set) var isWritable = true
 
@@ -85,8 +86,8 @@ final class HTTP2UpstreamStream: UpstreamLink, BatchWriter {
             exchange?.upstreamLost(.broken)
             return
         }
-        // `content-length: 0` is parsed as `.none`, which would end the response right away. But the stream is still
-        // open, and trailers may follow. With `.bytes(0)`, the response stays open until the stream ends.
+        // A response with `content-length: 0` may still have trailers. Its body was parsed as `.none`, which would end
+        // the response below. Change the body to `.bytes(0)` to wait for the end of the stream instead.
         if !endStream, !isBodiless, head.body == .none { head.body = .bytes(0) }
         exchange?.responseBegan(head)
         // Defer flushing the head, because the body usually arrives in the same read and can go out in the same write.

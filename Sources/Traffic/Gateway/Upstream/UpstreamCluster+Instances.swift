@@ -68,7 +68,8 @@ extension UpstreamCluster.Keepalive {
             (TCP_KEEPCNT, probes.map { Int64($0) }),
         ]
         for case (let name, let value?) in options {
-            // Clamp the times to Linux's range of 1 to 32,767 seconds. The parser has already validated `probes`.
+            // Linux accepts 1 to 32,767 seconds for `idle` and `interval`. The clamp does not change `probes`, which
+            // was already limited to 1...127 when the configuration was parsed.
             _ = bootstrap.channelOption(
                 .tcpOption(.init(rawValue: name)), value: .init(clamping: min(max(1, Int(value)), 32_767)))
         }

@@ -114,7 +114,7 @@ final class UpstreamHandler: ChannelDuplexHandler, UpstreamLink, BatchWriter, Ba
         exchange = nil
         guard phase != .closed else { return }
         phase = .closed
-        // Flush any last bytes from the disconnected client to the instance, such as a WebSocket close frame.
+        // Flush buffered bytes first. For example, a client may send a WebSocket close frame just before it leaves.
         if hasBatch { flushNow() }
         if inputIsShut { closeAfterWrites() } else { context?.channel.closeWithoutWaiting() }
         pool.connectionClosed()
@@ -228,8 +228,8 @@ final class UpstreamHandler: ChannelDuplexHandler, UpstreamLink, BatchWriter, Ba
         let isStrict = !hasBareLineFeed && parseHead(bytes)
         guard isStrict || repair.rewrite(bytes).map(parseHead) == true else { return failExchange() }
         scanner = HeadScanner()
-        // Status 101 switches the connection to another protocol, such as WebSocket. Accept it only if the whole
-        // request has been sent. Otherwise the instance could read the rest of the body as data of the new protocol.
+        // Status 101 switches to another protocol, such as WebSocket. The request must have offered that protocol. It
+        // must also be fully sent, or the upstream server could read the rest of the body as the new protocol.
         if head.status == 101, let exchange, exchange.state.requestComplete,
             exchange.request.head.acceptsSwitch(by: head)
         {

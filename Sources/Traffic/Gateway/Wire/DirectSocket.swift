@@ -23,7 +23,8 @@ final class DirectSocket: ChannelOutboundHandler, BatchWriter {
     typealias OutboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer
 
-    /// The most bytes that one connection may keep in the `WriteBatch`, since NIO's back-pressure cannot see them.
+    /// The maximum number of unsent bytes that one connection may keep in the `WriteBatch`. These bytes bypass NIO's
+    /// write queue, so NIO's back-pressure does not limit them.
     static let maxBytes: Int = 16 << 10
     /// The minimum and maximum size of the buffer for `receive`, which grows when a read fills it.
     static let inputBytes: ClosedRange<Int> = (2 << 10)...(16 << 10)
@@ -110,8 +111,8 @@ final class DirectSocket: ChannelOutboundHandler, BatchWriter {
     ///
     /// - Returns: whether there is something to `deliver`.
     func receive() -> Bool {
-        // Do not overwrite input that has not been delivered yet. That could happen because epoll can report one
-        // descriptor number twice: for this socket, and for an earlier socket that had the same number.
+        // `receive` can be called twice before `deliver`, and the second call must not overwrite `input`. This happens
+        // when epoll reports events for both this socket and an earlier socket that had the same descriptor number.
         guard !awaitsDelivery, channel.isActive, reader?.takesInput == true else { return false }
         let size = mayHaveMoreInput ? min(2 * input.capacity, Self.inputBytes.upperBound) : input.capacity
         input.moveWriterIndex(to: 0)

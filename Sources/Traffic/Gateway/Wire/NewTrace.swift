@@ -3,8 +3,8 @@ import ApusPrimitives
 
 /// The IDs of the tracing span that the gateway creates for a request.
 ///
-/// With telemetry on, they are sent to the service in the `traceparent` header. With telemetry off, a span is created
-/// only if the client has not sent that header, so that logs and error responses still have an ID to show.
+/// The IDs are sent to the service in the `traceparent` header only if telemetry is on. With telemetry off, the gateway
+/// still creates them for a request that has no `traceparent`, because logs and error responses need a trace ID.
 struct NewTrace {
     private let high, low, span: UInt64
     /// The parent span's ID; 0 for none.

@@ -41,7 +41,6 @@
             sockets[index] = socket
         }
 
-        /// Removes a socket that is still open from the epoll instance.
         func unregister(_ socket: DirectSocket) {
             epoll_ctl(epoll, EPOLL_CTL_DEL, socket.descriptor, nil)
         }
@@ -55,8 +54,8 @@
 
         /// Reads the sockets that have new input, without waiting, and passes that input to their pipelines.
         ///
-        /// - Returns: the number of sockets that were read. The result is 0 if no socket had input, or if any socket
-        ///   may still have unread input. On 0, the caller must stop polling and let NIO do the reading.
+        /// - Returns: the number of sockets read, but 0 if any of them may still have unread input. After any result of
+        ///   0, stop calling this method in a loop, and let NIO do the reading.
         func read() -> Int {
             for index in 0..<max(0, Int(epoll_wait(epoll, events, CInt(Self.maxSockets), 0))) {
                 let descriptor = Int(apus_epoll_socket(events + index))

@@ -14,7 +14,8 @@ extension RequestHead {
         try parse(head, maxTargetBytes: limits.targetBytes, maxFields: limits.fields)
         guard method != .trace else { throw .methodRefused }
         guard wantsWebSocket || method == .connect else { return noteUpgrade() }
-        // Reject a tunnel request with a body: the gateway and the service could disagree on where the tunnel begins.
+        // WebSocket and CONNECT requests open a tunnel. Reject them if they have a body, because the gateway and the
+        // service could disagree on where the tunnel begins. A WebSocket request must also use GET.
         guard body == .none, !wantsWebSocket || method == .get else { throw .upgradeRefused }
         if method == .connect { body = .untilClose }
     }

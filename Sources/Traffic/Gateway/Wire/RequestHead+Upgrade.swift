@@ -6,8 +6,8 @@ extension RequestHead {
     /// HTTP requests through the tunnel, and the gateway would not apply its access rules to them.
     private static let declinedProtocols: Set<Substring> = ["h2", "h2c", "http", "tls"]
 
-    /// Whether the client offers to switch to another protocol. The gateway reuses the parser's `wantsWebSocket` flag
-    /// for all protocols.
+    /// Whether the client offers to switch to another protocol. The value is stored in `wantsWebSocket`. Despite that
+    /// flag's name, the gateway also sets it for protocols other than WebSocket.
     var wantsUpgrade: Bool {
         get { wantsWebSocket }
         set { wantsWebSocket = newValue }

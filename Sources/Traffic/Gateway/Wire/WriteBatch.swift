@@ -7,7 +7,8 @@ protocol BatchWriter: AnyObject {
 /// Collects an event loop's socket writes, and performs them together after the loop has read all ready sockets.
 /// A peer process then gets many messages at the same time, and wakes up once instead of once for each message.
 final class WriteBatch {
-    /// The size of the output buffer that all `DirectSocket`s of a loop share. Bytes that do not fit go through NIO.
+    /// The size in bytes of the buffer that collects the pending writes of all sockets on one event loop. A write that
+    /// does not fit is not batched, and uses NIO's normal write queue instead.
     static let capacity: Int = 256 << 10
 
     /// If at least this many sockets have pending output, the event loop counts as busy. After writing, a busy loop
@@ -65,8 +66,8 @@ final class WriteBatch {
         write()
         var total = 0
         while isBusy, total < Self.maxReads, let count = reads?.read() {
-            // Write before checking `count`. `read` also returns 0 if it has read only part of a socket's input, and
-            // that part may have produced output.
+            // A `count` of 0 means "stop polling", and not always "nothing was read". `read` may still have handled
+            // input that produced output, so write before leaving the loop.
             write()
             guard count > 0 else { break }
             total += count

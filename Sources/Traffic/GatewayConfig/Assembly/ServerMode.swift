@@ -5,7 +5,6 @@ enum ServerMode {
     var isHTTP: Bool { self == .http || self == .https }
     var terminatesTLS: Bool { self == .https || self == .terminate }
 
-    /// The kinds of Gateway API routes that can attach.
     var routeKinds: [KubernetesObject.Kind] {
         switch self {
         case .http, .https: [.httpRoute, .grpcRoute]

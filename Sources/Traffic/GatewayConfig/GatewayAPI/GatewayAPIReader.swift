@@ -31,7 +31,6 @@ final class GatewayAPIReader {
         var clientCertificates: [Int?: ServerTLS.ClientCertificates] = [:]
         var identity: ClientIdentity?
 
-        /// Returns the parent with only the listeners that a `parentRef` selects.
         func narrowed(toSection section: String?, port: Int?) -> Parent {
             var parent = self
             parent.listeners.removeAll {

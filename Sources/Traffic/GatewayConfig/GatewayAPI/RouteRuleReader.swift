@@ -7,7 +7,6 @@ struct RouteRuleReader {
     let draft: PolicyDraft
     let owner: KubernetesObject
     let grants: [ReferenceGrant]
-    /// The client certificate that the `Gateway` presents to backends.
     let identity: GatewayAPIReader.ClientIdentity?
     /// Another namespace whose services need no `ReferenceGrant`.
     var openNamespace: String?

@@ -63,7 +63,6 @@ extension PolicyNode {
         return text
     }
 
-    /// Checks the name of a header that is to be changed.
     func editableHeader(_ name: String) throws -> String {
         guard name.isToken else { throw error("\(name.debugDescription) is not a header name") }
         guard !Self.framingHeaders.contains(name.lowercased()), name.lowercased() != "host" else {

@@ -41,7 +41,6 @@ struct Issuer: Sendable {
         return try sign(key, named: name, valid: valid, extensions: extensions)
     }
 
-    /// Issues the authority's own TLS certificate.
     func server(key: P256.Signing.PublicKey) throws -> Certificate {
         try sign(
             key, named: Self.name("authority", key), valid: certificate.validity,

@@ -11,7 +11,6 @@ struct Trust: Codable, Hashable, Sendable {
     static let maxClockError = Duration.seconds(600)
 
     let domain: String
-    /// The lifetime of a workload certificate.
     let lifeSeconds: Int64
     /// The root certificates, oldest first. There are two during a rollover.
     private(set) var roots: [Data]

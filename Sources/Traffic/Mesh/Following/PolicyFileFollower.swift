@@ -11,7 +11,6 @@ enum PolicyUpdate: Sendable {
     case unavailable(String)
 }
 
-/// Reads policy files again when they change.
 struct PolicyFileFollower {
     /// Polling detects every way of replacing a file, including the symlink swap of a mounted `ConfigMap`.
     static let pollInterval = Duration.milliseconds(500)

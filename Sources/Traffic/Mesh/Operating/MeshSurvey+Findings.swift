@@ -3,7 +3,6 @@ import ApusCoordination
 import ApusHTTP
 
 extension MeshSurvey {
-    /// The kinds of problem that `apus mesh check` looks for.
     package enum Topic: String, CaseIterable, Sendable {
         /// Callers that use plaintext, and instances that are called in plaintext.
         case clear

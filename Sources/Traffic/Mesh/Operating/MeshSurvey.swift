@@ -11,7 +11,6 @@ import Foundation
 package struct MeshSurvey: Sendable {
     /// The time to wait for fresh reports: two ticks of the reporters, and time for their writes.
     package static let answerTime = Duration.milliseconds(2500)
-    /// The number of keys in one range request.
     static let pageSize = 500
 
     package let stored: StoredPolicies.Listing

@@ -1,6 +1,5 @@
 import ApusPrimitives
 
-/// The progress of a canary, as it is stored and shared between gateways.
 package struct CanaryProgress: Codable, Hashable, Sendable {
     /// The number of times that an operator has resumed the canary.
     package var attempt: Int = 0

@@ -1,7 +1,6 @@
 package struct ResponseSample: Sendable {
     package let latency: Duration
     package let isFailure: Bool
-    /// How a mirrored response differs from the real one.
     package var difference: String?
 
     package init(latency: Duration, isFailure: Bool) {
@@ -10,7 +9,6 @@ package struct ResponseSample: Sendable {
     }
 }
 
-/// A ring buffer of the latest samples.
 package struct SampleWindow: Sendable {
     package static let capacity = 2_000
 

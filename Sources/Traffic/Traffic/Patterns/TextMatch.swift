@@ -1,6 +1,5 @@
 package import ApusPatterns
 
-/// A test of a path or another part of a request.
 package struct TextMatch: Hashable, Sendable, CustomStringConvertible {
     package enum Kind: Hashable, Sendable {
         case exact, prefix

@@ -1,6 +1,5 @@
 /// The conditions for retrying a request. The retry budget of the destination always applies.
 package struct RetryPlan: Hashable, Sendable {
-    /// The maximum number of retries that a policy file may set.
     package static let maxRetries = 100
 
     /// The maximum number of attempts, including the first.
@@ -11,7 +10,6 @@ package struct RetryPlan: Hashable, Sendable {
     package var honoursIdempotencyKey = false
     package var repeatsAnyMethod = false
     package var statuses: Set<Int> = [503]
-    /// The `grpc-status` values in a response head that cause a retry.
     package var grpcStatuses: Set<Int> = []
     package var onConnectFailure = true
     /// Whether to retry after a lost connection or after `perTryTimeout`.

@@ -71,7 +71,6 @@ package struct UpstreamCluster: Hashable, Sendable {
         }
     }
 
-    /// The key that `Balancing.consistentHash` hashes.
     package enum HashKey: Hashable, Sendable {
         case path, sourceAddress, random
         case header(String)

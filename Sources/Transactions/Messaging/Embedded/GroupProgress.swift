@@ -1,6 +1,5 @@
 package import ApusPrimitives
 
-/// The durable progress of a group in its topic.
 package struct GroupProgress {
     package struct Retry: Sendable {
         package var attempts: Int

@@ -21,7 +21,6 @@ final class GroupReader {
 
     private var progress: GroupProgress { topic.state.groups[name] ?? GroupProgress(group: dispatcher.group) }
 
-    /// Discards the messages that were read ahead.
     func reset() {
         dispatcher.discard(keepingHeld: false) { _ in true }
         let start = topic.state.lag(of: name) == 0 ? topic.end : topic.state.first

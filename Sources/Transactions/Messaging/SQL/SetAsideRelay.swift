@@ -18,7 +18,6 @@ struct SetAsideRelay {
     private static let passBackoff: Int = 600
 
     let table: SetAsideTable
-    /// The time between two iterations.
     let interval: Duration
     let publish: OutboxRelay.Publish
 

@@ -6,22 +6,25 @@ public enum BarrierOutcome: Hashable, Sendable {
     case accepted
     /// The call needs no work, so respond with success. It is a duplicate, or it would undo something that never ran.
     case skipped
-    /// The `accept` closure returned false. Nothing is recorded, so a later compensation or cancel is skipped.
+    /// The caller's `accept` closure returned false, so the call is not recorded. If a compensation or cancel for the
+    /// call arrives later, it has nothing to undo and gets `skipped`.
     case declined
     /// The call is invalid or out of order, such as an action after its compensation. Nothing is recorded.
     case rejected(BarrierError)
 }
 
 extension SQLConnection {
-    /// Runs `accept` for each call in a batch, unless it is invalid, a duplicate, out of order, or has nothing to undo.
-    /// The whole batch takes one database read and up to two writes, not counting the work of `accept`.
+    /// Runs `barrier(_:)` for a batch of calls, with only one database read and at most two writes of its own.
+    ///
+    /// `accept` runs for each call whose work must be done. It does not run for a call that is invalid, duplicate or
+    /// out of order, or that would undo work that never ran.
     ///
     /// ```swift
     /// let outcomes = try connection.barrier(each: debits.map(\.call)) { index in balances.take(debits[index]) }
     /// ```
     ///
-    /// The result is the same as if each call ran `barrier(_:)` in its own transaction, in order. Several calls may
-    /// belong to the same saga step or try-confirm-cancel branch. The database needs `Barrier.migrations`.
+    /// The result is the same as if each call ran in its own transaction, in order. Several calls may belong to the
+    /// same saga step or try-confirm-cancel branch. The database needs `Barrier.migrations`.
     ///
     /// - Parameter accept: does the work of the call at the given index in `calls`. It may return false to decline a
     ///   saga action or a `.try` call. It must return true for a compensation, a confirm or a cancel.
@@ -35,8 +38,9 @@ extension SQLConnection {
 
     /// The same as `barrier(each:accept:)`, with one more closure that can load the calls' data in bulk.
     ///
-    /// - Parameter prepare: runs once, before `accept`. It gets the indices of the calls that pass the filter when each
-    ///   is checked only against the stored rows, and not against the other calls of the batch.
+    /// - Parameter prepare: runs once, before `accept`, with the indices of the calls that are expected to need work.
+    ///   This prediction ignores how calls in the batch affect each other, so `accept` may get more or fewer calls. For
+    ///   example, a new call that appears twice is predicted twice, but accepted at most once.
     package func barrier(
         each calls: [BranchCall], prepare: ([Int]) throws -> Void, accept: (Int) throws -> Bool
     ) throws -> [BarrierOutcome] {

@@ -5,7 +5,8 @@ public import ApusSQL
 /// one row for each saga step or TCC branch, with its first and last operation. The design follows the sub-transaction
 /// barrier of DTM, a distributed transaction manager.
 public enum Barrier {
-    /// Creates the table `apus_barrier` in a participant's database. These migrations form a separate migration group.
+    /// The migrations that create the table `apus_barrier` in a participant's database. They have their own `group`, so
+    /// they are ordered independently of the participant's own migrations.
     public static let migrations = [
         SQLMigration(
             "1 barrier", group: "apus.barrier",
@@ -79,7 +80,8 @@ extension SQLConnection {
 extension BranchCall {
     var missingTry: BarrierError { BarrierError(.contradiction, "the \(self) follows no try") }
 
-    /// Returns the error for a call that arrives after the operation `last`. A harmless duplicate gives nil.
+    /// Returns the error for this call, given that `last` is the latest operation recorded for its step. Returns nil
+    /// for a harmless duplicate: a repeat of `last`, or a repeated try that arrives after the confirm.
     func rejection(after last: String?) -> BarrierError? {
         switch (operation, last.flatMap(SagaOperation.init(wireName:))) {
         case (_, operation), (.try, .confirm): nil

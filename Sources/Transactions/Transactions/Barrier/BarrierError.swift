@@ -8,8 +8,8 @@ public struct BarrierError: Error, Hashable, Sendable, CustomStringConvertible {
             self.rawValue = rawValue
         }
 
-        /// The call arrived too late, and must not run. It is a saga action that follows its own compensation, or the
-        /// first phase of a try-confirm-cancel that follows its cancel.
+        /// The call arrived after the call that undoes it, and must not run. Either a saga action arrived after its
+        /// compensation, or a try arrived after its cancel (in a try-confirm-cancel transaction).
         public static let late = Code(rawValue: "late")
         /// The call contradicts the earlier calls for the same step: a confirm without a try, both a confirm and a
         /// cancel, or a mix of saga and try-confirm-cancel operations. Either two transactions share an ID, or the

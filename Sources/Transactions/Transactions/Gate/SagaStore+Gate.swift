@@ -4,8 +4,8 @@ import ApusSQL
 extension SagaStore {
     struct Gating: Sendable {
         var gate: (any SagaGate)?
-        /// The sagas that `gate` has recently rejected, each with its partition key (nil if it has none). They keep
-        /// coming up as due, and this cache saves decoding their state each time to find the key.
+        /// Caches the partition key (nil if none) of each saga that `gate` recently rejected, by saga ID. These sagas
+        /// stay due, so without the cache, every poll would decode their state again to get the key.
         var skipped: [String: String?] = [:]
     }
 
@@ -19,8 +19,8 @@ extension SagaStore {
     /// Returns up to `limit` due sagas that this coordinator may run. `gate` rejects the sagas of other partitions. The
     /// oldest due sagas may all be rejected, so this method keeps fetching until it has enough.
     ///
-    /// - Parameter due: a closure that takes a count, and returns the IDs of at least that many sagas, in the order in
-    ///   which to run them. It must return fewer IDs only if no more sagas are due.
+    /// - Parameter due: a closure that takes a count `n`, and returns the IDs of due sagas in the order in which to run
+    ///   them. It must return at least `n` IDs, or all of them if fewer than `n` sagas are due.
     func admit(_ limit: Int, by gate: any SagaGate, in connection: any SQLConnection, due: (Int) throws -> [String])
         throws -> [(id: String, pass: (any SagaPass)?)]
     {
@@ -56,7 +56,8 @@ extension SagaStore {
             where: "\(condition) AND due_at_ms < \(Self.never) AND ended_at_ms IS NULL")
     }
 
-    /// Updates the sagas that match `condition` and that `gate` admits. Returns the number of sagas.
+    /// Updates the sagas that match `condition`, and returns their count. Skips sagas that another partition owns or is
+    /// taking over, as decided by `gate`. Does nothing if the store is not partitioned (`gate` is nil).
     func updateAdmitted(_ assignments: SQLQuery, where condition: SQLQuery) async throws -> Int {
         guard let gate else { return 0 }
         let rows = try await database.query("SELECT id, state FROM apus_sagas WHERE \(condition)")

@@ -25,6 +25,5 @@ package struct RunDetail: Sendable, Codable {
     package var omittedSteps: Int = 0
     /// The past actions of operators, oldest first.
     package var interventions: [RunIntervention]
-    /// The actions that are possible now.
     package var actions: [RunAction]
 }

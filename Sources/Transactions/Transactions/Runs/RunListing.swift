@@ -19,7 +19,8 @@ extension RunListing {
         let all: [RunSummary] = pages.flatMap(\.runs).filter { run in end.map { run.position >= $0 } ?? true }
             .sorted { $0.position > $1.position }
         let last: RunPosition? = all.prefix(query.clampedLimit).last?.position
-        // The next page starts strictly after `last`, so this page must include every run with that same position.
+        // `last` is the position of the last run that fits on this page. Keep all runs that tie with `last`, even if
+        // the page then exceeds its limit. The next page starts strictly after `last`, and would skip them.
         runs = all.filter { run in last.map { run.position >= $0 } ?? true }
         next = runs.count < all.count ? last : end
     }

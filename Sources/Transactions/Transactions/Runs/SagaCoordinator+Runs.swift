@@ -41,8 +41,9 @@ extension SagaCoordinator: RunEngine {
             else { return nil }
             var detail: RunDetail = try detail(of: row, known: Set(names))
             let recorded: [RunIntervention] = try Self.interventions(in: id, connection).map(\.record)
-            // `recorded` holds the interventions from the console and the command line. Those made through the Swift
-            // API are stored with their steps, and are already in `detail`. Merge both lists, without duplicates.
+            // An intervention is an operator's action, such as a retry. `recorded` has the actions from the console and
+            // the command line. `detail` already has the actions from the Swift API, which are stored in the saga's
+            // steps. Merge both lists, without duplicates.
             let others: [RunIntervention] = detail.interventions.filter { other in
                 !recorded.contains { $0.at == other.at && $0.by == other.by }
             }
@@ -101,8 +102,8 @@ extension SagaCoordinator: RunEngine {
         case .cancel:
             if let obstacle = definition?.obstacle(for: record) { throw record.needsOtherVersion(obstacle) }
             if definition == nil {
-                // No step needs undoing, so end the saga now. Without a `definition`, the earlier call of
-                // `record.apply` rejects the cancellation of any saga that has steps to undo.
+                // This coordinator does not have the saga's code, and cannot undo any step. If a step needed undoing,
+                // `record.apply` above would have thrown. So nothing is left to do, and the saga ends now.
                 record.phase = .compensated
                 record.endedAt = clock.wall()
             }
@@ -139,8 +140,8 @@ extension SagaCoordinator: RunEngine {
         return all.sorted { $0.record.at < $1.record.at }
     }
 
-    /// Returns whether to hide `row` from operators. During a resharding, a saga can be in two databases at once. Its
-    /// row here is hidden while it is being moved, or if another partition owns the saga.
+    /// Returns whether to hide `row` from operators, because a resharding can put a saga in two databases at once. The
+    /// row is hidden if `gate.enter` returns nil: the saga belongs to another partition, or is moving to one.
     private func isCopy(_ row: SQLRow) throws -> Bool {
         guard let gate = store.gate, gate.isMoving else { return false }
         let pass: (any SagaPass)? = gate.enter(try gate.key(of: row))

@@ -6,7 +6,6 @@ package struct SagaOutline: Sendable {
         package let name: String
         package let role: SagaStepRole?
         package let hasCompensation: Bool
-        /// Whether this step runs in parallel with the previous step.
         package let isParallel: Bool
         /// The payload type of the signal for which this step waits; nil if it waits for none.
         package let signal: (any (Codable & Sendable).Type)?

@@ -14,8 +14,8 @@ extension SagaRecord {
         case .retry where phase == .stuck:
             try requireResumption()
         case .retry where isSkipped:
-            // A process could not run this saga, and marked it as skipped. The caller saves the record after a retry,
-            // which removes the mark. So this retry must succeed even if no step is waiting.
+            // A process could not run this saga, and marked it as skipped. The caller clears the mark by saving the
+            // record, but only if this method does not throw. So the retry must succeed even if no step is waiting.
             try? retryWaitingSteps(.init(kind: .retried, by: request.by, reason: request.reason, at: request.at))
         case .retry:
             try retryWaitingSteps(.init(kind: .retried, by: request.by, reason: request.reason, at: request.at))
@@ -64,7 +64,8 @@ extension SagaRecord {
         let open: [Int] = openSteps
         for (index, step) in steps.enumerated() where step.phase == .succeeded || open.contains(index) {
             if plans[step.name] == nil, step.phase == .succeeded, step.role == nil {
-                // Refuse to cancel: this program version does not define the step, so only another version can undo it.
+                // An ordinary step (no `role`) has succeeded, but this version of the program has no definition of it
+                // in `plans`. Reject the cancellation, because only a version that defines the step can undo it.
                 throw needsOtherVersion("this one lacks the step \(step.name)")
             }
             guard step.role != .confirm, plans[step.name]?.isPointOfNoReturn != true else {
@@ -76,13 +77,14 @@ extension SagaRecord {
             }
         }
         for index in open where steps[index].phase == .running || steps[index].hasCompensation {
-            // Setting `isUncertain` gets the step compensated. Even a pending step may be running, because not every
-            // start is saved. But a pending step that this version does not define (in `plans`) is not compensated.
+            // Setting `isUncertain` makes the saga undo the step. A pending step has not begun, so undoing it is only a
+            // precaution. Skip that if this version of the program does not define the step (in `plans`).
             let mayHaveRun: Bool = steps[index].phase != .pending || plans[steps[index].name] != nil
             steps[index].isUncertain = mayHaveRun
             steps[index].end(.failed, at: now)
             let explainsWhyStuck: Bool = wasStuck && steps[index].error != nil
-            // Keep a stuck saga's error: if it says that the saga kept crashing, the next run resets the crash count.
+            // Do not overwrite the error that explains why the saga was stuck. If the cause was repeated crashes,
+            // `readCrashes` needs to see that error to reset the saga's crash count.
             if !explainsWhyStuck { steps[index].error = Self.cancellation }
         }
         phase = .compensating

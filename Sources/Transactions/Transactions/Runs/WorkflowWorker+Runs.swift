@@ -80,7 +80,8 @@ extension WorkflowWorker: RunEngine {
         wake()
     }
 
-    /// Returns the run's status, or nil for a duplicate request. Throws if the requested action is not possible.
+    /// Validates an operator's request, and returns the run's current status. Returns nil for a duplicate request,
+    /// which is detected by the record ("note") that the original request left. Throws if the action is not possible.
     private static func status(before request: RunRequest, in row: WorkflowRow) throws -> WorkflowStatus? {
         let status: WorkflowStatus = try row.existingStatus()
         guard try row.note(request.key) == nil else { return nil }

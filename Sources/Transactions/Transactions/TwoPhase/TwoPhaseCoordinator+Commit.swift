@@ -116,17 +116,17 @@ extension TwoPhaseCoordinator {
         throw SQLError(.conflict, "the run of \(owner) was evicted before it could commit")
     }
 
-    /// Retries writing the commit decision after an error. Rolling back is no longer safe: the failed write may have
-    /// succeeded after all, and recovery would then commit some of the branches.
+    /// Retries writing the commit decision after an error. The failed write may still have reached the log. A rollback
+    /// is therefore unsafe: recovery could commit some branches while this coordinator rolls back the others.
     private func retry(on decisions: [TwoPhaseLog.Decision], in run: TwoPhaseRun, after error: any Error) async throws {
         let isWritten = try? await within(settings.timeout, "the log") {
             while true {
                 if let isLive = try? await self.log.commit(decisions, in: run) {
                     if isLive { return true }
                     self.giveUp(run)
-                    // The log has revoked `run`, but an earlier attempt may have written the decision. If the decision
-                    // is in the log, the transaction is committed. A missing decision proves nothing: recovery may
-                    // already have committed the transaction and deleted the decision.
+                    // The log has revoked this coordinator's registration (`run`), so stop retrying. If the decision is
+                    // in the log, an earlier attempt succeeded. If not, the outcome is unknown: recovery may already
+                    // have committed the branches and deleted the decision.
                     return try await !self.log.view(of: decisions.map(\.branch)).decided.isEmpty
                 }
                 try await self.time.sleep(for: Self.decisionRetryInterval)
@@ -171,9 +171,9 @@ extension TwoPhaseCoordinator {
         }
     }
 
-    /// Warns that a branch was no longer prepared when this coordinator tried to commit or roll it back. Usually
-    /// another coordinator's recovery has ended it. But the database may also have lost it, which nothing else would
-    /// report.
+    /// Warns that a prepared branch was missing from its database when this coordinator tried to commit or roll it
+    /// back. Usually another coordinator has already ended the branch during recovery. If the database lost the branch
+    /// instead, this warning is the only sign of the loss.
     private func reportVanished(_ branch: TwoPhaseTransaction.Branch, _ fate: TwoPhaseStatus.Fate) {
         let database = branch.participant.name
         Counter(

@@ -7,8 +7,8 @@ import Logging
 import Metrics
 
 extension TwoPhaseCoordinator {
-    /// One entry for each database, sorted by name, about its prepared transactions that await a commit or rollback.
-    /// This property makes no query, so it also works during an outage.
+    /// The prepared transactions that await a commit or rollback, with one entry per database, sorted by database name.
+    /// The list is read from memory, so it is available even while a database is down.
     public var status: [TwoPhaseStatus] {
         let now = time.now()
         return participants.map { participant in
@@ -81,9 +81,9 @@ extension TwoPhaseCoordinator {
 
     private func settle(_ participant: TwoPhaseParticipant) async throws {
         let run = try await currentRun()
-        // The order matters: read the commit decisions first, then list the prepared branches. Recovery deletes each
-        // decision whose branch is no longer prepared. If the list were older than the decisions, it could lack a newly
-        // prepared branch, whose decision would then be deleted too early.
+        // Read the commit decisions before listing the prepared branches. A decision whose branch is not listed counts
+        // as finished, and is deleted. In the opposite order, a branch could be prepared between the two reads, and
+        // lose its decision before it has committed.
         var decided: Result<[TwoPhaseLog.Decision], any Error>
         do {
             let identity = participant.lastIdentity
@@ -102,13 +102,15 @@ extension TwoPhaseCoordinator {
             suspect((try? decided.get()) ?? [], in: participant)
             throw error
         }
-        // Leave the branches of this coordinator's running transactions (`active`) alone. Read `active` only now, after
-        // listing the branches. An earlier read could miss a new transaction whose branch is in the list.
+        // Recovery must not commit or roll back the transactions that this coordinator is still running (`active`).
+        // Read `active` after listing the branches. Otherwise, a transaction that began in between would look
+        // abandoned.
         let (own, active) = state.withLock { ($0.run, $0.active) }
         let now = time.now()
         var doubtful: [(name: String, run: TwoPhaseRun)] = []
-        // `watched` lists the branches to report, but not to commit or roll back. A decision with another `identity`
-        // belongs to a database that has since been replaced, so its branch cannot be committed here.
+        // Recovery only reports the branches in `watched`; it does not commit or roll them back. Start the list with
+        // the branches that should commit but were prepared in a different database, such as one that was since
+        // replaced.
         var watched = ((try? decided.get()) ?? []).filter { $0.identity != found.identity }.map(\.branch)
         for name in found.branches {
             guard let id = TwoPhaseID(branch: name, besides: run) else { continue }

@@ -53,8 +53,9 @@ struct TwoPhaseDoubts {
         let isOrphan = isOwn || !view.liveRuns.contains(run)
         if view.decided.contains(branch) {
             doubts[branch]?.fate = .commit
-            // If the branch's coordinator is still registered, it may be committing the branch right now. A concurrent
-            // commit would log a misleading error, so wait until the next recovery pass.
+            // If no coordinator is working on the branch (`isOrphan`), commit now. Otherwise the coordinator may be
+            // committing right now, and a duplicate commit would log a misleading error. In that case, commit only once
+            // a second recovery pass has found the branch.
             return isOrphan || doubt.sightings > 1 ? .commit : .wait
         }
         guard isOrphan else { return now - doubt.since >= takeOverAfter ? .evict : .wait }

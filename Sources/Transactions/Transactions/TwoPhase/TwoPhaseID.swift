@@ -19,8 +19,8 @@ struct TwoPhaseID: Hashable, Sendable {
         (self.run, self.sequence) = (run, sequence)
     }
 
-    /// Parses the name of a prepared branch. Returns nil for a foreign name: one that does not come from a coordinator
-    /// with the same decision log as `run`.
+    /// Parses the name of a branch (one database's part of a transaction): `apus:<logID>:<number>:<sequence>:<index>`.
+    /// Returns nil for another format, or unless `<logID>` equals `run.logID`. `<number>` need not equal `run.number`.
     init?(branch name: String, besides run: TwoPhaseRun) {
         let numbers = name.dropFirst(run.prefix.count).split(separator: ":").compactMap { Int64($0) }
         guard numbers.count == 3 else { return nil }

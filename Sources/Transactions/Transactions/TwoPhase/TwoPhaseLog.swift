@@ -15,8 +15,9 @@ struct TwoPhaseLog: Sendable {
         let identity: String
     }
 
-    /// A consistent snapshot of the log: the registered coordinators (`liveRuns`), and the branches to commit
-    /// (`decided`).
+    /// A consistent snapshot of the log. `liveRuns` holds the registration numbers of the coordinators that may still
+    /// commit. `decided` holds the branches that have a commit decision. A branch is one database's part of a
+    /// transaction.
     struct View: Sendable {
         var liveRuns: Set<Int64> = []
         var decided: Set<String> = []
@@ -25,10 +26,10 @@ struct TwoPhaseLog: Sendable {
     /// The maximum number of decisions or branches that one recovery pass handles.
     static let batch = 1_000
 
-    // Recovery revokes a coordinator's right to commit by setting its `run` to NULL. That update must wait while the
-    // coordinator inserts a decision, or recovery could miss the decision. REFERENCES and UNIQUE exist only to make
-    // PostgreSQL wait. REFERENCES makes the insert lock the coordinator's row (`FOR KEY SHARE`). That lock blocks an
-    // update only if the updated column is UNIQUE.
+    // Recovery revokes a coordinator by setting `apus_two_phase_runs.run` to NULL. If that coordinator is inserting a
+    // decision, the update must wait for the insert, or recovery could miss the decision. Two constraints below make
+    // PostgreSQL wait. REFERENCES makes the insert lock the coordinator's row in `apus_two_phase_runs`. That kind of
+    // lock blocks only updates of key columns, so `run` is declared UNIQUE.
     static let migrations = [
         SQLMigration("1 log", group: "apus.two-phase") { connection in
             let statements: [SQLQuery] = [
@@ -105,8 +106,8 @@ struct TwoPhaseLog: Sendable {
             let (named, identity): (SQLQuery, String) = (
                 "database_name = \(name) AND database_identity", identity ?? ""
             )
-            // `others` holds the decisions for an earlier database with the same name. The query has a row limit, so
-            // `ORDER BY` is needed to get the same rows each time.
+            // `others` holds the decisions for an earlier database with the same name. Recovery only reports them, and
+            // never deletes them. The helper adds a `LIMIT`, so sort the rows to get the same batch every time.
             let others = try Self.decisions(where: "\(named) <> \(identity) ORDER BY branch", in: connection)
             return try Self.decisions(where: "\(named) = \(identity)", in: connection) + others
         }

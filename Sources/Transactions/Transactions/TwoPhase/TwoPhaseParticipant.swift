@@ -23,7 +23,8 @@ final class TwoPhaseParticipant: Sendable {
         return try await queryIdentity()
     }
 
-    /// Queries the identity again, because the address may now lead to another database.
+    /// Asks the database for its unique ID, and caches the ID. Call this instead of `identity()` to detect that another
+    /// database has replaced the original at the same network address.
     func queryIdentity() async throws -> String {
         let identity = try await database.preparingIdentity()
         knownIdentity.withLock { $0 = identity }

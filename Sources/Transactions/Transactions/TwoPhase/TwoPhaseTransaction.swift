@@ -52,8 +52,8 @@ public final class TwoPhaseTransaction: Sendable {
             var failure = error
             var phase = Branch.Phase.failed
             if var named = error as? SQLError {
-                // An `.outcomeUnknown` here is only about preparing this branch. The transaction as a whole will
-                // certainly roll back, so do not report an unknown outcome to the caller.
+                // `.outcomeUnknown` means that this database may or may not have prepared its part. Record that in
+                // `phase`, but throw `.unavailable`, because the whole transaction will roll back either way.
                 if named.code == .outcomeUnknown { (named.code, phase) = (.unavailable, .unknown) }
                 named.message = "\(database): \(named.message)"
                 failure = named

@@ -12,8 +12,8 @@ struct WorkflowDefinition: Sendable {
         /// The worker is stopping, and another worker may continue the run immediately.
         case yields
         case stuck(String)
-        /// The body cannot be stopped. The worker stops a body by making its steps throw, but this body catches the
-        /// errors in an endless loop. So the worker suspends its task forever, which leaks the task's memory.
+        /// The worker tried to stop the workflow by making its steps throw, but the workflow kept catching the errors.
+        /// To end that loop, the worker suspends the workflow's task forever, which leaks the task's memory.
         case runaway
         /// A save failed or the task was cancelled, so the run has to be replayed from what the database holds.
         case abandoned(any Error)

@@ -11,8 +11,8 @@ extension WorkflowExecution {
     func playUnlessParked(_ definition: WorkflowDefinition) async throws -> WorkflowDefinition.Pass {
         let past: CrashLog.History = claim.fencingToken > 1 ? await crashes.history(of: crashName) : .init()
         let history: WorkflowHistory = try await worker.history(of: claim.id)
-        // At startup, a worker claims all stuck runs to retry them. But a run that keeps crashing its process must not
-        // be retried before an operator resumes it. So put it back as stuck ("parked").
+        // Park the run if it has crashed too often (`past.parkingReason`), or if it was already parked (`isParked`). A
+        // parked run can get here because, at startup, a worker claims all stuck runs to retry them.
         let isParked: Bool =
             history.status.phase == .stuck && history.status.error.map(CrashLog.isParkingReason) == true
         if let reason = isParked ? history.status.error : past.parkingReason {

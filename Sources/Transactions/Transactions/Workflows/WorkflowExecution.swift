@@ -140,8 +140,8 @@ struct WorkflowExecution: Sendable {
         case .stuck(let reason):
             try await markStuck(pass, reason, until: retry)
         case .runaway:
-            // The workflow's code keeps catching the error that should suspend it. The worker may have released the run
-            // already, so call the store's `markStuck`, which works even after `claim` was released.
+            // The workflow keeps catching the error that should stop it. The worker may already have released its claim
+            // on the run. Use `store.markStuck`, because `self.markStuck` fails once the claim is released.
             logger.error("the workflow is stuck", metadata: ["error": "\(Self.runaway)"])
             try await worker.store.markStuck(claim, because: Self.runaway)
         case .abandoned(let error):

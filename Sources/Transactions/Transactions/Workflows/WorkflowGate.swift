@@ -1,6 +1,6 @@
 package import ApusSQL
 
-/// Tells a worker whether it may execute a workflow run, because a resharding can move the run to another database.
+/// Resharding can move a workflow run to another database. A worker therefore asks this gate before it executes a run.
 package protocol WorkflowGate: Sendable {
     /// Returns a permit that keeps the run in this database; nil if the run is being moved or is in another database.
     func enter(_ id: String) -> (any SagaPass)?
@@ -22,15 +22,15 @@ struct WorkflowAdmission: Sendable {
         var isHeldBack: Bool = false
     }
 
-    /// The time that a worker waits before its next claim, after a due run was held back (`isHeldBack`).
+    /// The delay before a worker polls for due runs again, after `gate` has rejected a due run.
     static let retryMilliseconds: Int64 = 250
 
     let gate: any WorkflowGate
     /// The maximum number of concurrent runs of each workflow, across all workers of the database.
     var limits: [String: Int] = [:]
 
-    /// Selects up to `limit` runs that are due. Runs that `gate` gives no permit for are skipped, such as those that a
-    /// resharding is moving to another database.
+    /// Selects up to `limit` workflow runs that are due. Skips a run if its workflow has reached its concurrency limit
+    /// (`limits`), or if `gate` rejects the run, for example while the run is being moved to another database.
     ///
     /// - Parameters:
     ///   - isRunning: the SQL condition for the runs that count toward `limits`.

@@ -158,7 +158,7 @@ struct WorkflowRow {
             """)
     }
 
-    /// Detaches this run's child runs, by clearing their `parent` column. Only runs without a parent are ever purged.
+    /// Detaches this run's children so that they can be deleted later. The purge of old runs skips runs with a parent.
     private func disownChildren() throws {
         try connection.execute("UPDATE apus_workflows SET parent = NULL WHERE parent = \(id)")
     }

@@ -136,7 +136,7 @@ extension WorkflowSteps {
         progress.pending?.error = message
         let attempt: Int = progress.pending?.attempts ?? 1
         let event: Int = progress.position + progress.events.count + 1
-        // Do not reword "parked after": workers search for that prefix to find the stuck runs that need an operator.
+        // Do not reword "parked after". At startup, a worker retries stuck runs unless their error has this prefix.
         let reason: String = "parked after \(attempt) attempt\(attempt == 1 ? "" : "s"): \(message)"
         if due == nil { execution.logger.error("the job has no attempt left", metadata: ["error": "\(message)"]) }
         try await commit(in: execution) { row in

@@ -1,7 +1,7 @@
 import ApusPrimitives
 
 extension WorkflowSteps {
-    /// The number of leading bytes that are kept when a child's ID is too long and is shortened with a hash.
+    /// If a child workflow's ID is too long, it is cut to this many bytes, and a hash of the full ID is appended.
     private static let keptIDBytes = 200
 
     /// Waits for `duration`, counted from when the run first reached this call. If the system clock is set back

@@ -25,7 +25,7 @@ public final class WorkflowSteps {
     private let execution: WorkflowExecution?
     private let end: (WorkflowDefinition.Pass) -> Void
     private let isEnded: Bool
-    /// The history events that have not been replayed yet, apart from version markers, which are in `changes`.
+    /// The history events that have not been replayed yet. Events of kind `.change` are kept in `changes` instead.
     private var recorded: ArraySlice<Event>
     private var changes: [String: Bool] = [:]
     private var occurrences: [String: Int] = [:]
@@ -66,7 +66,8 @@ public final class WorkflowSteps {
         return isNew
     }
 
-    /// Returns the next event of the history, or calls `live` if the history is exhausted.
+    /// Replays the next event of the run's recorded history, which must match `kind` and `name`. If all recorded events
+    /// have been replayed, calls `live` to perform the operation and produce a new event.
     func nextEvent(_ kind: Event.Kind, _ name: String, live: (WorkflowExecution) async throws -> Event) async throws
         -> Event
     {

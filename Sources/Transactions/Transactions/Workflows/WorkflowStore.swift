@@ -33,7 +33,8 @@ struct WorkflowStore: Sendable {
     /// and skips the run. After a restart the ID is different, so the run is tried again, possibly with new code.
     let process: String = UUID().uuidString
 
-    /// The prefixes of the errors that another version of the code may fix. Keep the LIKE patterns in `claim` in sync.
+    /// If a run's error starts with one of these prefixes, a worker with another version of the workflow's code may
+    /// still be able to continue the run. The SQL in `claim` repeats the prefixes as LIKE patterns; keep them in sync.
     static let versionErrors: [String] = ["not deterministic: ", "cannot decode "]
 
     static let migrations = [
@@ -222,9 +223,8 @@ struct WorkflowStore: Sendable {
         }
     }
 
-    /// Deletes up to `limit` runs that ended before `time`, and returns how many were deleted. A child run is kept
-    /// until its parent ends or starts over, which clears the child's `parent` column. Also deletes the signals that
-    /// were consumed before `time`, including their idempotency keys.
+    /// Deletes up to `limit` runs that ended before `time`, and returns their count. Skips child runs that still have a
+    /// parent. Also deletes the signals that were consumed before `time`, and their idempotency keys.
     func purge(before time: Int64, limit: Int) async throws -> Int {
         try await database.purge(
             "apus_workflow_signals", keys: ["run", "number"], by: "taken_at_ms", where: "taken_at_ms < \(time)")

@@ -11,7 +11,6 @@ struct OwnerState {
         let address: String?
         /// Nil during the takeover.
         var partition: Partition?
-        /// The error of the last check of the epoch.
         var failure: String?
 
         /// The reason why a running partition cannot use its databases.

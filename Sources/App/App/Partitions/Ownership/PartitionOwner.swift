@@ -18,7 +18,6 @@ final class PartitionOwner: Service {
     private let heartbeat: OwnerHeartbeat?
     private let logger: Logger
     private let build: @Sendable (Partition) async throws -> [any Service]
-    /// Returns whether a newer version has applied a breaking migration.
     private let isOutdated: @Sendable () -> Bool
     private let state: Locked<OwnerState>
     private let time: TimeSource = .continuous

@@ -140,8 +140,8 @@ final class TCPHub {
         return NodeError(.wrongPeer, reason)
     }
 
-    /// Handles an accepted handshake. A peer opens only one connection for each kind of traffic (`Lane`), so an
-    /// earlier one of the same kind must be dead, and is closed.
+    /// Handles an accepted handshake. A peer keeps only one connection per lane (kind of traffic). Any older connection
+    /// from that peer on the same lane must be dead, and is closed. One-off `.inquiry` connections are exempt.
     func greeted(_ handler: IncomingHandler, _ hello: Hello) {
         if hello.lane == .inquiry { return }
         for other in incoming.values

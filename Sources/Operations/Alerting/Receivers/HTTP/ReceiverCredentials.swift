@@ -72,7 +72,6 @@ indirect enum ReceiverCredentials: Sendable {
 }
 
 extension JSONValue {
-    /// Returns the members of a response, or none if it is not a JSON object.
     static func members(of body: [UInt8]) -> [String: JSONValue] {
         (try? JSONCoding.decode([String: JSONValue].self, from: body)) ?? [:]
     }

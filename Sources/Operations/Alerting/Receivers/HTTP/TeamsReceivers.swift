@@ -1,7 +1,6 @@
 import ApusDocuments
 import ApusJSON
 
-/// Posts a message card to a connector of Microsoft Teams.
 struct TeamsConnectorReceiver: HTTPReceiver {
     private static let textFields: [String] = ["title", "summary", "text"]
     static let fields: [String] = Secret.fields("webhook_url") + textFields
@@ -24,7 +23,6 @@ struct TeamsConnectorReceiver: HTTPReceiver {
     }
 }
 
-/// Posts an adaptive card to a workflow of Microsoft Teams.
 struct TeamsWorkflowReceiver: HTTPReceiver {
     static let fields: [String] = Secret.fields("webhook_url") + ["title", "text"]
 

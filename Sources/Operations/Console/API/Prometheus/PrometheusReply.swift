@@ -7,7 +7,6 @@ import Hummingbird
 /// Grafana reads it as a stream, and needs some members in Prometheus's order, whereas `JSONValue` sorts them.
 struct PrometheusReply: Sendable {
     private let data: [UInt8]
-    /// Whether the request's `limit` truncated it.
     var isTruncated: Bool = false
 
     init(_ value: JSONValue) throws { data = try JSONCoding.encodeQuickly(value) }

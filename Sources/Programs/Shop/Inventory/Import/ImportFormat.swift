@@ -1,6 +1,5 @@
 import ApusCSV
 
-/// The program that wrote a product file.
 enum ImportFormat: String {
     case spreadsheet
     case shopify = "Shopify export"

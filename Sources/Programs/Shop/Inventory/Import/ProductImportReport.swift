@@ -1,6 +1,5 @@
 import ApusCSV
 
-/// Describes how a product file was read and what it changes.
 struct ProductImportReport: Codable, Sendable {
     private static let maxChanges: Int = 50
     private static let maxNoteLines: Int = 5

@@ -1,7 +1,6 @@
 import ApusApp
 import ApusConsole
 
-/// The pages that change or reset a password, and delete an account.
 enum AccountPages {
     static let path: String = "/store/account"
     static let forgotPath: String = "/store/forgot"

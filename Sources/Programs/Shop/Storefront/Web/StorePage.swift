@@ -1,7 +1,6 @@
 import ApusApp
 import ApusConsole
 
-/// The content of a page, which `StoreLayout` frames.
 struct StorePage: Sendable {
     var title: String
     var subtitle: HTML = ""

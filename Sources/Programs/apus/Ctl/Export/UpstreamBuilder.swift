@@ -1,7 +1,6 @@
 import ApusCoordination
 import Logging
 
-/// A service in the configuration of a proxy.
 struct Upstream {
     struct Server {
         let address: String

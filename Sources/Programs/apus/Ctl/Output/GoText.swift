@@ -1,7 +1,6 @@
 import ApusPrimitives
 import Foundation
 
-/// Values as Go's `fmt` prints them.
 enum GoText {
     /// `%q`.
     static func quoted(_ data: Data) -> String {

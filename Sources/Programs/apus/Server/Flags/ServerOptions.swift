@@ -23,7 +23,6 @@ struct ServerOptions: Sendable {
     var configFile: String = ""
     /// Given flags that have no effect, with the reason.
     var withoutEffect: [String] = []
-    /// Warnings for the log.
     var remarks: [String] = []
 
     struct TLSFiles: Sendable, Equatable {

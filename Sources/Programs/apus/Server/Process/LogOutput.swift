@@ -2,7 +2,6 @@ import ApusObservability
 import Foundation
 import Logging
 
-/// Opens the log destinations of etcd's --log-outputs.
 enum LogOutput {
     /// - Throws: `CommandError` for a file that cannot be written.
     static func open(_ names: [String]) throws(CommandError) -> @Sendable ([UInt8]) -> Void {

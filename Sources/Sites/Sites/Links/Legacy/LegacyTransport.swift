@@ -4,8 +4,8 @@ import ApusResilience
 
 /// The client side of a connection between sites that uses the legacy handshake instead of TLS.
 ///
-/// Only payloads are encrypted. Everything else could be read or forged on the way. So the client sends no deadline or
-/// trace context, and trusts only the payload of a response.
+/// Only payloads are encrypted, so an attacker could read or forge a call's metadata and errors. The client therefore
+/// sends no deadline or trace context, and does not trust the status or text of an error response.
 struct LegacyTransport: LinkTransport {
     /// The peer's frame limit, minus the space for the header, the call number and the cipher's authentication tag.
     private static let maxMessageBytes = FrameSettings().maxMessageBytes - 64
@@ -15,8 +15,8 @@ struct LegacyTransport: LinkTransport {
     private let cipher: LinkCipher
     private let lastNumber = Locked<UInt64>(0)
 
-    /// Connects with the legacy handshake, after TLS has failed. If the endpoint replies that it supports TLS, this
-    /// fails, to prevent a downgrade attack.
+    /// Connects with the legacy handshake, after a TLS attempt has failed. Throws if the endpoint says that it does
+    /// support TLS, because an attacker may have blocked TLS to force a downgrade.
     ///
     /// - Throws: `LinkFailure`, `CancellationError`.
     static func connect(to site: String, at address: SiteAddress, key: SiteKey) async throws -> LegacyTransport {

@@ -12,7 +12,8 @@ public import ApusTraffic
 public struct ExternalAuthorization: Hashable, Sendable {
     /// The settings of the check. For invalid values, the gateway throws `GatewayError` when it starts or is updated.
     public var check: ExternalCheck
-    /// The authorization service; nil if it could not be resolved, in which case every check fails.
+    /// The authorization service; nil if the configuration has an invalid reference to it. With nil, requests are
+    /// handled as if the service were unreachable.
     let cluster: UpstreamCluster?
 
     /// - Parameters:

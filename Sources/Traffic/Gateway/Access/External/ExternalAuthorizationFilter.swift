@@ -98,8 +98,8 @@ extension Request {
 }
 
 extension MeshRequest {
-    /// Describes a request for authorization checks. A listener name such as "443" is used as the request's port,
-    /// because the listeners of a Kubernetes `Gateway` are named after their port.
+    /// Describes a request for authorization checks. A Kubernetes `Gateway` may declare port 443 but listen on 8443.
+    /// Its listener is then named "443", and the checks use that declared port.
     init(_ request: Request) {
         let head = request.head
         let http = HTTP(host: request.authority ?? "", method: request.method, path: request.target) { name in

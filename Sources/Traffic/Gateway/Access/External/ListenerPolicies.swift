@@ -2,7 +2,6 @@ package import ApusAuthorization
 import ApusHTTP
 import ApusJSON
 
-/// Istio's `AuthorizationPolicy`s that apply to the listeners of a gateway.
 package struct ListenerPolicies: Sendable {
     package var authorizers: [String: Authorizer] = [:]
     /// The external authorization services that Istio's `CUSTOM` policies call, by provider name.
@@ -22,7 +21,8 @@ package struct ListenerPolicies: Sendable {
     /// Returns the names of the policies that apply to a listener, as `apus gateway explain` prints them.
     func summary(of listener: String) -> String? {
         guard let authorizer = authorizers[listener] else { return nil }
-        // The gateway prefixes policy names with Istio's root namespace for internal use. Remove it for display.
+        // Remove the prefix `istio-system/`, which the gateway adds to policy names for internal use. For example,
+        // "AuthorizationPolicy istio-system/shop/admins" becomes "AuthorizationPolicy shop/admins".
         return Set(authorizer.rules.map(\.policy) + authorizer.allowPolicies).sorted().joined(separator: ", ")
             .replacing(" \(MeshWorkload.rootNamespace)/", with: " ")
     }
@@ -61,8 +61,8 @@ private struct PolicyFilter: RequestFilter {
             if read.isChanged { request.edit(HeadEdits(target: read.normalized + (read.query.map { "?\($0)" } ?? ""))) }
             path = read
         }
-        // Istio's `remoteIpBlocks` rule reads the client's address from `X-Forwarded-For`. Replace that header with the
-        // verified address, for the policy check only.
+        // Istio's `remoteIpBlocks` rule reads the client's address from `X-Forwarded-For`, which a client can forge.
+        // Give the policy check an address that cannot be forged instead. The request's real header is not changed.
         var client = MeshVerdict.Admission()
         client.removedHeaders = ["x-forwarded-for"]
         client.addedHeaders = [.init(name: "x-forwarded-for", value: request.provenClientAddress)]

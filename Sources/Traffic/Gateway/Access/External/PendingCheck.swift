@@ -30,7 +30,8 @@ final class PendingCheck: ExchangeObserver {
     func responseBegan(_ response: inout Response) {
         self.response = response
         guard !response.isOwn, response.head.body != .none else { return }
-        // `Forwarding.timeout` covers only the response head. This timer applies `check.timeout` to the body too.
+        // The request to the authorization service (`sent`) has a timeout only for the response head. Cancel that
+        // request if the body is still incomplete when `check.timeout` expires.
         timer = sent.loop.assumeIsolated().scheduleTask(deadline: sent.started + TimeAmount(check.timeout)) { [sent] in
             _ = (sent.downstream as? DetachedRequest)?.end()
         }
@@ -92,8 +93,9 @@ final class PendingCheck: ExchangeObserver {
             "status": "\(sent.status)", "route": "\(request.forwarding?.label ?? "none")",
             "upstream": "\(sent.forwarding?.peer ?? "none")",
         ])
-        // Fail open only if the authorization service is at fault. If the gateway refused to send the check (a 4xx of
-        // its own), the client's request was at fault. Failing open would then let any client bypass authorization.
+        // `failsOpen` lets requests pass when the authorization service fails. It does not apply if the gateway itself
+        // (`isOwn`) rejected the call to that service with a 4xx. A client can provoke such a 4xx with a bad request,
+        // and could otherwise bypass authorization that way.
         let isRejected = response.map { $0.isOwn && (400..<500).contains($0.status) } == true
         return check.failsOpen && !isRejected ? .pass : .reply(reply)
     }

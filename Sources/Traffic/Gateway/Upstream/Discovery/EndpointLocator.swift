@@ -60,9 +60,10 @@ final class EndpointLocator {
 
     private func isNamed(_ instance: ServiceInstance) -> Bool { !plan.isPassthrough && HostPort.isName(instance.host) }
 
-    /// Adds the identity (SPIFFE ID) that the endpoint must present in mutual TLS.
-    /// - Returns: nil if the endpoint must not be used. Either it lacks an identity that the cluster requires
-    ///   (`meshPeers`), or the gateway has no certificate of its own yet.
+    /// Returns `target` with the identity (SPIFFE ID), if any, that it must present in mutual TLS.
+    ///
+    /// - Returns: nil if `target` does not meet the identity requirements in `plan.meshPeers`. Also nil if `target` has
+    ///   an identity, but the gateway has no certificate for mutual TLS yet.
     private func identified(_ target: UpstreamTarget) -> UpstreamTarget? {
         guard let tls = worker.settings.mutualTLS else { return plan.meshPeers == nil ? target : nil }
         var identity: String? = target.instance.metadata[MutualTLS.metadataKey]

@@ -5,8 +5,8 @@ import NIOCore
 
 /// One health probe of one endpoint. Each probe opens a new connection, so it also tests that connecting works.
 final class EndpointProbe: AlarmTarget {
-    /// The maximum number of response bytes that a probe reads. Up to this size, the response is read to its end,
-    /// because closing a socket with unread bytes would send a TCP reset.
+    /// The maximum number of response bytes that a probe reads. A probe reads a shorter response completely, even if it
+    /// needs only the status, because closing a socket with unread bytes would send a TCP reset.
     static let maxResponseBytes: Int = 32 << 10
 
     let scope: HealthTable.Scope

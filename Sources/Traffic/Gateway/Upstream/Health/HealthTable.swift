@@ -3,8 +3,8 @@ import ApusTraffic
 
 /// The results of a gateway's health checks. One event loop writes them, and all event loops read them.
 final class HealthTable: Sendable {
-    /// The settings that determine a probe's result. A service can have several connection pools, for example for
-    /// different routes. Pools with an equal `Scope` share their probes, so that an endpoint is not probed by each.
+    /// A service and the settings for checking its health. Several connection pools can lead to the same service. If
+    /// their scopes are equal, they share one health check per endpoint.
     struct Scope: Hashable, Sendable {
         let service: String
         let check: UpstreamHealthCheck

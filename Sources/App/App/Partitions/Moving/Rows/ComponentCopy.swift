@@ -1,7 +1,6 @@
 /// Copies one component's rows from one source: by a scan of each group, and from the log of changes.
 actor ComponentCopy {
     struct Progress: Sendable {
-        /// The number of IDs that the scan has read.
         let scanned: Int
         /// The number of log entries that were applied, or nil if the scan or the log has more.
         let lag: Int?
