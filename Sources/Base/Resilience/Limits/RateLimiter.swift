@@ -58,12 +58,13 @@ public struct RateLimiter: Sendable {
         state.available(rate, at: now)
     }
 
-    /// Changes the settings. Unused permits carry over, up to the new burst. If the algorithm is a sliding window both
-    /// before and after, recent calls simply count against the new limit.
+    /// Changes the settings. Unused permits carry over, up to the new burst. A sliding window instead keeps its log of
+    /// recent calls, unless the algorithm changes.
     ///
-    /// Calls that are already waiting still run at their scheduled times. The rate can then be exceeded briefly,
-    /// because the limiter may grant their permits again to new calls. That can happen if the algorithm changes, or if
-    /// a token bucket or GCRA would need longer than `maxWait` to serve the waiting calls under the new settings.
+    /// Waiting calls have reserved future permits, and still run at their scheduled times. The limiter may forget these
+    /// reservations and grant the same permits to new calls, so the rate can be exceeded briefly:
+    /// - If the algorithm changes, all reservations are forgotten.
+    /// - Otherwise, a token bucket or GCRA forgets the reservations that lie more than the new `maxWait` ahead.
     public mutating func reconfigure(_ configuration: Configuration, at now: MonotonicTime) {
         guard configuration != self.configuration else { return }
         let next = LimitRate(configuration)

@@ -22,8 +22,8 @@ struct ProxyTrust {
 
     /// Returns whether `peer` is a trusted proxy. A peer with a mutual TLS identity is always trusted.
     ///
-    /// For other peers, `isEnabled` must be true, and the peer's address must be in the `trustedProxies` of `access`.
-    /// If `access` lists none, `proxies` is used instead. If `proxies` is empty too, any address is accepted.
+    /// For other peers, `isEnabled` must be true. If no policy lists any proxies, that is enough. Otherwise the peer
+    /// must be in the list of `access`, or, if that is empty, in the combined list of all policies (`proxies`).
     func trusts(_ peer: Peer, on access: AccessPolicy? = nil) -> Bool {
         if peer.mutual?.identity != nil { return true }
         guard isEnabled, !proxies.isEmpty else { return isEnabled }

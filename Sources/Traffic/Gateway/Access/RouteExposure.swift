@@ -136,7 +136,7 @@ extension GatewayRulesHeader.Rule {
 }
 
 extension TextMatch {
-    /// True for an exact path or a prefix such as `/admin`. False for the catch-all prefix `/` and for any regex.
+    /// True for an exact path or a prefix such as `/admin`. False for the prefix `/`, and for a regex (empty `bytes`).
     fileprivate var isSpecific: Bool { kind == .exact || bytes.count > 1 }
 }
 

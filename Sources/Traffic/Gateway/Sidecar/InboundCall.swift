@@ -41,8 +41,8 @@ package enum InboundVerdict: Sendable {
 
 final class InboundFilter: RequestFilter {
     private let admit: @Sendable (InboundCall) -> InboundVerdict
-    /// The empty `InboundCall.verdict` that calls share to save an allocation. Only an asynchronous authorization check
-    /// (`.later`) writes to it. In that case, the call keeps the old value and `spare` is replaced.
+    /// An empty box for `InboundCall.verdict`, which calls share to save an allocation. Only an asynchronous
+    /// authorization check (`.later`) writes to the box. Such a call keeps the box, and `spare` gets a new one.
     private var spare: Locked<MeshVerdict?> = Locked(nil)
 
     init(admit: @escaping @Sendable (InboundCall) -> InboundVerdict) { self.admit = admit }

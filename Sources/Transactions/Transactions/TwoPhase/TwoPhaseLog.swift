@@ -106,8 +106,8 @@ struct TwoPhaseLog: Sendable {
             let (named, identity): (SQLQuery, String) = (
                 "database_name = \(name) AND database_identity", identity ?? ""
             )
-            // `others` holds the decisions for an earlier database with the same name. Recovery only reports them, and
-            // never deletes them. The helper adds a `LIMIT`, so sort the rows to get the same batch every time.
+            // `others` holds the decisions for an earlier database with the same name. Recovery reports them on every
+            // pass and never deletes them. The query has a row limit, so sort it to keep that report stable.
             let others = try Self.decisions(where: "\(named) <> \(identity) ORDER BY branch", in: connection)
             return try Self.decisions(where: "\(named) = \(identity)", in: connection) + others
         }
