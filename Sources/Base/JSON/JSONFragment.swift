@@ -96,8 +96,6 @@ package struct JSONFragment: Sendable {
         return JSONFragment(accepted: ([UInt8(ascii: "[")] + text + [UInt8(ascii: "]")])[...])
     }
 
-    // MARK: Where values end
-
     private func next(after index: Int) -> Int { skipSpace(index + 1) }
 
     private func skipSpace(_ start: Int) -> Int {

@@ -82,8 +82,6 @@ final class JSONReader: Decoder {
         return false
     }
 
-    // MARK: Members
-
     /// The token of a member's value.
     func find(_ key: some CodingKey) -> Int? {
         var name = key.stringValue
@@ -120,8 +118,6 @@ final class JSONReader: Decoder {
         }
         return names
     }
-
-    // MARK: Decoder
 
     var codingPath: [any CodingKey] { [] }
     var userInfo: [CodingUserInfoKey: Any] { [:] }

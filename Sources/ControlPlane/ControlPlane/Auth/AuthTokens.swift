@@ -85,8 +85,6 @@ final class AuthTokens: Sendable {
         return state.withLock { number > $0.logins }
     }
 
-    // MARK: - From the state machine
-
     func publish(isEnabled: Bool, revision: UInt64, logins: UInt64) {
         state.withLock { state in
             state.isEnabled = isEnabled
@@ -113,8 +111,6 @@ final class AuthTokens: Sendable {
     }
 
     var count: Int { state.withLock { $0.tokens.count } }
-
-    // MARK: - Token format
 
     /// Returns sixteen cryptographically random letters.
     static func makeSecret() -> String {

@@ -36,8 +36,6 @@ final class LocalMember: Sendable {
     /// A summary of the applied state, readable on any thread.
     var view: MemberView { observer.view }
 
-    // MARK: Headers of responses
-
     func header(_ revision: Revision) -> EtcdResponseHeader {
         var header = EtcdResponseHeader()
         header.clusterID = identity.clusterID
@@ -52,8 +50,6 @@ final class LocalMember: Sendable {
             clusterID: identity.clusterID, memberID: identity.memberID, revision: revision.rawValue,
             term: node.standing.term.rawValue)
     }
-
-    // MARK: Commands
 
     /// Replicates a command, and calls `then` once with the result: on the node's event loop if the command was
     /// applied, and otherwise on any thread.
@@ -76,8 +72,6 @@ final class LocalMember: Sendable {
         }
         return try result.applied()
     }
-
-    // MARK: Reads
 
     /// Passes the replicated state to `body` on the node's event loop, where `body` must not block.
     ///

@@ -82,8 +82,6 @@ final class LeaseManager: @unchecked Sendable {
         for lease in store.leases { clock.start(lease.id, ttlSeconds: lease.grantedTTLSeconds, at: now) }
     }
 
-    // MARK: Requests to the leader
-
     /// Renews a lease and returns its TTL in seconds; 0 if it does not exist or has expired. Throws `.notLeader`.
     func keepAlive(_ id: LeaseID, _ store: KVStore) throws(EtcdError) -> Int64 {
         guard isCounting else { throw .notLeader }
@@ -113,8 +111,6 @@ final class LeaseManager: @unchecked Sendable {
             return first != second ? first < second : left.id < right.id
         }
     }
-
-    // MARK: Time
 
     /// Proposes to revoke expired leases. Called every `tick`.
     func revokeExpired() {

@@ -46,8 +46,6 @@ struct ReadQueue: Sendable {
         nextTicket = firstTicket
     }
 
-    // MARK: At the leader
-
     mutating func startLeading() {
         starts = []
         confirmedTick = nil
@@ -89,8 +87,6 @@ struct ReadQueue: Sendable {
         return done
     }
 
-    // MARK: At a follower
-
     mutating func forward(_ id: ReadID) {
         unsent.append(id)
         count += 1
@@ -119,8 +115,6 @@ struct ReadQueue: Sendable {
         }
         return expired
     }
-
-    // MARK: At any node
 
     mutating func abandon() -> [Origin] {
         var all = rounds.flatMap(\.reads) + waiting

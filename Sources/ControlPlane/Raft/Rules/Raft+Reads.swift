@@ -63,8 +63,6 @@ extension Raft {
         for read in reads.abandon() { finishRead(read, index: nil) }
     }
 
-    // MARK: Followers' reads
-
     mutating func handleReadRequest(from follower: NodeID, ticket: ReadID) {
         guard role == .leader, reads.count < options.maximumPendingReads else {
             return send(.readAnswer(id: ticket, index: nil), to: follower)

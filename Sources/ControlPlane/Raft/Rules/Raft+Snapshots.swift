@@ -44,8 +44,6 @@ extension Raft {
         return files
     }
 
-    // MARK: Sending
-
     mutating func startSnapshot(to position: Int) {
         guard let snapshot, snapshot.index >= log.compactedIndex, snapshot.index > .zero else {
             needsSnapshot = appliedIndex > snapshot?.index ?? .zero

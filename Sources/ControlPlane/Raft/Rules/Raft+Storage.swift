@@ -53,8 +53,6 @@ extension Raft {
         if writable { configurationMayBeCommitted() } else { handOver() }
     }
 
-    // MARK: Writing
-
     /// The highest commit index that is safe to write to disk. Beyond `writes.durableIndex`, the disk may still hold
     /// stale entries that the leader's entries have yet to overwrite. If the stored commit index covered the stale
     /// entries, this node would treat them as committed after a crash.

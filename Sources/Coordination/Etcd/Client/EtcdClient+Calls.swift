@@ -53,8 +53,6 @@ extension EtcdClient {
         }
     }
 
-    // MARK: Attempts
-
     func attempts<Reply: Sendable>(
         _ method: EtcdMethod, _ limit: Limit, isAuthentication: Bool = false,
         _ body: (GRPCClient, GRPCCallOptions) async throws -> Reply
@@ -107,8 +105,6 @@ extension EtcdClient {
         if method.needsLeader, settings.requiresLeader { metadata.add("true", for: "hasleader") }
         return GRPCCallOptions(timeout: timeout, metadata: metadata)
     }
-
-    // MARK: The user's token
 
     func authenticate(since generation: Int) async throws {
         guard let user = settings.user else { return }

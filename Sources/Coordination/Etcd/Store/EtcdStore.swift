@@ -124,8 +124,6 @@ public final class EtcdStore: CoordinationStore, Service {
         return try await watches.watch(request)
     }
 
-    // MARK: Errors
-
     private func read<Value: Sendable>(_ body: (EtcdClient) async throws -> Value) async throws -> Value {
         try await call(isWrite: false, body)
     }

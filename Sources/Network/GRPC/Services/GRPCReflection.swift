@@ -106,8 +106,6 @@ public struct GRPCReflection: Sendable {
         return response
     }
 
-    // MARK: Symbols
-
     private static func symbols(of file: Google_Protobuf_FileDescriptorProto, _ scope: String) -> [String] {
         var found = file.messageType.flatMap { symbols(of: $0, scope) }
         found += file.enumType.flatMap { symbols(of: $0, scope) }

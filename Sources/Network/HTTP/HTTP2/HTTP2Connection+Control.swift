@@ -1,8 +1,6 @@
 import NIOCore
 
 extension HTTP2Connection {
-    // MARK: SETTINGS
-
     /// Writes this side's first frames: the preface (at a client), its settings and the connection's window.
     mutating func sendPreface() {
         if role == .client { output.writeStaticString(Self.preface) }
@@ -108,8 +106,6 @@ extension HTTP2Connection {
         return true
     }
 
-    // MARK: PING
-
     mutating func readPing(_ header: HTTP2FrameHeader, _ payload: ByteBuffer) -> HTTP2Event? {
         guard header.streamID == 0 else { return fail(.protocolError, "PING on a stream (6.7)") }
         guard header.length == 8 else { return fail(.frameSizeError, "PING whose length is not 8 (6.7)") }
@@ -126,8 +122,6 @@ extension HTTP2Connection {
         }
         return .ponged(opaque)
     }
-
-    // MARK: GOAWAY
 
     mutating func readGoAway(_ header: HTTP2FrameHeader, _ payload: ByteBuffer) -> HTTP2Event? {
         guard header.streamID == 0 else { return fail(.protocolError, "GOAWAY on a stream (6.8)") }

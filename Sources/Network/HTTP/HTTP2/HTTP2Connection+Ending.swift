@@ -63,8 +63,6 @@ extension HTTP2Connection {
         output.writeImmutableBuffer(reason)
     }
 
-    // MARK: Time
-
     /// When `tick` must be called next; nil if no timer is running.
     public var nextDeadline: MonotonicTime? {
         guard phase != .ended else { return nil }

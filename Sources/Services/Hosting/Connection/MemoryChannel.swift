@@ -104,8 +104,6 @@ final class MemoryChannel: SocketlessChannel, @unchecked Sendable {
         pipeline.syncOperations.fireChannelWritabilityChanged()
     }
 
-    // MARK: Socket properties
-
     var parent: (any Channel)? { nil }
     var localAddress: SocketAddress? { address }
     var remoteAddress: SocketAddress? { address }

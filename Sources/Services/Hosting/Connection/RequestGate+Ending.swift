@@ -53,8 +53,6 @@ extension RequestGate {
         promise?.succeed()
     }
 
-    // MARK: Time
-
     /// Sets the timeout for the client's next step, such as sending a request. `expired` is called after `delay`.
     func expire(in delay: TimeAmount, _ context: ChannelHandlerContext) {
         let now = NIODeadline.now()

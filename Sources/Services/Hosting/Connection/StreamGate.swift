@@ -102,8 +102,6 @@ final class StreamGate: HTTP2Driver {
         }
     }
 
-    // MARK: Time
-
     func wake(at moment: MonotonicTime) { earliest = min(earliest, moment) }
 
     override func nextMoment() -> MonotonicTime? { min(earliest, idleUntil) }

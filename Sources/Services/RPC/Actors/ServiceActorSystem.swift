@@ -78,8 +78,6 @@ public final class ServiceActorSystem: DistributedActorSystem {
         }
     }
 
-    // MARK: For Swift's runtime
-
     /// Always returns nil, so that Swift makes a remote proxy and each call looks up the actor's current instance.
     public func resolve<Actor: DistributedActor>(id: ActorAddress, as type: Actor.Type) throws -> Actor?
     where Actor.ID == ActorAddress { nil }

@@ -35,8 +35,6 @@ final class FrameStream: RPCStreamPayload {
 
     private static func cost(of value: ByteBuffer) -> Int { max(value.readableBytes, minCost) }
 
-    // MARK: Called by the call's tasks
-
     func next<Value: Decodable>(_ type: Value.Type) async throws -> Value? { try await nextValue()?.decode(type) }
 
     func nextValue() async throws -> FrameValue? {
@@ -73,8 +71,6 @@ final class FrameStream: RPCStreamPayload {
     }
 
     func finishSending() { post(Frame(.end, call)) }
-
-    // MARK: Called by the connection's channel handler
 
     func receive(_ frame: Frame) throws(Problem) {
         switch frame.kind {

@@ -32,8 +32,6 @@ public struct GoInterface: Codable, Sendable {
         try container.encode(value)
     }
 
-    // MARK: Registered types
-
     struct Registry: Sendable {
         typealias Read = @Sendable (GobReader, Int) throws -> any Codable & Sendable
 

@@ -75,8 +75,6 @@ extension Decimal {
     func write(_ writer: GobWriter, _ kind: GobPlan.Kind) throws { try description.write(writer, kind) }
 }
 
-// MARK: Lists and maps
-
 protocol GobWritableList {
     func write(_ writer: GobWriter, _ element: Int) throws
 }

@@ -105,8 +105,6 @@ extension GobReader {
     }
 }
 
-// MARK: Lists and maps
-
 /// A type that gob encodes as a list. Reading all elements in one call is faster than using an unkeyed container.
 protocol GobReadableList {
     static func read(_ reader: GobReader, _ element: Int, _ count: Int) throws -> Self

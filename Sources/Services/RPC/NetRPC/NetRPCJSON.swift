@@ -31,8 +31,6 @@ struct NetRPCJSON {
         }
     }
 
-    // MARK: Requests and responses
-
     /// Parses a request. For an invalid request it returns a `Call` with `error` set, so the client gets a response.
     static func call(_ text: [UInt8]) -> NetRPCServerState.Call {
         var (id, method, params) = (JSONFragment.null, "", JSONFragment.null)

@@ -95,8 +95,6 @@ struct NetRPCServerState {
         return output
     }
 
-    // MARK: Codec detection
-
     private mutating func open() {
         guard let first = opening.getInteger(at: opening.readerIndex, as: UInt8.self) else { return }
         let second = opening.getInteger(at: opening.readerIndex + 1, as: UInt8.self)

@@ -79,8 +79,6 @@ enum ProtoText {
         "\"" + text.replacing("\\", with: "\\\\").replacing("\"", with: "\\\"").replacing("\n", with: "\\n") + "\""
     }
 
-    // MARK: Names
-
     /// Converts a name to ASCII letters, digits and underscores, without a leading digit.
     static func identifier(_ name: String) -> String {
         var text = String(name.unicodeScalars.map { isPlain($0) ? Character($0) : "_" })

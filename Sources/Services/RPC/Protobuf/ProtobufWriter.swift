@@ -80,8 +80,6 @@ final class ProtobufWriter {
         memory.pointee.count += bytes.count
     }
 
-    // MARK: Nested messages
-
     struct Opening {
         fileprivate let tag: Int
         fileprivate let body: Int

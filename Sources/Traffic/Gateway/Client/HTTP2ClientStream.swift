@@ -27,8 +27,6 @@ final class HTTP2ClientStream: Downstream {
 
     var due: NIODeadline { max(request?.due ?? drainDeadline, nextCheck) }
 
-    // MARK: From the connection
-
     func begin(_ headers: HTTP2Headers, endStream: Bool, from peer: Peer) {
         let worker = connection.worker
         let request = Request(from: peer, to: self, isHTTP2: true, worker: worker, at: .now())
@@ -81,8 +79,6 @@ final class HTTP2ClientStream: Downstream {
         let position = connection.http2.bytesAwaitingWindow(of: id) ?? connection.http2.dequeuedBytes
         return unsentWatch.hasMoved(to: position, at: now, within: limit)
     }
-
-    // MARK: From the request
 
     func sendContinue() {
         var headers = HTTP2Headers()

@@ -76,8 +76,6 @@ struct RoutingPath {
         return true
     }
 
-    // MARK: Steps that servers apply to a path
-
     static let dot: UInt8 = UInt8(ascii: ".")
     private static let backslash: UInt8 = UInt8(ascii: "\\")
 

@@ -17,8 +17,6 @@ final class HTTP2UpstreamStream: UpstreamLink, BatchWriter {
         self.connection = connection
     }
 
-    // MARK: From the exchange
-
     func begin(_ exchange: Exchange, _ request: Request, _ facts: ForwardedFacts) {
         self.exchange = exchange
         let head = request.head
@@ -70,8 +68,6 @@ final class HTTP2UpstreamStream: UpstreamLink, BatchWriter {
         connection.willSend()
         connection.http2.reset(id, .cancel)
     }
-
-    // MARK: From the connection
 
     func received(_ headers: HTTP2Headers, endStream: Bool) {
         let worker = connection.pool.worker

@@ -92,8 +92,6 @@ final class UpstreamPool {
         }
     }
 
-    // MARK: HTTP/1.1
-
     private var hasRoom: Bool { connections < plan.limits.maxConnections ?? worker.maxConnections }
 
     private func connect(_ exchange: Exchange, to endpoint: Endpoint) {
@@ -128,8 +126,6 @@ final class UpstreamPool {
         defer { isServingPending = false }
         while hasRoom || set.endpoints.contains(where: \.hasIdle), let next = pending.popFirst() { next.linkAgain() }
     }
-
-    // MARK: HTTP/2
 
     private func linkStream(_ exchange: Exchange, to endpoint: Endpoint) {
         if let connection = endpoint.multiplexed.first(where: \.hasRoom) {

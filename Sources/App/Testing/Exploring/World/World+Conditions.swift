@@ -39,8 +39,6 @@ extension World {
         offer(.severalPartitions, 2 + (spreads.firstIndex(of: spreads.max() ?? 0) ?? 0))
     }
 
-    // MARK: The calendar
-
     private var lastDay: (name: String, end: Int64)? { number(of: .calendar).map { Self.lastDays[$0 - 1] } }
 
     /// The milliseconds until midnight, if the run has a date of `Fault.calendar` and they are few.
@@ -64,8 +62,6 @@ extension World {
         apus_sim_shift_date((left + 1) * 1_000_000)
         RunLog.note("midnight passes")
     }
-
-    // MARK: Partitions
 
     /// Returns a sentence for each key whose rows are in another partition than its own, in a run with `Fault.severalPartitions`.
     func strayRows() async throws -> [String] {

@@ -43,8 +43,6 @@ extension World: PartSimulator {
 
     func name(of process: SimulatedProcess) -> String { process === host && isChecking ? "the check" : process.name }
 
-    // MARK: Requests and parts
-
     func request(for subject: String) -> CInt {
         let number: CInt = requests[subject] ?? CInt(requests.count + 1)
         requests[subject] = number

@@ -88,8 +88,6 @@ final class TCPHub {
         return EventLoopFuture.andAllComplete(servers.map { $0.close() }, on: eventLoop)
     }
 
-    // MARK: Inbound connections
-
     /// Registers an inbound connection. Returns false if the hub has stopped, or has no room for another connection.
     func opened(_ handler: IncomingHandler) -> Bool {
         guard !isStopped else { return false }

@@ -76,8 +76,6 @@ struct CtlText {
         line(kv.value)
     }
 
-    // MARK: "fields"
-
     mutating func field(_ name: String, _ value: some CustomStringConvertible) {
         line("\"\(name)\" : \(value)")
     }
