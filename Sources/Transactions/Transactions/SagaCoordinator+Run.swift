@@ -194,11 +194,9 @@ extension SagaCoordinator {
                 if start < valid {
                     let ids: [String] = active.withLock { Array($0.ids) }.sorted()
                     let expiry: Int64 = clock.now() + claimMilliseconds
-                    if store.database.sharedPoll == nil {
-                        try await store.renew(ids, until: expiry)
-                    } else if !ids.isEmpty {
-                        // Time out the renewal when the claims expire (at `valid`), so that the check below can run. A
-                        // `sharedPoll` implies PostgreSQL, where the wait for a pooled connection is unbounded.
+                    if !ids.isEmpty {
+                        // The renewal can wait indefinitely for a database connection. It times out when the claims
+                        // expire (at `valid`), so that the check below can stop the steps.
                         try await Deadline.within(valid - start, on: time) { try await store.renew(ids, until: expiry) }
                     }
                     valid = start + settings.claimTTL

@@ -87,14 +87,17 @@ import Testing
             try await first.start(saga, id: "s1", state: Trip())
             try await eventually { begun.withLock { $0 } == [1] }
             try await whileRunning(second) {
-                for _ in 0..<60 {
+                let end = bench.now + 30_000
+                try await eventually {
                     // The sleepers are the renewal, poll and maintenance of both coordinators, and the timeout of the
-                    // step.
-                    try await bench.clock.waitForSleepers(7)
-                    bench.clock.advance(by: .milliseconds(500))
-                    let due = try await dueTime(bench, "s1")
-                    try await eventually { try await dueTime(bench, "s1") >= min(due, bench.now + 6_000) }
+                    // step. The clock stands still during a renewal, which would otherwise time out.
+                    bench.clock.advance { now, waits in
+                        let renewals = waits.count { (.seconds(3) ..< .seconds(4)).contains($0.end - $0.start) }
+                        return waits.count >= 7 && renewals == 2 ? now + .milliseconds(500) : now
+                    }
+                    return bench.now >= end
                 }
+                #expect(try await dueTime(bench, "s1") >= end + 6_000)
                 gate.withLock { $0 = 1 }
                 try await eventually { try await second.status(of: "s1")?.phase == .succeeded }
             }

@@ -7,14 +7,11 @@ import Testing
 
 struct SagaRenewalTests {
     /// A database of a process whose connections can all be taken by other components.
-    private final class CrowdedDatabase: SQLDatabase, SharedPolling {
+    private final class CrowdedDatabase: SQLDatabase {
         let base: SQLiteDatabase
         let isCrowded = Locked(false)
-        let sharesPoll = true
 
         init(_ base: SQLiteDatabase) { self.base = base }
-
-        func wait(until condition: @escaping Condition) async { try? await ManualTime().source.sleep(for: .seconds(1)) }
 
         func read<T: Sendable>(_ body: @escaping @Sendable (any SQLConnection) throws -> T) async throws -> T {
             try await base.read(body)
