@@ -70,6 +70,19 @@ import Testing
         }
     }
 
+    @Test func `a route with path parameters does not lead to paths without a route`() async throws {
+        let server = try await ScriptedServer.start { .ok($0.path) }
+        try await Harness.run(routes: [GatewayRoute(.prefix("/api;v=1/cars"), to: "api")], servers: [server]) {
+            harness throws in
+            for rest in ["", "/", "/a;b", "//a%2Fb", "/a/../b", "/a/..;/b", "/100%2525", "/a%3Fb", "/a..b"] {
+                #expect(try await harness.get("/api;v=1/cars" + rest).bodyText == "/api;v=1/cars" + rest)
+            }
+            for rest in ["/..;/users", "/..;/..;/users", "/..\\users", "/%252e%252e/users", "/..%3Fa", "/..;/carsx"] {
+                #expect(try await harness.get("/api;v=1/cars" + rest).status == 403, "\(rest)")
+            }
+        }
+    }
+
     @Test(arguments: [0, 1, 5000, 70_000, 300_000])
     func bodiesGoThroughInEitherFraming(size: Int) async throws {
         let server = try await ScriptedServer.start { request in

@@ -45,11 +45,21 @@ extension RouteTable {
         }
         let otherPaths: [[UInt8]] = (readings.map { $0.strict + $0.lenient } ?? []) + further
         let rewritten: [[UInt8]] = rewrittenPaths(of: head, by: own)
+        // A service may treat `/a;v=1/b` as `/a/b`, so `/a/b` normally needs a route too. If the matched rule is itself
+        // for `/a;v=1`, paths under `/a` need none, unless a header overrides the HTTP method.
+        func isUnderOwnRule(_ path: [UInt8]) -> Bool {
+            guard own.match.path.bytes.contains(UInt8(ascii: ";")), overrides.isEmpty else { return false }
+            func segments(_ path: [UInt8]) -> [ArraySlice<UInt8>] {
+                RoutingPath.withoutParameters(path).split(separator: ASCII.slash)
+            }
+            return segments(path).starts(with: segments(Array(view.path)).prefix(segments(own.match.path.bytes).count))
+        }
         func checkAllPaths(_ view: RequestView, strictly: Bool) {
             checkLeniently(view)
             if strictly, let readings {
                 for path in readings.strict {
-                    view.withPath(path) { checkStrictly($0, needsRoute: routed?.isEquivalent(to: path) != true) }
+                    let needsRoute: Bool = routed?.isEquivalent(to: path) != true && !isUnderOwnRule(path)
+                    view.withPath(path) { checkStrictly($0, needsRoute: needsRoute) }
                 }
                 for path in further { view.withPath(path) { checkStrictly($0, needsRoute: false) } }
             }
@@ -71,9 +81,6 @@ extension RouteTable {
                 checkAllPaths($0, strictly: true)
             }
         }
-        // A service may treat `/a;v=1` as `/a`, so `/a` normally needs a route too. Drop that requirement if the
-        // matched rule (`own`) explicitly has a `;` in its path, unless a header overrides the HTTP method.
-        if isUnrouted, own.match.path.bytes.contains(UInt8(ascii: ";")), overrides.isEmpty { isUnrouted = false }
         guard !isUnrouted, !others.contains(where: { guards[$0].rejectsAll }) else {
             return .reply(.forbiddenReading, route: own.route)
         }
