@@ -57,9 +57,16 @@ struct OrdinaryClientTests {
         }
     }
 
-    @Test func `dates have milliseconds only by choice, which changes no fingerprint`() throws {
+    @Test func `a response has a fraction only if its date has one`() throws {
+        let dates = [0, 0.25, 0.000_001, -14_831_769_600].map(Date.init(timeIntervalSince1970:))
+        let expected = [
+            "1970-01-01T00:00:00Z", "1970-01-01T00:00:00.250Z", "1970-01-01T00:00:00.000001Z", "1500-01-01T00:00:00Z",
+        ]
+        #expect(try JSONCoding.decode([String].self, from: ResponseJSON.encode(dates)) == expected)
+    }
+
+    @Test func `milliseconds in responses change no fingerprint`() throws {
         let dates = [Date(timeIntervalSince1970: 0.25)]
-        #expect(try ResponseJSON.encode(dates) == Array(#"["1970-01-01T00:00:00Z"]"#.utf8))
         let fingerprint = try ResponseJSON.$hasMillisecondDates.withValue(true) {
             try Fingerprint.of([dates[0] + 0.75])
         }

@@ -33,7 +33,7 @@ struct RoundTripTests {
                     #expect(response.status == 200, "\(body) got \(response.text)")
                     guard response.status == 200 else { continue }
                     accepted.append(specimen)
-                    #expect(try specimen.inWholeSeconds.differences(from: response.decode()) == [])
+                    #expect(try specimen.differences(from: response.decode()) == [])
                     #expect(try await app.request(.post, "/specimens", body: body).status == 200)
                 }
                 try await app.settled()

@@ -89,15 +89,6 @@ struct Specimen: Codable, Equatable {
         return String(decoding: try encoder.encode(self), as: UTF8.self)
     }
 
-    /// The value as a response has it, whose dates have whole seconds.
-    var inWholeSeconds: Specimen {
-        func whole(_ date: Date) -> Date { Date(timeIntervalSince1970: floor(date.timeIntervalSince1970)) }
-        var copy = self
-        copy.due = whole(due)
-        copy.details.dates = details.dates.map(whole)
-        return copy
-    }
-
     /// Describes the members that differ. Unlike `==`, it compares strings by their bytes.
     func differences(from other: Specimen?) -> [String] {
         guard let other else { return ["it is missing"] }
