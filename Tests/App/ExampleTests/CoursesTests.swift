@@ -70,7 +70,7 @@ struct CoursesTests {
             #expect(last.nextCursor == nil)
 
             let site = "https://courses.example"
-            let response = try await app.request(.get, "/courses?limit=&utm_source=1", headers: [.origin: site])
+            let response = try await app.request(.get, "/courses?utm_source=1", headers: [.origin: site])
             #expect(response.headers[.accessControlAllowOrigin] == site)
             #expect(response.text.contains(#""startsAt":"2030-03-18T17:46:40.000Z""#), "\(response.text)")
         }

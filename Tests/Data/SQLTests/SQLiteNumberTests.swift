@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 @testable import ApusSQL
@@ -8,7 +9,7 @@ import Testing
         "(id TEXT PRIMARY KEY, ratio REAL, total INTEGER) WITHOUT ROWID",
         "(id TEXT, twice BIGINT AS (length(id) * 2), ratio REAL, total INTEGER)",
     ])
-    func `an integer column takes no fraction and no overflow, also from a trigger`(definition: String) async throws {
+    func `an integer column takes no fraction, overflow or text, also from a trigger`(definition: String) async throws {
         let database = try SQLiteDatabase.inMemory()
         try await database.transaction { sql in
             try sql.execute(SQLQuery(unchecked: "CREATE TABLE counters \(definition)"))
@@ -17,7 +18,11 @@ import Testing
                 "CREATE TRIGGER step AFTER INSERT ON steps BEGIN UPDATE counters SET total = total + NEW.size; END")
             try sql.execute("INSERT INTO counters (id, ratio, total) VALUES ('a', 0.5, 5)")
         }
-        for query: SQLQuery in ["INSERT INTO steps VALUES (\(Int.max))", "UPDATE counters SET total = total * 1.1"] {
+        let rejected: [SQLQuery] = [
+            "INSERT INTO steps VALUES (\(Int.max))", "UPDATE counters SET total = total * 1.1",
+            "UPDATE counters SET total = id", "INSERT INTO counters (id, ratio, total) VALUES ('b', 1, 'many')",
+        ]
+        for query in rejected {
             let error = await #expect(throws: SQLError.self) { try await database.execute(query) }
             #expect(error?.code == .invalidValue)
         }
@@ -34,6 +39,35 @@ import Testing
             try sql.execute("UPDATE counters SET total = 0")
         }
         #expect(try await database.query("SELECT name, total FROM counters")[0].values == [.text("b"), .integer(0)])
+    }
+
+    @Test func `a row that has text from an earlier version can be copied, changed and repaired`() async throws {
+        let database = try SQLiteDatabase.inMemory()
+        try await database.transaction { sql in
+            try sql.execute("CREATE TABLE counters (name TEXT, total BIGINT)")
+            try sql.insert([[.text("a"), .text("many")]], into: "counters", columns: ["name", "total"])
+            try sql.execute("UPDATE counters SET name = 'b'")
+        }
+        await #expect(throws: SQLError.self) { try await database.execute("UPDATE counters SET total = 'more'") }
+        try await database.execute("UPDATE counters SET total = 0")
+        #expect(try await database.query("SELECT name, total FROM counters")[0].values == [.text("b"), .integer(0)])
+    }
+
+    @Test func `text is checked against the columns that another process has changed`() async throws {
+        let directory = try TemporaryDirectory()
+        let database = try SQLiteDatabase(path: directory.file("a.db"))
+        let other = try SQLiteDatabase(path: directory.file("a.db"))
+        defer { database.close() }
+        defer { other.close() }
+        try await database.execute("CREATE TABLE items (code BIGINT, name TEXT)")
+        try await database.execute("INSERT INTO items VALUES (1, 'a')")
+        try await other.transaction { sql in
+            try sql.execute("DROP TABLE items")
+            try sql.execute("CREATE TABLE items (code TEXT, name TEXT)")
+        }
+        try await database.execute("INSERT INTO items VALUES ('b', 'b')")
+        try await other.execute("ALTER TABLE items ADD COLUMN stock BIGINT")
+        await #expect(throws: SQLError.self) { try await database.execute("UPDATE items SET stock = 'many'") }
     }
 
     @Test func `the rounding error in a stored amount ends at the scale of its column`() async throws {

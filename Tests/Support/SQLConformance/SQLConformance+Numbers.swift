@@ -124,6 +124,31 @@ extension SQLConformance {
             let totals = try await database.query("SELECT total FROM counters", as: Int.self)
             try expect(totals == [.max], "the totals are \(totals)")
         },
+        Check(name: "a column of numbers takes no text and no bytes, and its row stays readable") { database in
+            try await database.transaction { connection in
+                try connection.execute(
+                    "CREATE TABLE wares (name TEXT, stock BIGINT, ratio REAL, price NUMERIC(12, 2), sold BOOLEAN)")
+                try connection.execute("INSERT INTO wares VALUES ('a', 5, 0.5, 2, TRUE)")
+            }
+            let bytes: [UInt8] = [1, 2]
+            let rejected: [SQLQuery] = [
+                "INSERT INTO wares (name, stock) VALUES ('b', \("many"))", "UPDATE wares SET stock = \("")",
+                "UPDATE wares SET stock = \("1.5")", "UPDATE wares SET stock = \("12 apples")",
+                "UPDATE wares SET stock = name", "UPDATE wares SET stock = \(bytes)",
+                "UPDATE wares SET ratio = \("half")", "UPDATE wares SET price = \("2,50")",
+                "UPDATE wares SET sold = \("maybe")",
+            ]
+            for query in rejected {
+                var code: SQLError.Code?
+                do { try await database.execute(query) } catch let error as SQLError { code = error.code }
+                try expect(
+                    code == .invalidValue || code == .typeMismatch, "\(query.sql) gives \(code?.rawValue ?? "no error")"
+                )
+            }
+            try await database.execute("UPDATE wares SET name = '7 days', stock = '42', ratio = '0.25', price = '2.50'")
+            let stocks = try await database.query("SELECT stock FROM wares", as: Int.self)
+            try expect(stocks == [42], "the stocks are \(stocks)")
+        },
     ]
 
     private static func decimal(_ text: String) -> Decimal { Decimal(string: text) ?? .nan }

@@ -59,6 +59,7 @@ struct SentMemberTests {
                 try await Response.json(request.decodeIfPresent(as: Selection.self, context: context) ?? Selection())
             }
             app.router.get("/code") { request, _ in try request.queryCode("status") ?? "all" }
+            app.router.get("/number") { request, _ in String(try request.queryNumber("owner", in: 1...9) ?? 0) }
         }
     }
 
@@ -75,7 +76,7 @@ struct SentMemberTests {
             ("GET /chores?ids[0]=7&ids[1]=8&tags[0]=a", "", #"{"ids":[7,8],"tags":["a"]}"#),
             ("DELETE /chores?ids[]&tags[]", "", #"{"ids":[],"tags":[]}"#),
             ("DELETE /chores?tags[]=", "", #"{"tags":[""]}"#),
-            ("GET /chores?ids=&ownerID=", "", #"{"ids":[]}"#),
+            ("GET /chores?ids=&other=", "", #"{"ids":[]}"#),
             ("GET /chores?ids=1&id=2&ref[a]=1", "", #"{"ids":[1]}"#),
             ("DELETE /chores?ids=1&ids=2", #"{"ids": [1, 2], "tags": null}"#, #"{"ids":[1,2]}"#),
             ("DELETE /chores?ids=1&utm_source=mail&_=1", "{}", #"{"ids":[1]}"#),
@@ -107,6 +108,8 @@ struct SentMemberTests {
             ("GET /chores?ids[1]=1", ""), ("GET /chores?ids[0][a]=1", ""), ("GET /chores?ids[0]=1&ids[0]=2", ""),
             ("GET /chores?IDs=1", ""), ("GET /chores?owner_id=1", ""), ("GET /chores?tag[]=a", ""),
             ("DELETE /chores?ids=", ""), ("DELETE /chores?ids", ""), ("DELETE /chores?ownerID=", ""),
+            ("GET /chores?ownerID=", ""), ("GET /chores?ownerID", ""), ("GET /chores?filter=", ""),
+            ("GET /chores?ids=1&ownerID=&ownerID=", ""), ("GET /code?status=", ""), ("GET /number?owner=", ""),
             ("DELETE /chores?filter=", ""), ("DELETE /chores?status=done", ""),
             ("DELETE /chores/5?id=6", ""), ("DELETE /chores/5", #"{"id":6}"#), ("DELETE /chores/5", "6"),
             ("DELETE /many", "[1]"), ("POST /double?value=1", "2"), ("POST /signed?tags=b", #"{"author":"a"}"#),

@@ -55,9 +55,9 @@ import Testing
         #expect(search == Catalog.Search(shop: "a+b", text: "a b"))
     }
 
-    @Test func `unknown and empty parameters are ignored, and the path may be repeated`() async throws {
+    @Test func `unknown parameters are ignored, and the path may be repeated`() async throws {
         let search: Catalog.Search = try await ask(
-            "GET", "/shops/a/products?text=&inStock=false&page=&colour=red&shop=a")
+            "GET", "/shops/a/products?text=&inStock=false&colour=red&shop=a")
         #expect(search == Catalog.Search(shop: "a"))
         #expect(try await ask("GET", "/count?other=1&value=&value=5") == 1)
         #expect(try await ask("PUT", "/products/5", #"{"id":5,"name":"x"}"#) == Catalog.Change(id: 5, name: "x"))
@@ -82,6 +82,7 @@ import Testing
         ("GET", "/shops/a/products?text=a&inStock=yes", "", "inStock"),
         ("GET", "/shops/a/products?text=a&inStock=true&page=two", "", "page"),
         ("GET", "/shops/a/products?text=a&inStock=", "", "inStock"),
+        ("GET", "/shops/a/products?text=a&inStock=true&page=", "", "page"),
         ("GET", "/shops/a/products?text=a&inStock=true&page=1&page=2", "", "page"),
         ("GET", "/shops/a/products?text=a&inStock=true&order=size", "", "order"),
         ("GET", "/shops/a/products?text=a&inStock=true&sizes=1&sizes=b", "", "sizes[1]"),
