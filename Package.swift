@@ -858,7 +858,7 @@ house.tests(
         "apus", "Primitives", "Resilience", "KV", "Observability", "GRPC", "Coordination", "RPC", "Hosting", "Config",
         "Dialects", "DNS",
     ],
-    support: ["TestSupport", "TestTiers"], using: [.hummingbird, .lifecycle, .logging, .nioCore, .nioPosix])
+    support: ["TestSupport", "TestTiers"], using: [.crypto, .hummingbird, .lifecycle, .logging, .nioCore, .nioPosix])
 house.tests("ConsoleProgram", on: ["apus", "shop", "hello"], support: ["TestSupport", "TestTiers"])
 house.tests(
     "Sidecar",
@@ -870,7 +870,8 @@ house.tests(
     "Overload", on: ["crowded", "apus", "shop", "Primitives", "Observability"], support: ["TestSupport", "TestTiers"],
     using: [.nioCore, .nioPosix])
 house.tests(
-    "Listener", on: ["apus", "shop", "tickets", "cluster-tickets", "arith"], support: ["TestSupport", "TestTiers"])
+    "Listener", on: ["apus", "shop", "tickets", "cluster-tickets", "arith", "counter", "hello", "greeter", "meshed"],
+    support: ["TestSupport", "TestTiers"])
 house.tests("SiteLab", on: ["apus", "shop"], support: ["TestSupport", "TestTiers"])
 house.program(
     "Attack", product: "attack", on: ["Primitives", "Resilience", "KV", "GRPC", "EtcdAPI"],

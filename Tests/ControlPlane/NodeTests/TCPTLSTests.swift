@@ -114,7 +114,7 @@ import Testing
         #expect(server.server.count("closing a connection") > 0)
     }
 
-    @Test func `a node that requires no certificates accepts peers without one`() async throws {
+    @Test func `a member of the control plane may accept peers without a certificate`() async throws {
         let tls = try tls(nil, asks: false)
         let (one, two) = (
             try TCPTests.Peer(1, settings: settings(try self.tls(Self.good, asks: false))),
@@ -126,6 +126,33 @@ import Testing
         try await eventually { await two.link?.isConnected == true }
         await one.transport.stop()
         await two.transport.stop()
+    }
+
+    @Test func `by default, nodes of one user connect, and a peer without their secret is rejected`() async throws {
+        var closed = TCPTransportSettings.quick
+        closed.admitsUnverifiedPeers = false
+        let log = Lines()
+        let server = try TCPTests.Peer(1, settings: closed, logger: log.logger)
+        let (member, stranger) = (try TCPTests.Peer(2, settings: closed), try TCPTests.Peer(3, settings: .quick))
+        let address = try await server.start()
+        for peer in [member, stranger] {
+            _ = try await peer.start()
+            try await peer.update(address)
+        }
+        try await eventually { await member.link?.isConnected == true }
+        try await eventually { await stranger.link?.lastError != nil }
+        try await eventually { log.count("closing a connection") > 0 }
+        #expect(await stranger.link?.isConnected == false)
+        for peer in [server, member, stranger] { await peer.transport.stop() }
+    }
+
+    @Test func `on the loopback too, TLS must require the certificates of peers`() throws {
+        var settings = TCPTransportSettings()
+        settings.tls = try tls(Self.good, asks: false)
+        let error = #expect(throws: NodeError.self) {
+            try TCPTransport(listeningOn: "127.0.0.1:7000", cluster: "test", settings: settings)
+        }
+        #expect(error?.code == .invalidRequest)
     }
 
     @Test func `a key that does not fit keeps a node from starting`() async throws {

@@ -270,6 +270,8 @@ extension TCPTransportSettings {
         // The tests do not resend messages, so a connection must not time out on a busy machine.
         settings.connectTimeout = .seconds(30)
         settings.handshakeTimeout = .seconds(30)
+        // Many tests write the protocol's bytes to a socket.
+        settings.admitsUnverifiedPeers = true
         return settings
     }
 }

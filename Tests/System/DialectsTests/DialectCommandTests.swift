@@ -50,30 +50,34 @@ import Testing
         try await server.members[0].stop()
     }
 
-    @Test func `once the control plane has authentication, the compatibility APIs serve only with tokens`() async throws
-    {
+    @Test func `by default, a client needs the token that the first start creates`() async throws {
         let ports = try await freePorts(2)
         let (inside, beside) = (Client(port: ports[0]), Client(port: ports[1]))
-        let server = try await EtcdServer(.apus(), flags: ["--dialects", "\(inside.port)", "--bcrypt-cost", "4"])
-        let words = [apus, "dialects", "--endpoints", server.endpointList, "--listen", "\(beside.port)"]
-        let anonymous = try BackgroundProgram(words)
-        for client in [inside, beside] { try await client.waitUntilReady() }
-        let ctl = [apus, "ctl", "--endpoints", server.endpointList]
-        for command in ["user add root:secret", "user grant-role root root", "auth enable"] {
-            try await ForeignProgram(ctl + command.split(separator: " ").map(String.init)).run()
+        let server = try await EtcdServer(.apus(), flags: ["--dialects", "\(inside.port)"])
+        let directory = server.folder.file("dialects")
+        let words = [
+            apus, "dialects", "--endpoints", server.endpointList, "--listen", "\(beside.port)", "--data-dir", directory,
+        ]
+        func checkedToken(of client: Client, in directory: String) async throws -> String {
+            try await client.waitUntilReady()
+            let file = "\(directory)/registry-token"
+            let token = String(try String(contentsOfFile: file, encoding: .utf8).dropLast())
+            #expect(try FileManager.default.attributesOfItem(atPath: file)[.posixPermissions] as? Int == 0o600)
+            #expect(try await client.send("GET", "/v1/catalog/services").status == 403)
+            #expect(try await client.send("GET", "/v1/catalog/services?token=\(token)").status == 200)
+            return token
         }
-        try await anonymous.wait(for: "add --registry-token-file")
-        try await eventually { !anonymous.isRunning }
-        try await eventually { (try? await inside.send("GET", "/v1/catalog/services")) == nil }
-        try await ForeignProgram(ctl + ["--user", "root:secret", "put", "member", "runs"]).run()
-
-        let (token, file) = (RegistryTokenTests.token, server.folder.file("tokens"))
-        try token.write(toFile: file, atomically: false, encoding: .utf8)
-        let closed = try BackgroundProgram(words + ["--user", "root:secret", "--registry-token-file", file])
-        try await beside.waitUntilReady()
-        #expect(try await beside.send("GET", "/v1/catalog/services").status == 403)
-        #expect(try await beside.send("GET", "/v1/catalog/services?token=\(token)").status == 200)
-        #expect(try await closed.end() == 0)
+        var tokens = [try await checkedToken(of: inside, in: server.members[0].dataPath)]
+        for _ in 0..<2 {
+            let dialects = try BackgroundProgram(words)
+            let token = try await checkedToken(of: beside, in: directory)
+            try await dialects.wait(for: "the token in \(directory)/registry-token")
+            #expect(try await dialects.end() == 0)
+            #expect(!dialects.output.contains(token))
+            tokens.append(token)
+        }
+        #expect(tokens[0] != tokens[1])
+        #expect(tokens[1] == tokens[2])
         withExtendedLifetime(server) {}
     }
 

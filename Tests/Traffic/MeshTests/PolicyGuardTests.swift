@@ -139,13 +139,19 @@ struct PolicyGuardTests {
         #expect(try await stored.apply(Array(many.prefix(2))) == [.created, .unchanged])
     }
 
-    @Test func `after a loss of data, a workload that starts rejects everything until the mode is set again`()
+    @Test func `in a new mesh, and after a loss of data, a workload rejects everything until the mode is set`()
         async throws
     {
         let keys = try TemporaryDirectory()
         let first = EmbeddedStore()
         try await TrustDomain(store: first).create(folder: keys.path)
         let early = RunningGuard(.store(first))
+        try await early.waitForLine("`apus mesh strict`")
+        #expect(await early.status(.get(from: nil)) == 403)
+        #expect(!early.policy.acceptsClear(port: 80))
+        let permissive = try await StoredPolicies(store: first).list().setting(
+            strict: false, in: MeshWorkload.rootNamespace)
+        try await StoredPolicies(store: first).apply([permissive.document])
         try await early.policy.waitUntilLoaded()
         #expect(await early.status(.get(from: nil)) == 200)
 

@@ -1,6 +1,10 @@
 import ApusConfig
 import ApusCoordination
+import ApusKV
+import ApusPrimitives
 import ApusRPC
+import Crypto
+import Foundation
 import TestSupport
 import TestTiers
 import Testing
@@ -22,6 +26,48 @@ struct ApolloDialectTests {
         }
     }
 
+    @Test func `the stored hash of a token opens no secret file, but the token does`() async throws {
+        try await DialectBench.run { bench in
+            try await bench.publish("team/order/default/application.properties", "limit=1")
+            try await bench.publish("team/order/default/login.properties", "password=swordfish", secret: true)
+            let token = try await bench.protectTeam([.read])
+            let hash = SHA256.hash(data: Array(token.utf8)).hexDigits
+            let stored = try await bench.store.list(prefix: "apus/").kvs.map(\.value.text).joined()
+            #expect(stored.contains(hash))
+            #expect(!stored.contains(token))
+
+            #expect(try await signedRead("application", key: hash, at: bench).status == 200)
+            let rejected = try await signedRead("login", key: hash, at: bench)
+            #expect(rejected.status == 403)
+            #expect(rejected.bodyText.contains("--key-file"))
+            #expect(try await signedRead("login", key: token, at: bench).bodyText.contains("swordfish"))
+
+            try await bench.admin.revoke("ada", in: "team")
+            #expect(try await signedRead("login", key: token, at: bench).status == 401)
+        }
+    }
+
+    @Test func `a grant without a keyring is known by its hash alone`() async throws {
+        try await DialectBench.run { bench in
+            try await bench.publish("team/order/default/application.properties", "limit=1")
+            let keyless = ConfigManager(store: bench.store, logger: DialectBench.logger)
+            let token = try #require(try await keyless.administrator("test").grant([.read], in: "team", to: "bob"))
+            let hash = SHA256.hash(data: Array(token.utf8)).hexDigits
+            try await bench.server.context.config.refresh()
+            #expect(try await signedRead("application", key: hash, at: bench).status == 200)
+            #expect(try await signedRead("application", key: token, at: bench).status == 401)
+        }
+    }
+
+    private func signedRead(_ name: String, key: String, at bench: DialectBench) async throws -> RawResponse {
+        let target = "/apollo/team/configs/order/default/\(name)"
+        let timestamp = "\(Int64(Date().timeIntervalSince1970) * 1000)"
+        let code = HMAC<Insecure.SHA1>.authenticationCode(
+            for: Array("\(timestamp)\n\(target)".utf8), using: SymmetricKey(data: Array(key.utf8)))
+        let headers = ["Authorization": "Apollo order:\(Data(code).base64EncodedString())", "Timestamp": timestamp]
+        return try await bench.send("GET", target, headers: headers)
+    }
+
     @Test func `a known release is not sent again, and a deletion is announced`() async throws {
         try await DialectBench.run { bench in
             let (file, target) = ("default/order/default/application.properties", "/configs/order/prod/application")
@@ -38,7 +84,8 @@ struct ApolloDialectTests {
                 """
             let unchanged = try await bench.held("GET", poll) { bench.pollTime.advance(by: .seconds(60)) }
             let deleted = try await bench.held("GET", poll) { try await bench.admin.delete(bench.path(file)) }
-            #expect([unchanged.status, deleted.status] == [304, 200])
+            #expect(unchanged.status == 304)
+            #expect(deleted.status == 200)
             #expect(try await bench.send("GET", target).status == 404)
         }
     }

@@ -4,8 +4,10 @@ It needs a network namespace of its own, because the programs take their default
 """
 
 import base64
+import contextlib
 import hashlib
 import hmac
+import http.client
 import json
 import re
 import shutil
@@ -17,13 +19,14 @@ import traceback
 from pathlib import Path
 
 import probes
-from machine import START_SECONDS, Machine, eventually
+from machine import START_SECONDS, Machine, eventually, listeners
 from probes import OUTSIDE, Listener, etcd, local_tool, public_routes_and_health, tls_with_credentials
 
 MODES = {}
 CONTROL_PLANE = {2379: etcd, 2380: etcd}
 PUBLIC = {8080: public_routes_and_health}
 SIDECAR = {15006: probes.mesh_without_plaintext, 15001: probes.proxy_with_password, 15020: probes.admin_on_the_loopback}
+REGISTRY_DNS = dict.fromkeys([8600, ("udp", 8600)], probes.dns_without_registry)
 ENDPOINTS = "APUS_ENDPOINTS=127.0.0.1:2379"
 SERVERS = {"server", "dialects", "gateway", "sidecar", "mesh", "broker", "console", "dns", "edge", "up", "dev"}
 CLIENTS = {"new", "ctl", "config", "bench", "topic", "shards", "ps", "scale", "restart", "rollback", "stop", "start", "chaos", "top", "trace",
@@ -39,12 +42,23 @@ def start_control_plane(machine, flags=""):
     return machine.start(f"apus server {flags}", "ready to serve")
 
 
-def start_mesh(machine):
+def wait_for_dialects(*ports):
+    """Until they have read the store, the compatibility APIs reject every caller, and the probes would prove nothing."""
+    def is_ready(port):
+        listener = Listener("tcp", "127.0.0.1", port)
+        with contextlib.suppress(ConnectionError):
+            return probes.status(listener, "GET", "/readyz") == 200 and probes.status(listener, "GET", "/spring/order/default") != 503
+        return False
+
+    eventually(lambda: all(map(is_ready, ports)), lambda: f"not all of {ports} are ready")
+
+
+def start_mesh(machine, identity="shop/payment"):
     """Returns the authority and the control plane, and writes a join token to the file `token`."""
     control_plane = start_control_plane(machine, "--data-dir store")
     machine.run("apus mesh init")
     authority = machine.start("apus mesh authority", "authority 127")
-    machine.write("token", machine.run("apus mesh token shop/payment"))
+    machine.write("token", machine.run(f"apus mesh token {identity}"))
     return authority, control_plane
 
 
@@ -116,6 +130,34 @@ def rpc_port_with_client_certificates(machine):
 
 
 @mode
+def replicated_counter(machine):
+    def start(node, variables=""):
+        nodes = ",".join(f"{number}=127.0.0.1:700{number}" for number in (1, 2, 3))
+        return machine.spawn(f"{variables} counter --id {node} --nodes {nodes} --port 800{node} --data data/{node}")
+
+    start(1)
+    start(2)
+    # It has another secret, as the node of another Unix user would.
+    stranger = start(3, f"XDG_STATE_HOME={machine.directory}/stranger")
+    machine.expect(dict.fromkeys([7001, 7002, 7003], probes.raft_with_secret) | dict.fromkeys([8001, 8002, 8003], public_routes_and_health))
+    eventually(lambda: probes.status(Listener("tcp", "127.0.0.1", 8001), "POST", "/add/5") == 200, lambda: "no majority")
+    eventually(lambda: "no TLS connection with a peer" in stranger.output(), stranger.output)
+    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", 8003, timeout=probes.TIMEOUT_SECONDS)) as connection:
+        connection.request("GET", "/status")
+        status = json.load(connection.getresponse())
+    assert status["term"] == 0, f"the stranger has heard from the leader: {status}"
+
+
+@mode
+def services_without_an_app(machine):
+    """All their methods are public by their own declaration, and stay on the loopback."""
+    machine.spawn("APUS_PORT=8081 hello")
+    machine.spawn("APUS_PORT=8080 APUS_RPC_PORT=9090 arith")
+    machine.spawn("greeter serve 50051")
+    machine.expect(dict.fromkeys([8080, 8081], probes.public_on_the_loopback) | dict.fromkeys([9090, 50051], local_tool))
+
+
+@mode
 def shop(machine):
     machine.start("shop run --host 0.0.0.0 --console auto", "Ctrl-C")
     machine.expect(PUBLIC | {4318: public_routes_and_health}, has_private_ports=True)
@@ -153,43 +195,51 @@ def shop_cluster(machine):
 
 @mode
 def servers_on_the_loopback(machine):
-    start_control_plane(machine, "--dialects 8848 --nacos-grpc --dns 8600 --console 8501")
-    machine.start("apus dialects --console 8502", "dialects http")
+    for command in "apus server --dialects 8848", "apus dialects":
+        machine.rejects(f"{command} --dns 8600", "add --dns-clients")
+    # The probes come from 127.0.0.1, which this network does not include.
+    start_control_plane(machine, "--data-dir store --dialects 8848 --nacos-grpc --dns 8600 --dns-clients 127.0.0.2/32 --console 8501")
+    machine.start("apus dialects --nacos-grpc --console 8502", "dialects http")
     machine.start("apus console", "grpc 4317")
-    # The compatibility APIs are as open as their control plane. The next mode closes it.
-    dialects = dict.fromkeys([8848, 9848, 8600, ("udp", 8600), 8500], etcd)
+    wait_for_dialects(8848, 8500)
+    dialects = dict.fromkeys([8848, 8500], probes.dialects_with_token) | dict.fromkeys([9848, 9500], probes.nacos_with_token)
     consoles = dict.fromkeys([8501, 8502, 4318], public_routes_and_health) | {4317: probes.otlp_with_token}
-    machine.expect(CONTROL_PLANE | dialects | consoles)
+    machine.expect(CONTROL_PLANE | dialects | REGISTRY_DNS | consoles)
+    for port, directory in (8848, "store"), (8500, "apus-dialects-data"):
+        probes.dialects_admit(Listener("tcp", "127.0.0.1", port), machine.read(f"{directory}/registry-token"))
 
 
 @mode
 def dialects_of_a_control_plane_with_authentication(machine):
-    server = start_control_plane(machine, "--dialects 8848 --nacos-grpc --dns 8600 --bcrypt-cost 4")
+    start_control_plane(machine, "--dialects 8848 --nacos-grpc --bcrypt-cost 4")
+    wait_for_dialects(8848)
     for command in "user add root:secret", "user grant-role root root", "auth enable":
         machine.run(f"apus ctl {command}")
-    eventually(lambda: "the compatibility APIs have stopped" in server.output(), server.output)
-    machine.expect(CONTROL_PLANE)
+    machine.start("apus dialects --user root:secret --nacos-grpc", "dialects http")
+    wait_for_dialects(8500)
+    dialects = dict.fromkeys([8848, 8500], probes.dialects_with_token) | dict.fromkeys([9848, 9500], probes.nacos_with_token)
+    machine.expect(CONTROL_PLANE | dialects)
 
-    machine.write("tokens", "0123456789abcdef")
-    dialects = "apus dialects --user root:secret --nacos-grpc"
-    machine.rejects(dialects, "--registry-token-file")
-    machine.rejects(f"{dialects} --registry-token-file tokens --dns 8600", "--dns-clients")
-    machine.start(f"{dialects} --registry-token-file tokens", "dialects http")
-    eventually(lambda: probes.status(Listener("tcp", "127.0.0.1", 8500), "GET", "/readyz") == 200, lambda: "not ready")
-    machine.expect(CONTROL_PLANE | {8500: public_routes_and_health, 9500: probes.nacos_with_token})
+
+@mode
+def dialects_that_the_operator_opens(machine):
+    machine.rejects("apus server --dialects 0.0.0.0:8848 --open-dialects", "only for the loopback")
+    machine.rejects("apus dialects --listen [::]:8500 --open-dialects", "only for the loopback")
+    start_control_plane(machine, "--dialects 8848 --nacos-grpc --open-dialects")
+    wait_for_dialects(8848)
+    machine.expect(CONTROL_PLANE | dict.fromkeys([8848, 9848], local_tool))
+    probes.dialects_admit(Listener("tcp", "127.0.0.1", 8848), None)
 
 
 @mode
 def dialects_beyond_the_loopback(machine):
     machine.write("tokens", "0123456789abcdef")
-    machine.rejects("apus server --dialects 0.0.0.0:8848", "--registry-token-file")
-    machine.rejects("apus dialects --listen [::]:8500", "--registry-token-file")
     machine.rejects("apus dialects --dns 0.0.0.0:8600", "--dns-clients")
     flags = "--dialects 0.0.0.0:8848 --nacos-grpc --registry-token-file tokens --dns 0.0.0.0:8600 --dns-clients 127.0.0.0/8"
     machine.start(f"apus server {flags}", "dns 8600")
-    dns = dict.fromkeys([8600, ("udp", 8600)], probes.dns_without_registry)
-    eventually(lambda: probes.status(Listener("tcp", OUTSIDE, 8848), "GET", "/readyz") == 200, lambda: "not ready")
-    machine.expect(CONTROL_PLANE | dns | {8848: public_routes_and_health, 9848: probes.nacos_with_token})
+    machine.start("apus dialects --listen 0.0.0.0:8500", "dialects http")
+    wait_for_dialects(8848, 8500)
+    machine.expect(CONTROL_PLANE | REGISTRY_DNS | dict.fromkeys([8848, 8500], probes.dialects_with_token) | {9848: probes.nacos_with_token})
     assert probes.dns_code(Listener("udp", "127.0.0.1", 8600)) == 3
 
     # Apollo's clients sign with the hash of a token. Nothing is published, so an admitted one gets 404.
@@ -280,6 +330,24 @@ def mesh(machine):
     machine.run("apus mesh strict")
     eventually(lambda: "socket /" in second.output(), second.output)
     machine.expect(ports)
+
+
+@mode
+def service_in_the_mesh_without_a_sidecar(machine):
+    start_mesh(machine, "default/meshed")
+    machine.spawn(f"{ENDPOINTS} APUS_MESH_TOKEN_FILE=token APUS_PORT=8080 meshed")
+    listener = Listener("tcp", "127.0.0.1", 8080)
+    eventually(lambda: listener in listeners().values() and probes.status(listener, "GET", "/readyz") == 200, lambda: "not ready")
+    machine.expect(CONTROL_PLANE | {8080: public_routes_and_health, 15012: probes.tls})
+    assert probes.status(listener, "GET", "/who") == 403
+
+
+@mode
+def gateway_in_the_mesh(machine):
+    start_mesh(machine, "shop/gateway")
+    machine.write("gateway.yaml", "{listen: 8000, routes: [{path: /pay, to: payment}]}")
+    machine.spawn("APUS_MESH_TOKEN_FILE=token apus gateway --dir gateway-identity")
+    machine.expect(CONTROL_PLANE | {8000: public_routes_and_health, 15012: probes.tls})
 
 
 @mode

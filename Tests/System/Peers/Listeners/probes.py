@@ -25,6 +25,19 @@ GUARDED = [
     ("POST", "/nacos/v1/cs/configs?group=order&dataId=application.properties&content=a%3D1", ""),
     ("GET", "/spring/order/default", ""), ("GET", "/apus/config/default/order/default", ""),
 ]
+# A read and a write for each compatibility API that has them. Each succeeds with a token, in this order.
+DIALECTS = [
+    ("PUT", "/v1/agent/service/register", '{"Name": "payment", "Port": 1}'), ("GET", "/v1/catalog/services", ""),
+    ("GET", "/v1/health/service/payment", ""), ("GET", "/v1/agent/self", ""), ("PUT", "/v1/kv/key", "1"), ("GET", "/v1/kv/key", ""),
+    ("PUT", "/v1/session/create", "{}"), ("PUT", "/v1/txn", '[{"KV": {"Verb": "get", "Key": "key"}}]'),
+    ("POST", "/eureka/apps/STOCK", '{"instance": {"instanceId": "a", "app": "STOCK", "hostName": "a", "ipAddr": "127.0.0.1", "port": {"$": 1}}}'),
+    ("GET", "/eureka/apps", ""),
+    ("POST", "/nacos/v1/ns/instance?serviceName=cart&ip=127.0.0.1&port=1", ""), ("GET", "/nacos/v2/ns/instance/list?serviceName=cart", ""),
+    ("POST", "/nacos/v1/cs/configs?group=order&dataId=application.properties&content=a%3D1", ""),
+    ("GET", "/nacos/v1/cs/configs?group=order&dataId=application.properties", ""),
+    ("GET", "/configs/order/default/application", ""), ("GET", "/configfiles/json/order/default/application", ""),
+    ("GET", "/spring/order/default", ""), ("GET", "/apus/config/default/order/default", ""),
+]
 # The first bytes of a client of HTTP/1.1, HTTP/2, JSON-RPC over TCP, frames and net/rpc.
 GREETINGS = [
     b"GET /livez HTTP/1.1\r\nHost: localhost\r\n\r\n", b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0", JSON_RPC.encode() + b"\n",
@@ -76,6 +89,31 @@ def public_routes_and_health(listener, but=()):
         assert code >= 400 or path in but, f"{method} {path} gets {code}"
 
 
+def dialects_with_token(listener):
+    public_routes_and_health(listener)
+    for method, path, body in DIALECTS:
+        for token in None, "a-token-of-another-server":
+            code = status(listener, method, path, body, token_headers(token))
+            assert code in (401, 403), f"{method} {path} gets {code}"
+
+
+def dialects_admit(listener, token):
+    """Shows that the requests of `dialects_with_token` lack nothing but the token."""
+    for method, path, body in DIALECTS:
+        code = status(listener, method, path, body, token_headers(token))
+        assert code < 300, f"{method} {path} gets {code}"
+
+
+def token_headers(token):
+    return {"authorization": f"Bearer {token}", "accessToken": token} if token else {}
+
+
+def public_on_the_loopback(listener):
+    """A `ServiceHost` with only public methods, which may be served at `/rpc` too."""
+    local_tool(listener)
+    public_routes_and_health(listener, but=["/rpc"])
+
+
 def admin_on_the_loopback(listener):
     """The gateway shows its routing to its own machine."""
     local_tool(listener)
@@ -94,6 +132,13 @@ def tls_with_credentials(listener):
         for greeting in GREETINGS:
             response = reply(connect_with_tls(listener), greeting)
             assert not response, f"over TLS, {greeting!r} gets {response[:80]!r}"
+
+
+def raft_with_secret(listener):
+    """It sends nothing in plaintext, and completes no TLS handshake without the pre-shared key."""
+    tls(listener)
+    with contextlib.suppress(ssl.SSLError, ConnectionError), connect_with_tls(listener):
+        raise AssertionError("a handshake without the secret succeeds")
 
 
 def private_port(listener):
