@@ -104,7 +104,7 @@ public struct TestApp: Sendable {
     ///
     /// - Throws: the error of encoding the payload.
     public func publish<Payload>(_ event: Event<Payload>, _ payload: Payload, key: String? = nil) throws {
-        harness.broker.publish([Message(key: key, body: try JSONCoding.encode(payload))], to: event.topic)
+        harness.broker.publish([Message(key: key, body: try JSONCoding.encode(forStorage: payload))], to: event.topic)
     }
 
     /// Returns the published events in order. The list is complete after `settled`.

@@ -29,6 +29,14 @@ public enum JSONCoding {
         JSONReader.decode(type, from: bytes)
     }
 
+    /// Decodes what `encode(forStorage:)` or an earlier release has stored. Unknown members are ignored.
+    ///
+    /// - Throws: `Problem` as `decode`.
+    package static func decode<Value: Decodable>(_ type: Value.Type, fromStored bytes: [UInt8]) throws -> Value {
+        try JSONReader.decode(type, from: bytes, isStored: true)
+            ?? decode(type, fromChecked: try checked(bytes), strictly: false, isStored: true)
+    }
+
     /// - Returns: the validated text in UTF-8.
     /// - Throws: `Problem` 400 as `decode`.
     package static func checked(_ bytes: some Collection<UInt8>) throws -> [UInt8] {
@@ -63,7 +71,7 @@ public enum JSONCoding {
 
     /// - Parameter bytes: text that `JSONScanner` has accepted.
     package static func decode<Value: Decodable>(
-        _ type: Value.Type, fromChecked bytes: some Collection<UInt8>, strictly: Bool
+        _ type: Value.Type, fromChecked bytes: some Collection<UInt8>, strictly: Bool, isStored: Bool = false
     ) throws -> Value {
         do {
             if type == JSONValue.self || type == [String: JSONValue].self {
@@ -71,7 +79,7 @@ public enum JSONCoding {
                 if let value = value as? Value { return value }
                 if case .object(let members) = value, let members = members as? Value { return members }
             }
-            let (data, decoder) = (Data(bytes), decoder())
+            let (data, decoder) = (Data(bytes), decoder(isStored: isStored))
             if strictly { return try decoder.decode(Strict<Value>.self, from: data).value }
             do {
                 return try decoder.decode(type, from: data)
@@ -99,6 +107,13 @@ public enum JSONCoding {
         try encodeQuickly(value, dates: .exact)
     }
 
+    /// Encodes a value for `decode(_:fromStored:)`.
+    ///
+    /// - Throws: `EncodingError`.
+    package static func encode(forStorage value: some Encodable) throws -> [UInt8] {
+        try encodeQuickly(value, dates: .stored)
+    }
+
     package static func encodeQuickly(_ value: some Encodable, dates: ISOTime.Precision) throws -> [UInt8] {
         try JSONWriter.encode(value, dates: dates) ?? Array(encoder(dates: dates).encode(LowercaseUUIDs(value)))
     }
@@ -107,10 +122,13 @@ public enum JSONCoding {
         "it must be a time that exists, in ISO 8601 with a zone, such as 2026-01-31T14:05:00Z."
 
     /// Returns a decoder that reads dates in ISO 8601, and rejects those that do not exist.
-    public static func decoder() -> JSONDecoder {
+    public static func decoder() -> JSONDecoder { decoder(isStored: false) }
+
+    private static func decoder(isStored: Bool) -> JSONDecoder {
         let decoder = JSONDecoder()
         decoder.dateDecodingStrategy = .custom { decoder in
-            if let time = ISOTime(try String(from: decoder)) { return time.date }
+            let text = try String(from: decoder)
+            if let date = isStored ? JulianDates.date(from: text) : ISOTime(text)?.date { return date }
             throw DecodingError.dataCorrupted(.init(codingPath: decoder.codingPath, debugDescription: dateRule))
         }
         return decoder

@@ -83,8 +83,11 @@ extension JSONReader.Document {
     }
 
     private func date(_ token: Int) throws -> Date {
-        guard let time = ISOTime(try checkedString(token)) else { throw unusual(JSONCoding.dateRule) }
-        return time.date
+        let text: String = try checkedString(token)
+        guard let date = isStored ? JulianDates.date(from: text) : ISOTime(text)?.date else {
+            throw unusual(JSONCoding.dateRule)
+        }
+        return date
     }
 
     /// Also accepts a string, which is the form in a query, and which other senders use to keep all digits.

@@ -12,11 +12,13 @@ final class JSONReader: Decoder {
         /// Set for text that Go wrote.
         let zeros: (any ZeroValues.Type)?
         var isFromGo: Bool { zeros != nil }
+        let isStored: Bool
         /// Set if the input needs the fallback. A flag is needed because the decoded type may swallow the error.
         private(set) var isUnusual = false
 
-        init(_ text: [UInt8], zeros: (any ZeroValues.Type)? = nil) throws {
+        init(_ text: [UInt8], zeros: (any ZeroValues.Type)? = nil, isStored: Bool = false) throws {
             self.text = text
+            self.isStored = isStored
             self.zeros = zeros
             tokens = try text.withUnsafeBufferPointer { try JSONScanner.tokens(of: $0) }
         }
@@ -48,10 +50,10 @@ final class JSONReader: Decoder {
     }
 
     /// - Returns: nil if the caller should fall back to `JSONDecoder`.
-    static func decode<Value: Decodable>(_ type: Value.Type, from text: [UInt8]) -> Value? {
-        guard let document = try? Document(text), let value = try? read(type, document, 0), !document.isUnusual else {
-            return nil
-        }
+    static func decode<Value: Decodable>(_ type: Value.Type, from text: [UInt8], isStored: Bool = false) -> Value? {
+        guard let document = try? Document(text, isStored: isStored), let value = try? read(type, document, 0),
+            !document.isUnusual
+        else { return nil }
         return value
     }
 

@@ -10,6 +10,9 @@ extension ISOTime {
         case milliseconds
         /// The fewest of 0, 3, 6 or 9 digits that are read as the same date.
         case exact
+        /// As `exact`, but with at least three digits before 15 October 1582, except for `distantPast`. In stored
+        /// events, such a date without a fraction is in the Julian calendar.
+        case stored
     }
 
     private static let secondsTo2001: Int64 = 978_307_200
@@ -36,9 +39,10 @@ extension ISOTime {
         case .seconds: self = time(digits: 0, unit: 1_000_000_000, adding: 0)
         // A `Double` that is meant as .123 s may be .122999….
         case .milliseconds: self = time(digits: 3, unit: 1_000_000, adding: 10_000)
-        case .exact:
+        case .exact, .stored:
             self = time(digits: 0, unit: 1_000_000_000, adding: 0)
-            if self.date != date { self = time(digits: 3, unit: 1_000_000, adding: 500_000) }
+            let looksJulian: Bool = precision == .stored && seconds < Self.firstGregorianSecond && !isFirst
+            if looksJulian || self.date != date { self = time(digits: 3, unit: 1_000_000, adding: 500_000) }
             if self.date != date { self = time(digits: 6, unit: 1_000, adding: 500) }
             if self.date != date { self = time(digits: 9, unit: 1, adding: 0) }
         }

@@ -25,6 +25,8 @@ public struct ISOTime: Hashable, Sendable {
 
     /// The start of the year 1, in seconds since 1970. It stands for `Date.distantPast`, which is two days earlier.
     package static let firstSecond: Int64 = -62_135_596_800
+    /// The start of 15 October 1582, in seconds since 1970. Before it, Foundation uses the Julian calendar.
+    package static let firstGregorianSecond: Int64 = -12_219_292_800
     /// The start of the year 10000, in seconds since 1970.
     static let endSecond: Int64 = 253_402_300_800
 

@@ -40,8 +40,7 @@ public struct Event<Payload: Codable & Sendable>: AnyEvent {
     /// - Throws: `UnreadableMessage`; `PoisonMessage` for malformed JSON, which no version can read.
     func payloadForHandler(of message: Message) throws -> Payload {
         do {
-            return try JSONCoding.decodeIfUsual(Payload.self, from: message.body)
-                ?? JSONCoding.decode(from: message.body)
+            return try JSONCoding.decode(Payload.self, fromStored: message.body)
         } catch {
             let reason: String = "the message is not a valid \(Payload.self): \(error)"
             if (error as? Problem)?.status == 400 { throw PoisonMessage(reason) }
@@ -77,7 +76,7 @@ extension SQLConnection {
     /// - Parameter key: events with the same key are handled in the order of their commits.
     /// - Throws: `SQLError`; `MessagingError` for an event that exceeds `MessageLimits`.
     public func publish<Payload>(_ event: Event<Payload>, _ payload: Payload, key: String? = nil) throws {
-        let body: [UInt8] = try JSONCoding.encodeQuickly(payload)
+        let body: [UInt8] = try JSONCoding.encode(forStorage: payload)
         guard key != nil else { return try Outbox.add(body: body, to: event.topic, in: self) }
         try Outbox.add(Message(key: key, body: body), to: event.topic, in: self)
     }
