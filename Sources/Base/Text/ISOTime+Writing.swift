@@ -4,8 +4,6 @@ package import Foundation
 extension ISOTime {
     /// How much of a date's fraction is kept.
     package enum Precision: Sendable {
-        /// The fraction is dropped.
-        case seconds
         /// Three digits, which are truncated.
         case milliseconds
         /// The fewest of 0, 3, 6 or 9 digits that are read as the same date.
@@ -36,7 +34,6 @@ extension ISOTime {
             return ISOTime(unixSeconds: whole, nanoseconds: fraction % 1_000_000_000, fractionDigits: digits)
         }
         switch precision {
-        case .seconds: self = time(digits: 0, unit: 1_000_000_000, adding: 0)
         // A `Double` that is meant as .123 s may be .122999….
         case .milliseconds: self = time(digits: 3, unit: 1_000_000, adding: 10_000)
         case .exact, .stored:

@@ -10,7 +10,6 @@ struct ISOTimeWritingTests {
     func `a date is written with the digits that it needs`(text: String) throws {
         let date = try #require(ISOTime(text)).date
         #expect(ISOTime(date, precision: .exact)?.text == text)
-        #expect(ISOTime(date, precision: .seconds)?.text == text.prefix(19) + "Z")
     }
 
     @Test func `the last instant of 9999 stays in that year`() throws {

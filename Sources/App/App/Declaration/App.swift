@@ -35,7 +35,8 @@ public protocol App: SendableMetatype {
     ///
     /// Audiences and limits hold for each call. But `middleware` and proxies see only `/rpc`, so do not guard methods by path.
     static var servesJSONRPC: Bool { get }
-    /// Whether dates in responses have milliseconds; the default is false. Stored data and fingerprints do not change.
+    /// Whether dates in responses always have three digits of a fraction, for clients that accept only one form. The
+    /// default is false. Finer digits are dropped; stored data and fingerprints do not change.
     static var hasMillisecondDates: Bool { get }
     /// The additions to its commands and processes, such as `Cluster`. The default is none.
     static var extensions: [any AppExtension] { get }
@@ -58,7 +59,7 @@ extension App {
     public static var middleware: [any MiddlewareProtocol<Request, Response, ServiceContext>] { [] }
     /// False, so the methods have no JSON-RPC.
     public static var servesJSONRPC: Bool { false }
-    /// False, so dates in responses have whole seconds.
+    /// False, so a date in a response has as many digits as its fraction needs.
     public static var hasMillisecondDates: Bool { false }
     /// No extensions.
     public static var extensions: [any AppExtension] { [] }
