@@ -33,7 +33,9 @@ extension ReleasedDataTests {
 
     /// Checks the contents that the samples of formats 2 and 3 have in common.
     func checkSettingsServicesAndMesh(of server: ControlPlane) async throws {
-        let (at, web) = (server.endpoints, "curl -sf http://127.0.0.1:\(server.dialectsPort)")
+        let at = server.endpoints
+        let token = "$(cat control-plane/apus-data/registry-token)"
+        let web = "curl -sf -u test:\(token) -H accessToken:\(token) http://127.0.0.1:\(server.dialectsPort)"
         try await expect("apus ctl config show order \(at)", "db.pool=8", "db.name=Zoë", "limit=200")
         try await expect("apus ctl config show order --tag canary \(at)", "db.pool=16")
         try await expect("apus ctl config history order/db.yml \(at)", "pool 4", "pool 8", "pool 16")

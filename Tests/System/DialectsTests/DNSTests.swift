@@ -56,7 +56,7 @@ import Testing
     }
 
     private func zone(_ catalog: ServiceCatalog, of bench: DialectBench) -> DNSZone {
-        DNSZone(catalog: catalog, settings: DialectSettings(), rejections: bench.server.context.rejections)
+        DNSZone(catalog: catalog, settings: bench.server.context.settings, rejections: bench.server.context.rejections)
     }
 
     private func code(_ zone: DNSZone, _ query: ArraySlice<UInt8>) -> DNSResponse.Code? {

@@ -31,7 +31,9 @@ struct DialectBench: DialectClient {
         configure: (inout DialectSettings) -> Void = { _ in }, _ body: (DialectBench) async throws -> Void
     ) async throws {
         var settings = DialectSettings()
+        settings.dnsClients = ["0.0.0.0/0", "::/0"]
         configure(&settings)
+        settings.allowsAnonymousCallers = settings.registryTokens == nil
         let store = shared ?? EmbeddedStore(time: (time ?? ManualTime()).source, logger: logger)
         let time = time?.source ?? .continuous
         let (pollTime, keyring) = (ManualTime(), try ConfigKeyring(keys: [ConfigKeyring.newKey()]))

@@ -25,7 +25,7 @@ import Testing
         let ports = try await freePorts(2)
         let (client, console) = (Client(port: ports[0]), Client(port: ports[1]))
         let server = try await EtcdServer(
-            .apus(), flags: ["--dialects", "\(ports[0])", "--console", "\(ports[1])", "--dns", "0"])
+            .apus(), flags: ["--dialects", "\(ports[0])", "--open-dialects", "--console", "\(ports[1])"])
         try await client.waitUntilReady()
         let token = try String(contentsOfFile: "\(server.members[0].dataPath)/console-token", encoding: .utf8)
         let bearer = ["Authorization": "Bearer \(token.dropLast())"]
@@ -108,7 +108,7 @@ import Testing
         let (member, backup) = (etcd.members[0], etcd.folder.file("backup"))
         let client = Client(port: try await freePorts(1)[0])
         let words = [apus, "dialects", "--endpoints", etcd.endpointList, "--listen", "\(client.port)"]
-        let first = try BackgroundProgram(words)
+        let first = try BackgroundProgram(words + ["--open-dialects"])
         try await client.waitUntilReady()
         try await client.registerWithConsul("moved", port: 1)
         try await member.kill()
@@ -139,14 +139,11 @@ import Testing
 
     @Test(arguments: [
         (["server", "--dns", "0"], "need --dialects"), (["dialects", "--listen", "99999"], "'99999' is not a port"),
-        (["server", "--dialects", "192.0.2.1:8500"], "add --registry-token-file"),
-        (["dialects", "--listen", "192.0.2.1:8500"], "add --registry-token-file"),
-        (["dialects", "--listen", "0", "--endpoints", "127.0.0.1:1", "--user", "a:b"], "add --registry-token-file"),
-        (
-            ["dialects", "--listen", "0", "--endpoints", "127.0.0.1:1", "--user", "a:b", "--dns", "0"],
-            "and --dns-clients"
-        ),
-        (["dialects", "--dns", "192.0.2.1:8600"], "--dns-clients 10.0.0.0/8"),
+        (["server", "--open-dialects"], "need --dialects"),
+        (["server", "--dialects", "192.0.2.1:8500", "--open-dialects"], "remove --open-dialects"),
+        (["dialects", "--listen", "192.0.2.1:8500", "--open-dialects"], "remove --open-dialects"),
+        (["server", "--dialects", "0", "--dns", "0"], "add --dns-clients 127.0.0.0/8"),
+        (["dialects", "--open-dialects", "--dns", "0"], "add --dns-clients 127.0.0.0/8"),
         (["dialects", "--dns", "0", "--dns-clients", "10.0.0.1/8"], "'10.0.0.1/8' is not a network"),
         (["dialects", "--self-preservation", "soon"], "'soon' is not a duration"),
         (["dialects", "--registry-token-file", "/dev/null"], "token file /dev/null: there is no token"),

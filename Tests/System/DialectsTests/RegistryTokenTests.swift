@@ -86,4 +86,15 @@ import Testing
         }
         #expect(throws: CoordinationError.self) { try RegistryTokens(file: folder.file("missing")) }
     }
+
+    @Test func `the settings need either tokens or the choice to serve anonymous callers`() throws {
+        var settings = DialectSettings()
+        let undecided = #expect(throws: CoordinationError.self) { try settings.validate() }
+        #expect(undecided?.message.contains("set DialectSettings.registryTokens") == true)
+        settings.allowsAnonymousCallers = true
+        try settings.validate()
+        settings.registryTokens = try RegistryTokens([Self.token])
+        let both = #expect(throws: CoordinationError.self) { try settings.validate() }
+        #expect(both?.message.contains("exclude each other") == true)
+    }
 }

@@ -31,7 +31,7 @@ import Testing
             }
             try await bench.send("GET", "/v1/kv/missing")
             #expect(rejections.count == 8)
-            var settings = DialectSettings()
+            var settings = bench.server.context.settings
             settings.dnsDomains = ["other"]
             let zone = DNSZone(catalog: bench.catalog, settings: settings, rejections: bench.server.context.rejections)
             _ = zone.respond(to: ByteBuffer(bytes: DNSTests.query), isDatagram: true)

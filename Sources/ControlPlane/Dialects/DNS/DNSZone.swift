@@ -44,7 +44,7 @@ final class DNSZone: DNSResponder {
     }
 
     func answer(_ query: DNSQuery, from source: ClientAddress, isDatagram: Bool) -> DNSResponse? {
-        guard clients.isEmpty || clients.contains(where: { $0.contains(source) }) else {
+        guard clients.contains(where: { $0.contains(source) }) else {
             rejections.record(
                 "DNS \(query.name)", route: "DNS", status: "\(DNSResponse.Code.refused)",
                 reason: "The client is not in --dns-clients.", client: source.description)

@@ -25,9 +25,8 @@ public struct DialectServer: Service {
     ///   - config: the config center on the same store; the caller runs it.
     ///   - time: the clock of health checks and sessions.
     public init(
-        store: any CoordinationStore, config: ConfigManager, settings: DialectSettings = DialectSettings(),
-        time: TimeSource = .continuous,
-        logger: Logger
+        store: any CoordinationStore, config: ConfigManager, settings: DialectSettings,
+        time: TimeSource = .continuous, logger: Logger
     ) {
         let logger: Logger = logger.lateBound
         let limited = TimeLimitedStore(base: store)
@@ -80,7 +79,7 @@ public struct DialectServer: Service {
 
     /// Serves until graceful shutdown. An outage of the store does not end it.
     ///
-    /// - Throws: when it cannot listen, or `CoordinationError` if the settings would admit anybody beyond the loopback.
+    /// - Throws: when it cannot listen, or `CoordinationError` if the settings do not say who is admitted.
     public func run() async throws {
         try context.settings.validate()
         try await withThrowingTaskGroup { group in

@@ -19,9 +19,10 @@ struct DialectOptions: Sendable {
         busURL = values.nonEmpty("config-bus")
         if let address = try values.address("dialects") {
             server = try Self.settings(values, address)
-        } else if values.nonEmpty("dns") ?? values.nonEmpty("registry-token-file") != nil || values.truth("nacos-grpc")
+        } else if values.nonEmpty("dns") ?? tokenFile != nil
+            || ["nacos-grpc", "open-dialects"].contains(where: values.truth)
         {
-            throw CommandError("--dns, --nacos-grpc and --registry-token-file need --dialects")
+            throw CommandError("--dns, --nacos-grpc, --open-dialects and --registry-token-file need --dialects")
         }
         if let address = try values.address("console") {
             console = ConsoleSettings(
@@ -38,10 +39,11 @@ struct DialectOptions: Sendable {
         settings.dnsClients = values.names("dns-clients")
         settings.datacenter = values.text("datacenter")
         settings.servesNacosGRPC = values.truth("nacos-grpc")
+        settings.allowsAnonymousCallers = values.truth("open-dialects")
         settings.selfPreservation?.duration = values.duration("self-preservation")
         do {
             settings.registryTokens = try values.nonEmpty("registry-token-file").map(RegistryTokens.init(file:))
-            try settings.validate()
+            try settings.validateChoices()
         } catch {
             throw CommandError((error as? CoordinationError)?.message ?? "\(error)")
         }

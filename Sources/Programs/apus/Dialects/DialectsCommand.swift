@@ -17,6 +17,7 @@ struct DialectsCommand: AsyncParsableCommand {
     @Option(name: [.long, .customLong("dialects")], help: help("dialects")) var listen = "127.0.0.1:8500"
     @Flag(help: help("nacos-grpc")) var nacosGrpc = false
     @Option(help: help("registry-token-file")) var registryTokenFile: String?
+    @Flag(help: help("open-dialects")) var openDialects = false
     @Option(help: help("dns")) var dns: String?
     @Option(help: help("dns-clients")) var dnsClients: String?
     @Option(help: help("dns-domains")) var dnsDomains: String?
@@ -24,7 +25,7 @@ struct DialectsCommand: AsyncParsableCommand {
     @Option(help: help("self-preservation")) var selfPreservation: String?
     @Option(help: help("console")) var console: String?
     @Option(help: help("console-names")) var consoleNames: String?
-    @Option(help: ArgumentHelp("The directory for the token of --console; created if needed.", valueName: "path"))
+    @Option(help: ArgumentHelp("The directory for the default tokens; created if needed.", valueName: "path"))
     var dataDir: String = "apus-dialects-data"
     @Option(help: help("config-key-file")) var configKeyFile: String?
     @Option(help: help("config-bus")) var configBus: String?
@@ -58,7 +59,7 @@ struct DialectsCommand: AsyncParsableCommand {
             "dialects": listen, "nacos-grpc": "\(nacosGrpc)", "dns": dns, "dns-domains": dnsDomains,
             "dns-clients": dnsClients, "datacenter": datacenter, "registry-token-file": registryTokenFile,
             "self-preservation": selfPreservation, "console": console, "console-names": consoleNames,
-            "config-key-file": configKeyFile, "log-level": logLevel,
+            "config-key-file": configKeyFile, "log-level": logLevel, "open-dialects": "\(openDialects)",
             // The URL may come from the environment, because it has a password and other users can read a command line.
             "config-bus": configBus ?? ProcessInfo.processInfo.environment[ServerFlag.variable("config-bus")],
         ]

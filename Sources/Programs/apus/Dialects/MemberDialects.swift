@@ -25,13 +25,7 @@ struct MemberDialects: Service {
         ) {
             try ConfigKeyPart(options)?.record()
         }
-        do {
-            try await ServiceGroup(services: services, logger: logger).run()
-        } catch let error as AnonymousAccess.ClosedError {
-            // The member goes on, or enabling authentication would stop the whole cluster.
-            logger.error("the compatibility APIs have stopped", metadata: ["error": "\(error)"])
-            try? await gracefulShutdown()
-        }
+        try await ServiceGroup(services: services, logger: logger).run()
     }
 
     /// A port without TLS if there is one; otherwise the advertised URL, whose name the certificate has.

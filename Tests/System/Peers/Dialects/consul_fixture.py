@@ -35,7 +35,7 @@ def is_ready():
 
 @pytest.fixture
 def consul_instance(tmp_path):
-    with subprocess.Popen([os.environ["APUS"], "server", "--data-dir", tmp_path / "data", "--dialects", str(PORT)]) as server:
+    with subprocess.Popen([os.environ["APUS"], "server", "--data-dir", tmp_path / "data", "--dialects", str(PORT), "--open-dialects"]) as server:
         try:
             end = time.monotonic() + 120
             while not is_ready():

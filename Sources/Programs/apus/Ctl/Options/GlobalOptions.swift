@@ -55,12 +55,6 @@ struct GlobalOptions: ParsableArguments {
     /// Whether `--endpoints` or `APUS_ENDPOINTS` is set, for commands that also work without a control plane.
     var namesControlPlane: Bool { endpoints != nil || usesShared }
 
-    /// Whether the connection has access that other users of the machine may lack: by credentials, or by a Unix socket.
-    var isPrivileged: Bool {
-        postgresURL() != nil || access(user, "USER") != nil || access(cert, "CERT") != nil
-            || endpointList.contains { $0.hasPrefix("unix:") || $0.hasPrefix("unixs:") }
-    }
-
     private var usesShared: Bool { value(endpoints, "ENDPOINTS") == nil && Self.shared("ENDPOINTS") != nil }
 
     private func isSet(_ flag: Bool, _ name: String) -> Bool {

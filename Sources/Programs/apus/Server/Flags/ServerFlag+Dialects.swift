@@ -9,18 +9,20 @@ extension ServerFlag {
                 """),
         ServerFlag(
             name: "registry-token-file",
-            help:
-                "Tokens for the clients of the compatibility APIs, one per line; required beyond the loopback, or with authentication."
-        ),
+            help: """
+                Tokens for the clients of the compatibility APIs, one per line. The default is registry-token in the data \
+                directory, which the first start creates.
+                """),
+        ServerFlag(
+            name: "open-dialects", kind: .truth, standard: "false",
+            help: "Serve the compatibility APIs to every user of this machine without a token; only on the loopback."),
         ServerFlag(
             name: "nacos-grpc", kind: .truth, standard: "false",
             help: "Also serve Nacos's gRPC, on the port of the compatibility APIs plus 1000."),
         ServerFlag(name: "dns", help: "[HOST:]PORT for DNS, over UDP and TCP."),
         ServerFlag(
             name: "dns-clients", kind: .names,
-            help:
-                "Networks that may query DNS, such as 10.0.0.0/8; required beyond the loopback, or with authentication."
-        ),
+            help: "Networks that may query DNS, such as 127.0.0.0/8 or 10.0.0.0/8; required with --dns."),
         ServerFlag(
             name: "dns-domains", kind: .names, standard: "apus,consul",
             help: "Domains of the services in DNS, as in order.service.apus."),
