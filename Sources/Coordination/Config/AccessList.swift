@@ -29,6 +29,15 @@ struct AccessList: Codable, Sendable {
     var holders: [String: ConfigGrant] = [:]
     /// The namespaces that need a token. Separate from the grants, so that revoking the last one does not open them.
     var protected: Set<String> = []
+    /// The tokens that were granted with a keyring, encrypted with it and keyed by their hashes.
+    ///
+    /// Checking a signature needs its key, and a key that opens secret files must not be readable in the store.
+    var encryptedTokens: [String: Data]?
+
+    /// Returns the path to which an encrypted token is bound, so that it cannot pass for another's or for a file.
+    static func path(ofToken hash: String) -> ConfigPath {
+        ConfigPath(ConfigScope(namespace: everywhere, application: "tokens"), hash)
+    }
 
     static func hash(_ token: String) -> String { SHA256.hash(data: Data(token.utf8)).hexDigits }
 

@@ -1,11 +1,14 @@
+import ApusCoordination
 import ApusKV
 import ApusPrimitives
+import Foundation
 
 /// The management of grants, which only administrators may use.
 extension ConfigAccess {
     /// Sets a holder's permissions in a namespace, or in all for `*`. From then on, the namespace requires a token.
     ///
-    /// - Returns: the token of a new holder. Only its hash is stored.
+    /// - Returns: the token of a new holder. Its hash is stored, and with a keyring also an encrypted copy, with which
+    ///   the server checks the signatures of Apollo's clients.
     @discardableResult
     public func grant(
         _ permissions: Set<ConfigPermission>, in namespace: String, to holder: String,
@@ -20,10 +23,16 @@ extension ConfigAccess {
                 throw ConfigError.invalid("there are \(AccessList.maximumHolders) holders already")
             }
             let token = (0..<24).map { _ in UInt8.random(in: 0 ... .max) }.hexDigits
-            list.holders[known ?? AccessList.hash(token), default: ConfigGrant(holder: holder)].permissions[namespace] =
-                permissions
+            let hash: String = known ?? AccessList.hash(token)
+            list.holders[hash, default: ConfigGrant(holder: holder)].permissions[namespace] = permissions
             list.protected.insert(namespace)
-            return known == nil ? token : nil
+            guard known == nil else { return nil }
+            if let keyring = manager.keyring {
+                var encrypted: [String: Data] = list.encryptedTokens ?? [:]
+                encrypted[hash] = try keyring.seal(Data(token.utf8), AccessList.path(ofToken: hash))
+                list.encryptedTokens = encrypted
+            }
+            return token
         }
     }
 
@@ -33,7 +42,10 @@ extension ConfigAccess {
             guard let hash = list.holders.first(where: { $0.value.holder == holder })?.key,
                 list.holders[hash]?.permissions.removeValue(forKey: namespace) != nil
             else { throw ConfigError(.notFound, "\(holder) has no grant in namespace \(namespace)") }
-            if list.holders[hash]?.permissions.isEmpty == true { list.holders[hash] = nil }
+            if list.holders[hash]?.permissions.isEmpty == true {
+                list.holders[hash] = nil
+                list.encryptedTokens?[hash] = nil
+            }
         }
     }
 

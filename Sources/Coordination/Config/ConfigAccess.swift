@@ -11,6 +11,8 @@ public struct ConfigAccess: Sendable {
     let manager: ConfigManager
     let caller: Caller
     let name: String
+    /// True if the caller has shown only the hash of its token, which every reader of the store or of a backup knows.
+    var hasOnlyHash: Bool = false
 
     /// The holder of the token, or nil without a valid token.
     public var holder: String? {
@@ -25,6 +27,7 @@ public struct ConfigAccess: Sendable {
 
     func may(_ permission: ConfigPermission, in namespace: String, secret: Bool) -> Bool {
         guard case .client(let hash) = caller else { return true }
+        if secret, hasOnlyHash { return false }
         let list = manager.accessList
         return (!secret && list.isOpen(namespace)) || list.grants(permission, in: namespace, to: hash)
     }
@@ -41,6 +44,12 @@ public struct ConfigAccess: Sendable {
         _ = try manager.contents
         let what = "\(missing.rawValue)\(secret ? " secrets" : "") in namespace \(namespace)"
         guard let holder else { throw ConfigError(.unauthenticated, "a valid token is required to \(what)") }
+        if secret, hasOnlyHash {
+            throw ConfigError(
+                .denied,
+                "the hash of a token opens no secret file: revoke the grants of \(holder), grant them again with "
+                    + "--key-file, and use the new token itself as the access key")
+        }
         throw ConfigError(.denied, "\(holder) has no permission to \(what)")
     }
 }

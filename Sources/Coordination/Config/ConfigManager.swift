@@ -4,6 +4,7 @@ import ApusKV
 import ApusObservability
 import ApusPrimitives
 public import ApusResilience
+import Foundation
 public import Logging
 public import ServiceLifecycle
 
@@ -50,15 +51,27 @@ public final class ConfigManager: Service {
         ConfigAccess(manager: self, caller: .client(tokenHash: token.map(AccessList.hash)), name: name)
     }
 
-    /// Returns access for a client that signs its requests with the SHA-256 of its token, in hexadecimal.
+    /// Returns access for a client that signs its requests.
+    ///
+    /// The key is a token that was granted with a keyring, or the SHA-256 of any token in hexadecimal. The store has
+    /// that hash in plaintext, so it opens no secret file.
     package func access(name: String = "anonymous", signedWith isKey: (String) -> Bool) -> ConfigAccess {
-        ConfigAccess(manager: self, caller: .client(tokenHash: accessList.holders.keys.first(where: isKey)), name: name)
+        let list: AccessList = accessList
+        if let hash = list.holders.keys.first(where: isKey) {
+            return ConfigAccess(manager: self, caller: .client(tokenHash: hash), name: name, hasOnlyHash: true)
+        }
+        for (hash, encrypted) in list.encryptedTokens ?? [:] {
+            guard let bytes = keyring?.open(encrypted, AccessList.path(ofToken: hash)) else { continue }
+            let token = String(decoding: bytes, as: UTF8.self)
+            if isKey(token) { return access(token: token, name: name) }
+        }
+        return access(token: nil, name: name)
     }
 
     /// Returns access with the permissions of a holder, for in-process callers that have no token.
     package func access(holder: String) -> ConfigAccess {
-        let list = accessList
-        return access(name: holder) { list.holders[$0]?.holder == holder }
+        let hash: String? = accessList.holders.first { $0.value.holder == holder }?.key
+        return ConfigAccess(manager: self, caller: .client(tokenHash: hash), name: holder)
     }
 
     /// Returns access without permission checks, for callers that can write to the store anyway.
