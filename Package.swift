@@ -365,7 +365,7 @@ house.core("Agreement", on: ["Primitives"])
 house.core("Bcrypt", on: ["Primitives"])
 house.platform("Bolt", on: ["Primitives"])
 house.platform(
-    "Node", on: ["Primitives", "Channels", "Raft", "Storage", "Net", "HTTP", "Resilience", "Observability"],
+    "Node", on: ["Primitives", "Channels", "Raft", "Storage", "Net", "HTTP", "PSK", "Resilience", "Observability"],
     using: [.deque, .lifecycle, .logging, .metrics, .nioCore, .nioPosix, .nioSSL])
 house.platform(
     "ControlPlane",

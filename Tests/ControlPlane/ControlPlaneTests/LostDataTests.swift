@@ -99,7 +99,7 @@ import Testing
         let address = try ServiceURL(cluster.settings[0].initialAdvertisePeerURLs[0]).authority
         var answer: [UInt8]?
         try await eventually {
-            answer = try? await TCPTransport.inquire(at: address)
+            answer = try? await TCPTransport.inquire(at: address, settings: cluster.settings[0].peerConnections)
             return answer != nil
         }
         let reported = try ClusterIntroduction(decoding: #require(answer)).members.members

@@ -43,6 +43,7 @@ struct TestMesh {
         var mesh = try TestMesh()
         mesh.tasks = [mesh.store, mesh.authority].map { (service: any Service) in Task { try await service.run() } }
         defer { for task in mesh.tasks { task.cancel() } }
+        try await TrustDomain(store: mesh.store).markPoliciesComplete()
         try await body(&mesh)
     }
 

@@ -1,6 +1,6 @@
 import ApusPSK
 package import NIOCore
-import NIOSSL
+package import NIOSSL
 
 /// The secret that all processes of one application share. Their private ports require it, as the pre-shared key of TLS.
 ///
@@ -22,8 +22,8 @@ public struct InstallationSecret: Sendable, CustomStringConvertible {
     package let values: [String]
     /// The services that are never called in plaintext, whatever the registry says: anybody may be able to write there.
     package var services: Set<String> = []
-    private let client: NIOSSLContext
-    private let server: NIOSSLContext
+    package let client: NIOSSLContext
+    package let server: NIOSSLContext
 
     /// - Parameter text: a secret of 32 to 128 visible ASCII characters. While one replaces another, it can be both,
     ///   separated by a comma: the first is used for calls, and each is accepted.

@@ -37,7 +37,9 @@ extension MeshCommand {
         private static func makeStrict(_ store: any CoordinationStore) async throws {
             let policies = StoredPolicies(store: store)
             let listing: StoredPolicies.Listing = try await policies.list()
-            guard !listing.documents.contains(where: \.setsMeshMode) else { return }
+            guard !listing.documents.contains(where: \.setsMeshMode) else {
+                return try await TrustDomain(store: store).markPoliciesComplete()
+            }
             try await policies.apply([listing.setting(strict: true, in: MeshWorkload.rootNamespace).document])
         }
     }

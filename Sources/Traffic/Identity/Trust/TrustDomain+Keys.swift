@@ -10,6 +10,9 @@ import X509
 extension TrustDomain {
     /// Creates the root, the intermediate and the authority key. Existing key files are reused.
     ///
+    /// The mesh has no mode yet, so workloads that take their policies from the store reject all requests until
+    /// `apus mesh strict` or `apus mesh permissive` has run.
+    ///
     /// - Returns: false if the store already has this directory's trust domain, which is left unchanged.
     /// - Throws: `.conflict` if it has a different one.
     @discardableResult
@@ -19,7 +22,8 @@ extension TrustDomain {
         try await create(settings, folder: folder, rootKey: rootKey) { _ in }
     }
 
-    /// - Parameter addFirstPolicies: called only for a new mesh, before any workload can join it.
+    /// - Parameter addFirstPolicies: called only for a new mesh, before any workload can join it. Workloads wait unless
+    ///   it sets the mode of the mesh.
     package func create(
         _ settings: TrustSettings, folder: String, rootKey: String?,
         addFirstPolicies: (any CoordinationStore) async throws -> Void
@@ -27,10 +31,7 @@ extension TrustDomain {
         try settings.validate()
         if try await find() == nil {
             // A new mesh has no policies yet. With keys from before, the store has lost those that it had.
-            if try AuthorityKey.file(in: folder).read() == nil {
-                try await addFirstPolicies(store)
-                try await markPoliciesComplete()
-            }
+            if try AuthorityKey.file(in: folder).read() == nil { try await addFirstPolicies(store) }
             let key = try AuthorityKey(folder: folder, creating: true)
             let own = try P256.Signing.PrivateKey(file: Self.file(rootKey, in: folder), creating: true)
             let root = try Issuer.root(of: settings.name, key: own, now: clock.seconds)

@@ -54,7 +54,7 @@ public struct BrokerServer: Service {
             guard certificate != nil || SocketAddress.isLoopback(address.host) else {
                 throw MessagingError(.invalid, "a broker on \(address.host) needs a certificate")
             }
-            let server: FrameServer = frameServer(requiring: certificate == nil ? try UserSecret().forServer() : nil)
+            let server: FrameServer = frameServer(requiring: certificate == nil ? try BrokerSecret().forServer() : nil)
             try await cancelWhenGracefulShutdown {
                 try await server.run(host: address.host, port: address.port) { bound.send($0.port ?? 0) }
             }

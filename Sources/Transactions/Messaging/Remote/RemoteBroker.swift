@@ -118,7 +118,7 @@ public struct RemoteBroker: ReplayableBroker, Service {
             if let client = connection.client, client.takesCalls { return client }
             var settings = BrokerCalls.settings
             settings.certificate = certificate
-            settings.peerTLS = usesUserSecret ? try UserSecret().forClient(of: "\(host):\(port)") : peerTLS
+            settings.peerTLS = usesUserSecret ? try BrokerSecret().forClient(of: "\(host):\(port)") : peerTLS
             let client = FrameClient(host: host, port: port, settings: settings)
             connection.client = client
             return client
@@ -133,7 +133,7 @@ public struct RemoteBroker: ReplayableBroker, Service {
         do { return try await body() } catch let problem as Problem {
             try Task.checkCancellation()
             var error = MessagingError(problem, from: "\(host):\(port)")
-            if problem.wasNotSent, problem.status == 502, usesUserSecret { error.message += " \(UserSecret.advice)" }
+            if problem.wasNotSent, problem.status == 502, usesUserSecret { error.message += " \(BrokerSecret.advice)" }
             throw error
         }
     }

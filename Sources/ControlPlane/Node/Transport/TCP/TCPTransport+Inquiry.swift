@@ -13,7 +13,7 @@ extension TCPTransport {
         at address: String, settings: TCPTransportSettings = TCPTransportSettings()
     ) async throws -> [UInt8] {
         let (host, port) = try parse(address)
-        let tls = try settings.tls.map { try TCPTransportTLS.Contexts($0) }
+        let tls = try TCPTransportTLS.Contexts(settings)
         let eventLoop = MultiThreadedEventLoopGroup.singleton.next()
         let response = eventLoop.makePromise(of: [UInt8].self)
         let limit = settings.maximumFrameBytes

@@ -12,7 +12,9 @@ import NIOPosix
 ///
 /// The handshake names the cluster, both nodes and the protocol version, and a mismatch is rejected with a reason.
 /// Every frame has a checksum. A lost connection drops what was in flight, and is reopened with exponential backoff.
-/// Without `TCPTransportSettings.tls`, traffic is neither encrypted nor authenticated, so the network must be trusted.
+///
+/// Without `TCPTransportSettings.tls`, it listens only on the loopback, and admits only the nodes of its own Unix user.
+/// These use TLS with the secret in `~/.local/state/apus/raft.secret`, which the first of them creates.
 public final class TCPTransport: NodeTransport {
     let cluster: String
     let settings: TCPTransportSettings
@@ -33,8 +35,8 @@ public final class TCPTransport: NodeTransport {
     ///   - advertised: The address that peers should connect to, if it differs from `address`.
     ///   - cluster: A name that is unique to this cluster.
     ///   - about: Describes the cluster to nodes that call `TCPTransport.inquire`. If nil, they are rejected.
-    /// - Throws: `NodeError` `.invalidRequest` for a malformed address, and for one beyond the loopback without
-    ///   mutual TLS.
+    /// - Throws: `NodeError` `.invalidRequest` for a malformed address, for one beyond the loopback without
+    ///   mutual TLS, and for TLS that requires no certificate of peers.
     public init(
         listeningOn address: String, and others: [String] = [], advertised: String? = nil, cluster: String,
         settings: TCPTransportSettings = TCPTransportSettings(), about: Introduction? = nil,
@@ -42,9 +44,9 @@ public final class TCPTransport: NodeTransport {
     ) throws {
         self.about = about
         addresses = try ([address] + others).map(Self.parse)
-        if let open = addresses.first(where: { !SocketAddress.isLoopback($0.host) }), !settings.verifiesPeers,
-            !settings.admitsUnverifiedPeers
-        {
+        // TLS with certificates replaces the user's secret, so then the loopback needs mutual TLS too.
+        let open = addresses.first { settings.tls != nil || !SocketAddress.isLoopback($0.host) }
+        if let open, !settings.verifiesPeers, !settings.admitsUnverifiedPeers {
             throw NodeError(
                 .invalidRequest,
                 "on \(open.host), anybody could connect as a peer: set TCPTransportSettings.tls, with a "
@@ -67,7 +69,7 @@ public final class TCPTransport: NodeTransport {
         as id: NodeID, on eventLoop: any EventLoop, _ events: @escaping @Sendable (NodeTransportEvent) -> Void
     ) async throws {
         do {
-            let tls = try settings.tls.map { try TCPTransportTLS.Contexts($0) }
+            let tls = try TCPTransportTLS.Contexts(settings)
             let hub = try await eventLoop.submit {
                 NIOLoopBound(
                     TCPHub(

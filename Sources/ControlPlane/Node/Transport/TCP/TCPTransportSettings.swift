@@ -21,7 +21,8 @@ public struct TCPTransportSettings: Sendable {
     public var minimumBackoff = Duration.milliseconds(50)
     public var maximumBackoff = Duration.seconds(1)
 
-    /// The TLS settings. Beyond the loopback they are required, and must verify the certificates of connecting peers.
+    /// The TLS settings, which must verify the certificates of connecting peers. With nil, only the nodes of the same
+    /// Unix user can connect, and only over the loopback.
     public var tls: TCPTransportTLS?
     /// Whether anybody may connect as a peer on any address, which is etcd's default for the control plane.
     package var admitsUnverifiedPeers: Bool = false

@@ -1,4 +1,6 @@
+import ApusHTTP
 import ApusNet
+import ApusPSK
 import NIOCore
 public import NIOSSL
 
@@ -38,7 +40,33 @@ public struct TCPTransportTLS: Sendable {
         let client: NIOSSLContext
         private let accepts: (@Sendable (NIOSSLCertificate) -> Bool)?
 
-        init(_ tls: TCPTransportTLS) throws {
+        /// Returns nil only if the settings admit unverified peers in plaintext.
+        ///
+        /// - Throws: `NodeError` if the user's secret is needed and cannot be read or created, or the error of NIOSSL.
+        init?(_ settings: TCPTransportSettings) throws {
+            if let tls = settings.tls {
+                try self.init(tls)
+                return
+            }
+            if settings.admitsUnverifiedPeers { return nil }
+            let file = UserSecret(fileName: "raft.secret")
+            do {
+                self.init(try file.readOrCreate())
+            } catch {
+                throw NodeError(
+                    .failed,
+                    "cannot use \(file.path): \(error); set XDG_STATE_HOME to a directory of this user, or set "
+                        + "TCPTransportSettings.tls")
+            }
+        }
+
+        private init(_ secret: InstallationSecret) {
+            server = secret.server
+            client = secret.client
+            accepts = nil
+        }
+
+        private init(_ tls: TCPTransportTLS) throws {
             var (own, other) = (tls.server, tls.client)
             accepts = tls.accepts
             // Verify an inbound peer's certificate chain, but do not match its name against the source address.
@@ -72,12 +100,17 @@ public struct TCPTransportTLS: Sendable {
     /// Describes a TLS error for the log. Returns nil for other errors.
     static func explain(_ error: any Error) -> String? {
         guard error is NIOSSLError || error is BoringSSLError || error is NIOSSLExtraError else { return nil }
+        // A peer that has crashed is no misconfiguration.
+        if case NIOSSLError.uncleanShutdown = error { return nil }
         let text = "\(error)"
         let reason: String
         if text.contains("CERTIFICATE_VERIFY_FAILED") {
             reason = "the peer's certificate is of an unknown authority, or not valid now"
         } else if text.contains("failedToValidateHostname") {
             reason = "the peer's certificate is for another name"
+        } else if PreSharedKeyTLS.isKeyRejected(text) {
+            reason =
+                "the peer has another secret; run all nodes as one Unix user, with the same HOME and XDG_STATE_HOME"
         } else if text.contains("ALERT") {
             reason = "the peer does not accept this node's certificate"
         } else if text.contains("WRONG_VERSION_NUMBER") || text.contains("HTTP_REQUEST") {
