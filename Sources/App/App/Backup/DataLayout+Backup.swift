@@ -133,10 +133,23 @@ extension DataLayout {
                 return rows
             }
         }
+        if source.isOnServer { try copy.objects.save(beside: file, in: draft) }
+        func restrict(because reason: String) {
+            notes.append("\(source.schema.storedName) can be restored only to PostgreSQL (\(reason)).")
+        }
         do {
             return try await write { transaction in
                 _ = try await copy.createSchema(of: file, in: transaction)
-                return try await copy.fill(file, in: transaction)
+                let rows: Int = try await copy.fill(file, in: transaction)
+                do {
+                    let omitted: [String] = try await transaction.transaction { try copy.objects.apply(to: file, $0) }
+                        .notes
+                    // The saved description has those of PostgreSQL.
+                    if !source.isOnServer { notes += omitted }
+                } catch let error as AppError where source.isOnServer {
+                    restrict(because: error.description)
+                }
+                return rows
             }
         } catch {
             let failure = error as? SQLError
@@ -144,8 +157,7 @@ extension DataLayout {
             guard source.isOnServer, failure?.isAboutStatement ?? (error is AppError),
                 (try? await snapshot.query("SELECT 1")) != nil
             else { throw error }
-            notes.append(
-                "\(source.schema.storedName) can be restored only to PostgreSQL (\(failure?.message ?? "\(error)")).")
+            restrict(because: failure?.message ?? "\(error)")
             return try await write { try await copy.archive(to: file, in: $0) }
         }
     }

@@ -53,7 +53,7 @@ extension DataLayout {
         let engines: EngineMove? = settings.map { EngineMove(self, at: target, like: $0) }
         if let origin = moves.last?.source.location { try await engines?.announce(from: origin) }
         for move in moves { try await move.announce() }
-        for move in moves { report(try await run(move, of: sources)) }
+        for move in moves { try await run(move, of: sources).forEach(report) }
         if case .directory(let directory) = target { try ServerNote(.database, of: self, in: directory).remove() }
         report("The data of all services is in \(targets.all.first?.location ?? target).")
         for member in sources.partitions?.catalog.members ?? [] where member.address != nil {
@@ -83,16 +83,16 @@ extension DataLayout {
         }
     }
 
-    /// Returns the line for the operator.
-    private func run(_ move: DatabaseMove, of sources: DatabaseSet, attempt: Int = 1) async throws -> String {
+    /// Returns the lines for the operator.
+    private func run(_ move: DatabaseMove, of sources: DatabaseSet, attempt: Int = 1) async throws -> [String] {
         let name = move.source.schema.storedName
         do {
             let began = ContinuousClock.now
-            let rows = try await move.run { try await checkIsNotResharding(sources) }
+            let (rows, notes) = try await move.run { try await checkIsNotResharding(sources) }
             let pause = String(format: "%.2f", began.duration(to: .now) / .seconds(1))
             let width = sources.all.map(\.schema.storedName.utf16.count).max() ?? 0
             let label = name.padding(toLength: width, withPad: " ", startingAt: 0)
-            return "\(label)  \(rows) rows copied and verified; writes paused for \(pause) s"
+            return ["\(label)  \(rows) rows copied and verified; writes paused for \(pause) s"] + notes
         } catch let error as SQLError where error.code == .conflict && attempt < Self.maxMoveAttempts {
             return try await run(move, of: sources, attempt: attempt + 1)
         } catch {

@@ -36,7 +36,10 @@ extension DataLayout {
             elsewhere[number].map { "Partition \(number) is in \($0)." }
         }
         var copies: [TableCopy] = []
-        for source in sources.all { copies.append(try await TableCopy(of: source, in: source.database)) }
+        for source in sources.all {
+            let saved: SchemaObjectCopy? = try SchemaObjectCopy(savedBeside: source, in: unpacked)
+            copies.append(try await TableCopy(of: source, in: source.database, objects: saved))
+        }
         // A catalog that is left at the target would connect the restored data to other partitions.
         let lacksCatalog = sources.partitions == nil && !partitionedSchemas.isEmpty
         for schema in sources.absent + (lacksCatalog ? [controlSchema] : []) {
@@ -64,7 +67,7 @@ extension DataLayout {
             let key: [UInt8]? = target.schema.hasKey ? try KeyFile(target.schema, of: self, with: settings).read() : nil
             rows += try await DatabaseRestore(
                 target: target, copy: copy, key: key, placement: placement, residence: residence
-            ).run()
+            ).run(report: report)
         }
         try await engines.withEngines(creates: settings.usesPostgresEngines) { engines in
             let saved = LocalEngines(layout: self, directory: unpacked, logger: .silent)

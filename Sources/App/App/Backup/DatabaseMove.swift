@@ -5,6 +5,9 @@ import Foundation
 /// A transaction on the source blocks writers throughout, and its commit decides the move. If the process dies earlier, nothing
 /// has changed. If it dies later, the first process that reaches the target activates it.
 struct DatabaseMove {
+    /// The number of rows, and a line for each index, view or other object that was left out.
+    typealias Outcome = (rows: Int, notes: [String])
+
     let source: StoredDatabase
     private let target: StoredDatabase
     private let identity: String
@@ -54,10 +57,8 @@ struct DatabaseMove {
         }
     }
 
-    /// Returns the number of rows.
-    ///
     /// - Parameter check: runs once the source accepts no writes, and can prevent the move.
-    func run(check: () async throws -> Void) async throws -> Int {
+    func run(check: () async throws -> Void) async throws -> Outcome {
         let origin = try await HeldTransaction.begin(at: source, writes: true)
         defer { origin.rollBack() }
         guard try await origin.read({ try source.residence($0)?.state }) == .live else {
@@ -66,25 +67,28 @@ struct DatabaseMove {
         try await check()
         let arrival = Residence(
             identity: identity, state: .arriving, move: UUID().uuidString, other: source.location.secretText)
-        let rows: Int = try await fill(from: origin, as: arrival)
+        let outcome: Outcome = try await fill(from: origin, as: arrival)
         let departure = Residence(
             identity: identity, state: .moved, move: arrival.move, other: target.location.secretText)
         try await origin.transaction { try source.park(as: departure, $0) }
         try await origin.commit()
         try await target.activate(arrival)
-        return rows
+        return outcome
     }
 
-    private func fill(from origin: HeldTransaction, as arrival: Residence) async throws -> Int {
+    private func fill(from origin: HeldTransaction, as arrival: Residence) async throws -> Outcome {
         let copy: TableCopy = try await TableCopy(of: source, in: origin)
         while true {
-            let rows: Int? = try await HeldTransaction.write(to: target) { try await fill($0, with: copy, as: arrival) }
-            if let rows { return rows }
+            let outcome: Outcome? = try await HeldTransaction.write(to: target) {
+                try await fill($0, with: copy, as: arrival)
+            }
+            if let outcome { return outcome }
         }
     }
 
-    /// Returns the number of rows, or nil if a part of the schema must be committed first. The tables are parked either way.
-    private func fill(_ destination: HeldTransaction, with copy: TableCopy, as arrival: Residence) async throws -> Int?
+    /// Returns nil if a part of the schema must be committed first. The tables are parked either way.
+    private func fill(_ destination: HeldTransaction, with copy: TableCopy, as arrival: Residence) async throws
+        -> Outcome?
     {
         try await destination.transaction { connection in
             try Self.checkRoom(at: target, for: identity, connection)
@@ -96,12 +100,13 @@ struct DatabaseMove {
             return nil
         }
         let rows: Int = try await copy.fill(target, in: destination)
+        let notes: [String] = try await destination.transaction { try copy.objects.apply(to: target, $0) }.notes
         try await destination.transaction { connection in
             if target.hasCatalog { try PartitionOrigin.record(in: target, connection) }
             try target.schema.afterMove?(target, connection)
             try target.park(as: arrival, connection)
         }
-        return rows
+        return (rows, notes)
     }
 
     /// Compares by a write, because one database can have several addresses, and a copy has the same identity.

@@ -17,19 +17,28 @@ struct DatabaseRestore: Sendable {
     let residence: Residence
 
     /// Returns the number of rows that it has copied.
-    func run() async throws -> Int {
+    ///
+    /// - Parameter report: receives a line for each index, view or other object that was left out.
+    func run(report: (String) -> Void) async throws -> Int {
         var rows: Int = 0
         var remaining: Stage?
         repeat {
+            var notes: [String] = []
             remaining = try await HeldTransaction.write(to: target) { transaction in
                 if try await transaction.transaction(resume) == .copy {
                     guard try await copy.createSchema(of: target, in: transaction) == .done else {
                         return try await transaction.transaction { try park(before: .copy, $0) }
                     }
                     rows = try await copy.fill(target, in: transaction)
+                    notes += try await transaction.transaction(copyObjects)
                 }
-                return try await transaction.transaction(upgrade)
+                guard try await transaction.transaction(migrate) == .done else {
+                    return try await transaction.transaction { try park(before: .upgrade, $0) }
+                }
+                notes += try await transaction.transaction { try SchemaObjectCopy.resume(in: target, $0) }
+                return try await transaction.transaction(finish)
             }
+            notes.forEach(report)
         } while remaining != nil
         return rows
     }
@@ -44,11 +53,21 @@ struct DatabaseRestore: Sendable {
         return stage
     }
 
-    /// Returns the stage that remains.
-    @Sendable private func upgrade(_ connection: any SQLConnection) throws -> Stage? {
-        guard try SQLMigration.apply(target.currentMigrations(connection), on: connection) == .done else {
-            return try park(before: .upgrade, connection)
+    /// Returns a line for each object that was left out.
+    @Sendable private func copyObjects(_ connection: any SQLConnection) throws -> [String] {
+        let result: SchemaObjectCopy.Result = try copy.objects.apply(to: target, connection)
+        if try !target.migrationHistory(connection).pending(among: target.currentMigrations(connection)).isEmpty {
+            try SchemaObjectCopy.suspend(result.added, in: target, connection)
         }
+        return result.notes
+    }
+
+    @Sendable private func migrate(_ connection: any SQLConnection) throws -> MigrationProgress {
+        try SQLMigration.apply(target.currentMigrations(connection), on: connection)
+    }
+
+    /// Returns nil, because no stage remains.
+    @Sendable private func finish(_ connection: any SQLConnection) throws -> Stage? {
         try placement.apply(to: target, connection)
         try target.mark.succeed(nil, connection)
         try target.schema.afterDataLoss?(connection)

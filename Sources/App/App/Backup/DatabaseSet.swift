@@ -70,15 +70,17 @@ struct DatabaseSet: Sendable {
         for stored in all { stored.close() }
     }
 
-    /// Returns a line for each component without data, and for each database that belongs to no component.
+    /// Returns a line for each component without data, and for each database or schema that belongs to no component.
     func omissions() async throws -> [String] {
         var unknown: Set<String> = []
+        var foreign: Set<String> = []
         for stored in all {
             if case .directory(let url) = stored.location {
                 unknown.formUnion(try DiskFolder(path: url.path).names().filter { $0.hasSuffix(".db") })
             } else {
                 let marked: SQLQuery = "SELECT schemaname FROM pg_tables WHERE tablename = \(stored.mark.table)"
                 unknown.formUnion(try await stored.database.read { try $0.strings(marked) })
+                foreign.formUnion(try await stored.database.read { try $0.strings(Self.foreignSchemas) })
             }
         }
         unknown.subtract(all.flatMap { [$0.fileName, $0.namespace] } + absent.map { $0.fileName() })
@@ -88,7 +90,16 @@ struct DatabaseSet: Sendable {
         }
         return absent.map { "\($0.name) is not included: it has no data yet." }
             + unknown.sorted().map { "\($0) is not included: it belongs to no component of this version." }
+            + foreign.sorted().map { "The tables in the schema \($0) are not included: it belongs to no component." }
     }
+
+    /// The query for the schemas that have tables, and that no application on Apus has created.
+    private static let foreignSchemas: SQLQuery = """
+        SELECT nspname FROM pg_class JOIN pg_namespace ON pg_namespace.oid = relnamespace
+        WHERE relkind = 'r' AND nspname !~ '^pg_|^information_schema$|__apus$' AND NOT EXISTS (
+            SELECT FROM pg_depend WHERE classid = to_regclass('pg_class') AND objid = pg_class.oid AND deptype = 'e')
+        GROUP BY nspname HAVING nspname = 'public' OR NOT bool_or(relname = 'apus_migrations')
+        """
 
     private mutating func open(_ layout: DataLayout, at location: DataLocation, includesRemote: Bool) async throws {
         try layout.validate()

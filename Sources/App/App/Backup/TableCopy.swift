@@ -27,13 +27,16 @@ struct TableCopy: Sendable {
         }
     }
 
+    /// The indexes, triggers and views of the source, which the target gets after the rows.
+    let objects: SchemaObjectCopy
     private let source: StoredDatabase
     private let snapshot: any SQLDatabase
     private let history: MigrationHistory
     private let tables: [StoredTable]
 
+    /// - Parameter saved: the objects of the PostgreSQL schema from which a backup has made the source.
     /// - Throws: `AppError` if the source has a breaking migration that this program does not know, or a table that it cannot copy.
-    init(of source: StoredDatabase, in snapshot: any SQLDatabase) async throws {
+    init(of source: StoredDatabase, in snapshot: any SQLDatabase, objects saved: SchemaObjectCopy? = nil) async throws {
         self.source = source
         self.snapshot = snapshot
         history = try await snapshot.read(source.historyToCopy)
@@ -41,6 +44,7 @@ struct TableCopy: Sendable {
             try source.checkCanPark(connection)
             return try StoredTable.all(in: source, connection)
         }
+        objects = try await snapshot.read { try saved ?? SchemaObjectCopy(of: source, $0) }
     }
 
     /// Gives `target` the source's version of the schema.

@@ -31,11 +31,36 @@ extension MigrationHistory {
         return progress
     }
 
-    /// Returns whether a name occurs in the schema statements. It is true for all names if some were not recorded.
+    /// Returns whether a name occurs as a whole in the schema statements. It is true for all names if some were not recorded.
     package func mayHaveCreated(_ name: String) -> Bool {
-        applied.contains { record in
-            record.details?.schema?.contains { $0.lowercased().contains(name.lowercased()) } ?? true
+        let wanted: String = name.lowercased()
+        func mentions(_ statement: String) -> Bool {
+            statement.ranges(of: wanted).contains {
+                !Self.isPartOfName(statement[..<$0.lowerBound].last)
+                    && !Self.isPartOfName(statement[$0.upperBound...].first)
+            }
         }
+        return applied.contains { $0.details?.schema?.contains { mentions($0.lowercased()) } ?? true }
+    }
+
+    /// The lowercase names of the indexes, triggers, views, functions and constraints that the recorded statements leave.
+    package var createdObjects: Set<String> {
+        let kinds: Set<Substring> = ["index", "trigger", "view", "function", "constraint"]
+        let modifiers: Set<Substring> = ["concurrently", "if", "not", "exists", "materialized"]
+        var names: Set<String> = []
+        for statement in applied.flatMap({ $0.details?.schema ?? [] }) {
+            let words: [Substring] = statement.lowercased().split { !Self.isPartOfName($0) }
+                .filter { !modifiers.contains($0) }
+            for index in words.indices.dropFirst().dropLast() where kinds.contains(words[index]) {
+                let name = String(words[index + 1])
+                if words[index - 1] == "drop" { names.remove(name) } else { names.insert(name) }
+            }
+        }
+        return names
+    }
+
+    private static func isPartOfName(_ character: Character?) -> Bool {
+        character.map { $0.isLetter || $0.isNumber || $0 == "_" } ?? false
     }
 
     /// Migrations without a sequence number follow their predecessors, group by group as the program lists them.

@@ -173,4 +173,22 @@ struct ManualObjectTests {
             #expect(error?.code == .uniqueViolation)
         }
     }
+
+    @Test(.tags(.system)) func `a new partition keeps the name of a table that is called like its schema`() async throws
+    {
+        let schema = RowCopyTests.schema(
+            [
+                "CREATE TABLE notes (author TEXT NOT NULL)",
+                "CREATE TABLE my_app_accounts (id BIGINT, kind TEXT CHECK (kind = 'my_app_accounts'))",
+            ], local: ["my_app_accounts"])
+        let bank = PartitionedBank(try await CopyBench.fixture(schema, onServer: true))
+        let insert: SQLQuery = "INSERT INTO my_app_accounts VALUES (1, 'my_app_accounts')"
+        try await bank.run { _ in
+            try await bank.query("CREATE UNIQUE INDEX ids ON my_app_accounts (id)", at: 1)
+            try await bank.reshard("--to", "2")
+            try await bank.query(insert, at: 2)
+            let error = await #expect(throws: SQLError.self) { try await bank.query(insert, at: 2) }
+            #expect(error?.code == .uniqueViolation)
+        }
+    }
 }

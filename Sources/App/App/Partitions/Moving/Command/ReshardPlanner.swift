@@ -62,7 +62,7 @@ struct ReshardPlanner {
             for stored in try await partitions.open(number, for: .maintenance) { stored.close() }
         }
         for location in locations { try await checkIsNotForeign(location) }
-        for member in next.members.suffix(addresses.count) { try await create(member, like: models) }
+        for member in next.members.suffix(addresses.count) { try await create(member, like: models, report: report) }
         try await PartitionRows.validate(next, of: partitions)
         // This must not follow a concurrent `move`, which would leave the new partitions behind.
         guard models[0].location.description == first.description,
@@ -120,7 +120,9 @@ struct ReshardPlanner {
         }
     }
 
-    private func create(_ member: PartitionCatalog.Member, like models: [StoredDatabase]) async throws {
+    private func create(_ member: PartitionCatalog.Member, like models: [StoredDatabase], report: (String) -> Void)
+        async throws
+    {
         for (schema, model) in zip(layout.schemas(ofPartition: member.number), models) {
             let stored = try await StoredDatabase(
                 schema, of: layout, at: member.location(first: first), for: .maintenance, creates: true)
@@ -132,6 +134,18 @@ struct ReshardPlanner {
             var begun: [SQLMigration] = []
             for list in [[.fences]] + schema.optionalMigrations where try await model.hasBegun(list) { begun += list }
             try await stored.enroll(in: catalog, adding: begun)
+            try await copyObjects(of: model, to: stored).forEach(report)
         }
+    }
+
+    /// Gives a new database the indexes, triggers and views that were added by hand, and returns a line for each that it lacks.
+    private func copyObjects(of model: StoredDatabase, to stored: StoredDatabase) async throws -> [String] {
+        let own: Set<String> = Set(try await stored.database.read { try stored.tables($0) }.map { $0.lowercased() })
+        let objects: SchemaObjectCopy = try await model.database.read { connection in
+            var objects = try SchemaObjectCopy(of: model, connection)
+            objects.removeObjects(of: Set(try model.tables(connection).filter { !own.contains($0.lowercased()) }))
+            return objects
+        }
+        return try await stored.database.transaction { try objects.apply(to: stored, $0) }.notes
     }
 }
