@@ -94,13 +94,14 @@ extension StockPool {
         available - earmarked > maxShare ? available - earmarked - maxShare / 2 : 0
     }
 
-    /// Takes the surplus off the shelf, and returns the message for the home.
+    /// Takes the surplus off the shelf, and returns the message for the home. Units that were never lent are discarded.
     ///
     /// A borrower that is leaving may be removed once its shelf is empty after the response to such a report. Leaving is
     /// permanent, so that a later owner which does not know of the removal borrows nothing.
     public mutating func report(keeping earmarked: Int64 = 0, isLeaving: Bool = false) -> Report {
         var report = reports[partition] ?? Report()
         if isLeaving { report.isLeaving = true }
+        available -= max(0, min(available, available + reserved + sold + report.returned - lent(to: partition)))
         let units = report.isLeaving ? available : surplus(keeping: earmarked)
         available -= units
         report.returned += units
@@ -109,7 +110,7 @@ extension StockPool {
         if report != reports[partition] { report.version += 1 }
         reports[partition] = report
         record(report.returned, from: partition, to: Self.home)
-        // Units without a loan count as received. Otherwise the loan that the home records for them would add them again.
+        // Units that were taken without a loan count as received. Otherwise the loan that the home records for them would add them again.
         record(available + reserved + sold + report.returned, from: Self.home, to: partition)
         report.received = lent(to: partition)
         return report

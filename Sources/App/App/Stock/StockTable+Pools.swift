@@ -53,6 +53,28 @@ extension StockTable {
                 "SELECT product_id FROM stock_loans WHERE lent > returned + reserved + sold \(condition)"))
     }
 
+    /// Removes the units of a borrower that the home has not lent to it, such as those that a migration has added everywhere.
+    func discardUnlentUnits(_ connection: any SQLConnection) throws {
+        let loans: SQLQuery = "FROM stock_loans AS loans WHERE loans.product_id = \(name).id"
+        let moved: SQLQuery = "FROM moved_stock AS moved WHERE moved.product_id = \(name).id"
+        let held: SQLQuery = """
+            COALESCE((SELECT SUM(loans.lent - loans.returned) \(loans)), 0)
+                + COALESCE((SELECT moved.reserved + moved.sold \(moved)), 0) - reserved - sold
+            """
+        let shelf: SQLQuery = "CASE WHEN \(held) > 0 THEN \(held) ELSE 0 END"
+        try connection.execute(each: [
+            """
+            UPDATE \(name) SET initial = 0, available = 0, reserved = 0, sold = 0
+            WHERE (available <> 0 OR reserved <> 0 OR sold <> 0)
+                AND NOT EXISTS (SELECT 1 \(loans)) AND NOT EXISTS (SELECT 1 \(moved))
+            """,
+            """
+            UPDATE \(name) SET initial = initial - available + \(shelf), available = \(shelf)
+            WHERE available > 0 AND available > \(held)
+            """,
+        ])
+    }
+
     private func poolRows(where condition: SQLQuery) -> SQLQuery {
         """
         SELECT id, available, stock.reserved - COALESCE(moved.reserved, 0), stock.sold - COALESCE(moved.sold, 0),
