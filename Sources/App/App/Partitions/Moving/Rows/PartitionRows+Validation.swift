@@ -16,6 +16,7 @@ extension PartitionRows {
                         for (component, other) in zip(rows.components, others.components) {
                             try component.checkSchema(equals: other)
                             try await component.checkLocalParents(existIn: other)
+                            try await component.checkDecimals(fit: other)
                         }
                     }
                 }
@@ -71,6 +72,13 @@ extension PartitionRows.Component {
             throw AppError(
                 "\(table.name).\(column.name) has the type \(column.type), whose values would change from SQLite to "
                     + "PostgreSQL; first `move` the data to PostgreSQL")
+        }
+    }
+
+    fileprivate func checkDecimals(fit target: Self) async throws {
+        for table in groups.flatMap(\.tables) where stored.isOnServer != target.stored.isOnServer {
+            guard let other = target.groups.flatMap(\.tables).first(named: table.name, by: \.name) else { continue }
+            try await read { try table.checkDecimals(fit: other, $0) }
         }
     }
 

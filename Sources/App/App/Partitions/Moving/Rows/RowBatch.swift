@@ -193,7 +193,7 @@ struct RowBatch: Sendable {
         let head: SQLQuery =
             "SELECT \(table.selection(for: group.target.tables[index])) FROM \(quoted: table.name) WHERE "
         return try connection.query(each: conditions) { ("\(head)\($0)" as SQLQuery).withoutResultLimit }.map {
-            $0.map(\.values)
+            try table.adapting($0, for: group.target.tables[index])
         }
     }
 

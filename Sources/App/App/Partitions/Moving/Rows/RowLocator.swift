@@ -71,7 +71,14 @@ struct RowLocator: Sendable {
     func conditions(for keys: [RowKey], in table: MovedTable) -> [SQLQuery] {
         guard !hasIndex else {
             let names: [String] = parts.map { table.columns[$0.column].name }
-            return keys.map { MovedTable.matching(names, $0.values) }
+            return keys.map { key in
+                // SQLite logs a decimal as a double, which PostgreSQL has got as a text.
+                let values: [SQLValue] = zip(parts, key.values).map { part, value in
+                    guard table.columns[part.column].kind == .decimal, case .real = value else { return value }
+                    return CopiedDecimal(value).map { .text($0.text) } ?? value
+                }
+                return MovedTable.matching(names, values)
+            }
         }
         guard !keys.isEmpty else { return [] }
         let terms: [SQLQuery] = parts.enumerated().map { index, part in

@@ -126,7 +126,9 @@ struct StoredGroup: Sendable {
         }
         // The page was measured, and exceeds `maxPageBytes` only with rows that cannot be divided.
         let results: [[SQLRow]] = try connection.query(each: statements, \.withoutResultLimit)
-        return ids.indices.map { index in tables.indices.map { results[$0 * ids.count + index].map(\.values) } }
+        return try ids.indices.map { index in
+            try tables.indices.map { try tables[$0].adapting(results[$0 * ids.count + index], for: target.tables[$0]) }
+        }
     }
 
     /// Deletes all rows of the IDs. Call it within `PartitionRows.Component.write`.
