@@ -21,13 +21,16 @@ public final class ComponentDatabase: SQLDatabase {
     private let search: Semaphore = Semaphore(permits: 1)
     /// Nil unless the owner of a partition has opened it.
     private let fence: PartitionFence?
+    private let writeCheck: MisplacedWriteCheck?
     let logger: Logger
     let schemaState: Locked<SchemaState> = Locked(SchemaState())
     let poll: SharedPoll?
     /// Wakes the relay after a commit that has added to the outbox, if there is a `poll`.
     let outboxCommits: Channel<Void> = Channel(capacity: 1)
 
-    init(_ stored: StoredDatabase, fence: PartitionFence? = nil, logger: Logger) {
+    init(_ stored: StoredDatabase, fence: PartitionFence? = nil, writeCheck: MisplacedWriteCheck? = nil, logger: Logger)
+    {
+        self.writeCheck = writeCheck
         self.fence = fence
         self.stored = Locked(stored)
         self.logger = logger
@@ -66,10 +69,12 @@ public final class ComponentDatabase: SQLDatabase {
 
     private func commit<T: Sendable>(_ body: @escaping @Sendable (any SQLConnection) throws -> T) async throws -> T {
         guard let fence else { return try await following { try await $0.transaction(body) } }
+        let check: MisplacedWriteCheck? = MisplacedWriteCheck.isSuspended ? nil : writeCheck
         return try await following { database in
             try await database.transaction { [location] connection in
                 try fence.check(at: location, connection)
-                return try body(connection)
+                guard let check else { return try body(connection) }
+                return try check.run(at: location, connection) { try body(connection) }
             }
         }
     }

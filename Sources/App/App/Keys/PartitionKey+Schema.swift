@@ -37,6 +37,7 @@ extension PartitionKey {
             PartitionedTables("apus_inbox", id: "received_at_ms", key: .everywhere),
         ])
         if let first = tables.first { partitioning.tables.append(PartitionedTables(tables, key: .column(first.id))) }
+        partitioning.checkedGroup = tables.first?.name
         partitioning.migrations = Self.migrations
         partitioning.immovableTables = Self.keylessTables.filter { !local.contains($0.key) }
         partitioning.immovableTables["apus_workflows"] =

@@ -38,7 +38,13 @@ public final class Partition: Sendable {
         _ number: Int, of set: PartitionSet, fence: PartitionFence, stored: [StoredDatabase], slots: [Int: SlotState],
         logger: Logger
     ) {
-        let opened = stored.map { ComponentDatabase($0, fence: fence, logger: logger) }
+        let state: Locked<State> = Locked(State(gate: SlotGate(slots)))
+        let opened: [ComponentDatabase] = stored.map { database in
+            let check = MisplacedWriteCheck(
+                of: database.schema, isResharding: { set.catalog.isResharding || state.withLock { $0.gate.isMoving } },
+                accepts: { slot in state.withLock { $0.gate.acceptsWrites(to: slot) } })
+            return ComponentDatabase(database, fence: fence, writeCheck: check, logger: logger)
+        }
         self.number = number
         self.set = set
         self.fence = fence
@@ -48,7 +54,7 @@ public final class Partition: Sendable {
         databases = Dictionary(uniqueKeysWithValues: zip(stored.map(\.schema.name), opened))
         announcement = PartitionAnnouncement(
             number: number, epoch: fence.epoch, slots: Set(slots.filter(\.value.isAnnounced).keys))
-        state = Locked(State(gate: SlotGate(slots)))
+        self.state = state
     }
 
     /// Increases with every change of the owner.
@@ -66,7 +72,7 @@ public final class Partition: Sendable {
     public var isVacated: Bool { isBeingRemoved && !slots.values.contains(where: \.isAnnounced) }
 
     /// Whether slots are moving in or out. The tables then also have rows of keys that the partition does not serve.
-    public var isMoving: Bool { slots.values.contains { $0 != .owned } }
+    public var isMoving: Bool { state.withLock { $0.gate.isMoving } }
 
     /// The slots whose keys are here at this moment. A read without a pass is complete for those that are here before and after it.
     public var servedSlots: Set<Int> { Set(slots.filter(\.value.isServed).keys) }

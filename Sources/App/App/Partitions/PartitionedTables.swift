@@ -60,6 +60,8 @@ extension DatabaseSchema {
         var maxPageBytes: Int = 2 << 20
         /// The reason why a table keeps slots from moving, by the table's name.
         var immovableTables: [String: String] = [:]
+        /// The group that a `MisplacedWriteCheck` protects. Its ID must be the key.
+        var checkedGroup: String?
 
         /// Creates a partitioning in which the rows of `tables` follow their keys.
         public init(tables: [PartitionedTables]) {

@@ -22,8 +22,16 @@ struct SlotGate: Sendable {
     private var counts: [Int] = Array(repeating: 0, count: PartitionRoute.slotCount)
     private var draining: Set<Int> = []
     private var delay: Duration = .zero
+    /// Whether any slot has another state than `owned`. It is stored, because every write asks for it.
+    private(set) var isMoving: Bool
 
-    init(_ states: [Int: SlotState]) { self.states = states }
+    init(_ states: [Int: SlotState]) {
+        self.states = states
+        isMoving = states.values.contains { $0 != .owned }
+    }
+
+    /// Returns whether a write to the slot that commits now stays with its key.
+    func acceptsWrites(to slot: Int) -> Bool { states[slot]?.isServed == true && !frozen.contains(slot) }
 
     /// - Parameter isForwarded: whether another partition has sent the work here.
     mutating func enter(_ slot: Int, isForwarded: Bool, waited: Duration) -> Decision {
@@ -57,6 +65,7 @@ struct SlotGate: Sendable {
     /// Records a state that is stored, and thaws the slots.
     mutating func set(_ state: SlotState?, of slots: Set<Int>) {
         for slot in slots { states[slot] = state }
+        isMoving = states.values.contains { $0 != .owned }
         frozen.subtract(slots)
         draining.subtract(slots)
     }

@@ -105,6 +105,7 @@ struct Resharding: Sendable {
                 try await Deadline.within(Self.callTimeout) { try await record.write(catalog) }
             }
         }
+        try await retrying("watch for misplaced rows") { try await ChangeCapture.enableWriteChecks(in: partition) }
         for source in sources.sorted() {
             let slots: Set<Int> = catalog.movingSlots(from: source, to: partition.number)
             try await retrying("set misplaced rows aside") {
@@ -137,10 +138,11 @@ struct Resharding: Sendable {
     }
 
     private func cleanUp(_ given: Set<Int>) async throws {
-        // The source of a cancelled move has a log even if no slot has gone.
+        // Until the rows are deleted, the log keeps other keys' handlers from adding to them.
+        try await partition.drop(given.intersection(partition.slots.keys))
+        // A target, and the source of a cancelled move, have a log even if no slot has gone.
         try await ChangeCapture.set(isOn: false, in: partition)
         try await partition.purge("apus_partition_changes", by: "sequence")
-        try await partition.drop(given.intersection(partition.slots.keys))
         try await partition.purge("apus_partition_copies", by: "id")
         try await partition.purge("apus_partition_cursors", by: "source")
     }

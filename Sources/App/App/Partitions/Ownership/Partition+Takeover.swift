@@ -40,6 +40,10 @@ extension Partition {
             // The process may have paused since it raised the epoch.
             partition.state.withLock { $0.verified = start }
             try await partition.repair()
+            // A migration removes the triggers. A table that stays locked must not keep the partition from being served.
+            if partition.isMoving, set.catalog.isResharding {
+                try? await ChangeCapture.enableWriteChecks(in: partition)
+            }
             return partition
         } catch {
             for stored in databases { stored.close() }

@@ -145,10 +145,11 @@ struct RowCopyTests {
             defer { dump.rollBack() }
             try await dump.execute("LOCK TABLE notes IN ACCESS SHARE MODE")
             async let resharding: Void = bank.reshard("--to", "2")
-            try await eventually { first.slots.values.count { $0.phase == .gone } == 128 }
+            try await eventually { first.servedSlots.count == 128 }
+            let staying: String = PartitionedBank.key(inSlot: 0)
             try await Array(1...4).mapConcurrently { writer in
                 for id in 1... {
-                    try await database.execute("INSERT INTO notes VALUES ('stays', \(id * 10 + writer), '')")
+                    try await database.execute("INSERT INTO notes VALUES (\(staying), \(id * 10 + writer), '')")
                     if bank.output.contains("has locked") { return }
                     try #require(id < 20_000)
                 }

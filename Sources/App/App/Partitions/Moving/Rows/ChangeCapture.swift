@@ -1,6 +1,7 @@
 import Foundation
 
-/// Logs what changes at the source of a move, by triggers that exist only during the move.
+/// Logs what changes at the source of a move, by triggers that exist only during the move. A target has them for its
+/// `MisplacedWriteCheck`.
 ///
 /// Writers are serialized, so the sequence numbers have no gaps and are in commit order. Entry 0 identifies the
 /// triggers. It changes whenever they are installed, because changes may have been missed before, and targets then start again.
@@ -75,6 +76,13 @@ enum ChangeCapture {
         let rows = try await PartitionRows(partition.stored, of: partition)
         try await rows.validate()
         try await rows.components.mapConcurrently { try await install(in: $0) }
+    }
+
+    /// Turns the log on in the databases that have a `MisplacedWriteCheck`, which needs it on both sides of a move.
+    static func enableWriteChecks(in partition: Partition) async throws {
+        guard partition.stored.contains(where: { $0.schema.partitioning?.checkedGroup != nil }) else { return }
+        try await PartitionRows(partition.stored, of: partition).components
+            .filter { $0.stored.schema.partitioning?.checkedGroup != nil }.mapConcurrently { try await install(in: $0) }
     }
 
     /// Installs the triggers, or replaces those of another schema or version.

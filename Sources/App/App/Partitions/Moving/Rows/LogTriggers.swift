@@ -7,9 +7,31 @@ struct LogTriggers {
         "insert": ["new"], "update": ["old", "new"], "delete": ["old"],
     ]
 
+    /// The entry -1 exists only within the mover's own transactions, whose changes are not logged.
+    static let suspension: SQLQuery = "INSERT INTO apus_partition_changes (sequence, name, id) VALUES (-1, '', '')"
+    static let resumption: SQLQuery = "DELETE FROM apus_partition_changes WHERE sequence = -1"
+    /// Returns a row if PostgreSQL has the functions that `endQuery` and `idsQuery` call.
+    static let findingReaders: SQLQuery = "SELECT 1 WHERE to_regproc('apus_log_ids') IS NOT NULL"
+
+    private static let isSuspended: SQLQuery = "EXISTS (SELECT 1 FROM apus_partition_changes WHERE sequence = -1)"
+    /// A plan that was made for the empty log would scan all of it. Unlike a statement, a function can forbid that without
+    /// keeping its transaction from sharing a commit.
+    private static let readers: [SQLQuery] = [
+        """
+        CREATE OR REPLACE FUNCTION apus_log_end() RETURNS BIGINT LANGUAGE plpgsql SET search_path FROM CURRENT
+        SET enable_seqscan = off AS 'BEGIN RETURN (SELECT COALESCE(MAX(sequence), 0) FROM apus_partition_changes); END'
+        """,
+        """
+        CREATE OR REPLACE FUNCTION apus_log_ids(TEXT, BIGINT) RETURNS SETOF TEXT LANGUAGE plpgsql SET search_path FROM CURRENT
+        SET enable_seqscan = off
+        AS 'BEGIN RETURN QUERY SELECT DISTINCT id FROM apus_partition_changes WHERE name = $1 AND sequence > $2; END'
+        """,
+    ]
+
     private(set) var statements: [SQLQuery] = []
 
     init(of groups: [StoredGroup]) {
+        if groups.first?.isOnServer == true { statements = Self.readers }
         for (number, group) in groups.enumerated() {
             for index in group.tables.indices {
                 let table = Table(
@@ -23,6 +45,18 @@ struct LogTriggers {
     /// Returns the name under which the keys of a table's rows are logged.
     static func entryName(of table: MovedTable) -> String { "/\(table.name)" }
 
+    /// Returns the query for the sequence number of the last entry.
+    static func endQuery(isOnServer: Bool) -> SQLQuery {
+        isOnServer ? "SELECT apus_log_end()" : "SELECT COALESCE(MAX(sequence), 0) FROM apus_partition_changes"
+    }
+
+    /// Returns the query for the distinct IDs of a group in the entries after `start`.
+    static func idsQuery(of group: String, after start: Int, isOnServer: Bool) -> SQLQuery {
+        isOnServer
+            ? "SELECT * FROM apus_log_ids(\(group), \(start))"
+            : "SELECT DISTINCT id FROM apus_partition_changes WHERE name = \(group) AND sequence > \(start)"
+    }
+
     private struct Table {
         let group: StoredGroup
         let table: MovedTable
@@ -33,7 +67,7 @@ struct LogTriggers {
             func trigger(_ time: String, _ event: String, _ entries: [SQLQuery]) -> SQLQuery {
                 """
                 CREATE TRIGGER \(raw: "\(name)_\(time)_\(event)") \(raw: time) \(raw: event) ON \(quoted: table.name)
-                BEGIN \(append(entries)); END
+                WHEN NOT \(LogTriggers.isSuspended) BEGIN \(append(entries)); END
                 """
             }
             let replaced: [SQLQuery] = group.isDivisible ? table.uniqueIndexes.flatMap(entries(ofRowsReplacedIn:)) : []
@@ -44,7 +78,7 @@ struct LogTriggers {
 
         /// These run once for each statement, which may write the rows of a whole batch.
         var postgresTriggers: [SQLQuery] {
-            var branches: String = ""
+            var branches: String = "IF \(LogTriggers.isSuspended.sql) THEN RETURN NULL; END IF; "
             var triggers: [SQLQuery] = []
             for (event, versions) in LogTriggers.events {
                 let logged: [SQLQuery] = versions.flatMap {

@@ -33,14 +33,17 @@ extension PartitionRows {
             }
         }
 
-        /// Runs a transaction in which the application's triggers do not fire.
+        /// Runs a transaction in which neither the application's triggers nor those of the log fire.
         @discardableResult
         func write<Value: Sendable>(_ body: @escaping @Sendable (any SQLConnection) throws -> Value) async throws
             -> Value
         {
             try await Self.transactionAlone(in: database, of: stored) { connection in
                 try checkStamp(connection)
-                return try TriggerSuspension.run(on: groups, connection) { try body(connection) }
+                try connection.execute(each: [LogTriggers.suspension])
+                let value: Value = try TriggerSuspension.run(on: groups, connection) { try body(connection) }
+                try connection.execute(each: [LogTriggers.resumption])
+                return value
             }
         }
 
@@ -53,7 +56,7 @@ extension PartitionRows {
         ) async throws -> Value {
             do {
                 return try await PostgresDatabase.$sharesCommits.withValue(false) {
-                    try await database.transaction(body)
+                    try await MisplacedWriteCheck.$isSuspended.withValue(true) { try await database.transaction(body) }
                 }
             } catch let error as SQLError where error.code == .busy {
                 throw AppError("a backup, a vacuum or a long transaction has locked a table of \(stored)", cause: error)
