@@ -21,6 +21,11 @@ public protocol Component: SendableMetatype {
     /// They must keep their own steps: those of `call`, `tcc` and `transaction` would skip the undo of an earlier action, which
     /// has no barrier. The first start with `.standard` fails if a saga with another name is unfinished.
     static var adoptedSagas: [String] { get }
+    /// The new name of each saga from before the component existed, by its old name.
+    ///
+    /// The new saga takes a start with the ID of an old one for a repetition. A saga that keeps its name needs no entry,
+    /// and one that nothing replaces maps to itself.
+    static var replacedSagas: [String: String] { get }
     /// The policy of `Peer.call` to this component, except `at` a partition. The default is `.peerCalls`.
     ///
     /// `apus ctl config set resilience COMPONENT JSON` changes it while the application runs.
@@ -55,6 +60,8 @@ extension Component {
     public static var storage: ComponentStorage { .standard }
     /// No sagas from before the component existed.
     public static var adoptedSagas: [String] { [] }
+    /// No sagas are replaced by default.
+    public static var replacedSagas: [String: String] { [:] }
     /// The standard policy, with a deadline of 10 s and retries.
     public static var callPolicy: ResiliencePolicy.Configuration { .peerCalls }
     /// No policies of the component's own.
@@ -135,6 +142,10 @@ extension Component {
         let sagas: [String] = app.runEngines.compactMap { $0 as? SagaCoordinator }.flatMap(\.outlines).map(\.name)
         if app.parts.error == nil, let name = adoptedSagas.first(where: { !sagas.contains($0) }) {
             throw AppError("\(Self.self) has '\(name)' in `adoptedSagas`, but declares no such saga")
+        }
+        let successors: [String] = replacedSagas.filter { $0.key != $0.value }.values.sorted()
+        if app.parts.error == nil, let name = successors.first(where: { !sagas.contains($0) }) {
+            throw AppError("\(Self.self) has '\(name)' in `replacedSagas`, but declares no such saga")
         }
         if !hasStandardTables, let user = app.userOfStandardTables {
             throw AppError("\(Self.self) has \(user), which needs the `storage` `.standard`")

@@ -14,6 +14,7 @@ public final class SagaHandle<State: Codable & Sendable>: Sendable {
 
     private let saga: Saga<State>
     private let app: ComponentContext
+    private let former: FormerSagas
     private let starts: MarkedTransaction<Void>
     private let waiters: Locked<[String: [Signal<SagaStatus>]]> = Locked([:])
 
@@ -21,6 +22,7 @@ public final class SagaHandle<State: Codable & Sendable>: Sendable {
         self.saga = saga
         self.coordinator = coordinator
         self.app = app
+        former = FormerSagas(on: coordinator, of: app)
         starts = MarkedTransaction<Void>(on: app.database)
         coordinator.onEnd { [waiters] status in
             for waiter in waiters.withLock({ $0[status.id] ?? [] }) { waiter.send(status) }
@@ -38,7 +40,8 @@ public final class SagaHandle<State: Codable & Sendable>: Sendable {
     ///   - writes: run in the transaction that stores the saga, and not for a repetition.
     /// - Returns: false for a repetition.
     /// - Throws: `Problem` 400 for an invalid ID, and 409 if the ID was used by another caller or with another state;
-    ///   the error of `writes`.
+    ///   the error of `writes`; `AppError` if a saga from before the component has the ID, and it is unknown whether
+    ///   this one replaces it (see `Component.replacedSagas`).
     @discardableResult
     public func start(
         id: String, _ state: State, writes: @escaping @Sendable (any SQLConnection) throws -> Void = { _ in }
@@ -46,6 +49,7 @@ public final class SagaHandle<State: Codable & Sendable>: Sendable {
         try CallerTag.checkIsNamed(for: "the start of a saga")
         let scope = try app.currentKey()
         let key = try newID(of: id)
+        if !former.isKnownEmpty, try await repeatsFormerSaga(id, storedID: key) { return false }
         let suffix: String = Fingerprint.separator + CallerTag.current
         let fingerprint: String = try Fingerprint.of(state) + suffix
         // The ID outlives the saga's row, because the peers' barriers would skip the steps of a second saga with it.
@@ -129,14 +133,28 @@ public final class SagaHandle<State: Codable & Sendable>: Sendable {
     }
 
     /// Returns the ID by which the coordinator knows a saga: `name/id`, or `/key/name/id` if it began with a partition key.
+    /// A saga from before the component existed has kept `id`.
     ///
     /// - Throws: as `outcome(of:)`.
     public func storedID(of id: String) async throws -> String {
         let plainID: String = try KeyedSagaID.plain(id, of: saga.name)
-        guard app.partitionKey != nil, try await app.database.query(.fingerprint(ofSaga: plainID)).isEmpty else {
+        if app.partitionKey != nil, try await !app.database.query(.fingerprint(ofSaga: plainID)).isEmpty {
             return plainID
         }
-        return try newID(of: id)
+        let stored: String = try newID(of: id)
+        return try await former.match(id, storedID: stored, name: saga.name) == .repetition ? id : stored
+    }
+
+    /// A former saga has stored neither its caller nor its first state, so its ID alone identifies the request.
+    private func repeatsFormerSaga(_ id: String, storedID: String) async throws -> Bool {
+        switch try await former.match(id, storedID: storedID, name: saga.name) {
+        case .unrelated: return false
+        case .repetition: return true
+        case .unknown(let name):
+            throw AppError(
+                "a saga '\(name)' from before \(app.instance.component) was a component has the ID of a new "
+                    + "'\(saga.name)'; name the saga that replaces it in `static let replacedSagas: [String: String]`")
+        }
     }
 
     private func newID(of id: String) throws -> String {
