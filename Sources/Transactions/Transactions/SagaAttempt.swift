@@ -17,6 +17,8 @@ final class SagaAttempt: Sendable {
     private let fixedState: (any Sendable)?
     private let coordinator: SagaCoordinator
     private let crashScope: CrashScope?
+    /// Whether an earlier attempt may have run. A step that began without a save has no count, but is uncertain.
+    private let isRepeated: Bool
 
     /// - Parameter step: a step that the saga's definition contains, as `SagaMachine` has already checked.
     init(_ work: SagaMachine.Work, at step: SagaStepRecord, history: BranchHistory?, of execution: SagaExecution) {
@@ -33,6 +35,7 @@ final class SagaAttempt: Sendable {
         fixedState = execution.fixedState
         coordinator = execution.coordinator
         crashScope = execution.crashScope(step: step.name, isCompensation: work.isCompensation)
+        isRepeated = work.attempt > 1 || !work.isCompensation && step.isUncertain
         var context = SagaContext(
             sagaID: saga.record.id, step: role == .confirm ? operation.branch : step.name,
             operation: step.operation(isCompensation: work.isCompensation), attempt: work.attempt,
@@ -58,6 +61,7 @@ final class SagaAttempt: Sendable {
         fixedState = other.fixedState
         coordinator = other.coordinator
         crashScope = other.crashScope
+        isRepeated = other.isRepeated
         var context = other.context
         context.waiting.signal = signal
         self.context = context
@@ -144,7 +148,15 @@ final class SagaAttempt: Sendable {
 
     @inline(__always)
     private func runOperation() async throws -> [UInt8] {
-        try await CrashScope.within(crashScope) { try await operation.body(self) }
+        if isRepeated { return try await repeatOperation() }
+        return try await CrashScope.within(crashScope) { try await operation.body(self) }
+    }
+
+    @inline(never)
+    private func repeatOperation() async throws -> [UInt8] {
+        try await RepeatedWork.run(if: true) {
+            try await CrashScope.within(crashScope) { try await operation.body(self) }
+        }
     }
 
     @inline(never)

@@ -43,8 +43,11 @@ extension AppRuntime {
         let crashes: CrashLog? = context.crashLog
         return Subscriber(group, on: broker, maxBatchSize: batch.maxSize, logger: logger) { deliveries in
             let messages: [Message] = deliveries.map(\.message)
-            guard let crashes else { return try await batch.handle(messages) }
-            return try await crashes.guarding(deliveries, of: group) { try await batch.handle(messages) }
+            let isRepeated: Bool = deliveries.contains { $0.attempt > 1 }
+            return try await RepeatedWork.run(if: isRepeated) { () async throws -> [Int: any Error] in
+                guard let crashes else { return try await batch.handle(messages) }
+                return try await crashes.guarding(deliveries, of: group) { try await batch.handle(messages) }
+            }
         }
     }
 }

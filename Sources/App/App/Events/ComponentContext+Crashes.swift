@@ -19,8 +19,10 @@ extension ComponentContext {
                 let forwarded = ForwardedDelivery(attempt: delivery.attempt, time: delivery.time)
                 try await ForwardedDelivery.$current.withValue(forwarded) { try await handler.handle(delivery.message) }
             }
-            guard let crashes else { return try await handle() }
-            try await crashes.guarding([delivery], of: handler.subscription.group, handle)
+            try await RepeatedWork.run(if: delivery.attempt > 1) {
+                guard let crashes else { return try await handle() }
+                try await crashes.guarding([delivery], of: handler.subscription.group, handle)
+            }
         }
     }
 

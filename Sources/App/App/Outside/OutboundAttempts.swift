@@ -9,6 +9,8 @@ struct OutboundAttempts {
     var throttled: Int = 0
     /// Those that got a status of 500 or more, which may come from a proxy while the server still works.
     var failed: Int = 0
+    /// Those that got 409, and so began no new work.
+    var conflicts: Int = 0
 
     /// Whether an attempt may have reached the server, and has neither been throttled nor failed.
     var hasUnresolved: Bool { sent > throttled + failed }
@@ -33,10 +35,23 @@ struct UnresolvedKeys {
         return entries.contains { $0.hash == hash && $0.expires > now }
     }
 
-    mutating func insert(_ request: OutboundRequest, at now: MonotonicTime) {
+    /// Returns whether the server may still work on an earlier call with the key of `request`.
+    ///
+    /// Work that runs again may have made that call in another process. Such a key counts until its own entry has
+    /// expired, so that a 409 which is the server's result reaches the caller in the end.
+    func mayBeInProgress(_ request: OutboundRequest, isRepeatedWork: Bool, at now: MonotonicTime) -> Bool {
+        let hash: Int = Self.hash(of: request)
+        guard let newest = entries.last(where: { $0.hash == hash }) else { return isRepeatedWork }
+        return newest.expires > now
+    }
+
+    /// - Parameter renews: whether an entry that has expired begins anew. Polling alone must not prolong the wait.
+    mutating func insert(_ request: OutboundRequest, at now: MonotonicTime, renews: Bool = true) {
         guard !contains(request, at: now) else { return }
+        let hash: Int = Self.hash(of: request)
+        guard renews || !entries.contains(where: { $0.hash == hash }) else { return }
         if entries.count == Self.maxKeys { entries.removeFirst() }
-        entries.append((Self.hash(of: request), now + Self.lifetime))
+        entries.append((hash, now + Self.lifetime))
     }
 
     private static func hash(of request: OutboundRequest) -> Int {

@@ -82,7 +82,9 @@ public struct OutboundClient: Sendable {
         } catch {
             let made: OutboundAttempts = attempts.withLock { $0 }
             if made.begun > 0, request.hasKey {
-                try app.dependency(UnresolvedKeys.dependency).withLock { $0.insert(request, at: app.time.now()) }
+                try app.dependency(UnresolvedKeys.dependency).withLock {
+                    $0.insert(request, at: app.time.now(), renews: made.begun > made.conflicts)
+                }
             }
             let isUnknown: Bool = made.hasUnresolved && !["GET", "HEAD", "OPTIONS"].contains(request.method)
             let rejection: ResilienceError? = error as? ResilienceError
@@ -126,7 +128,9 @@ public struct OutboundClient: Sendable {
             let now: MonotonicTime = app.time.now()
             let isRepetition: Bool =
                 try attempts.withLock { $0.begun > 1 }
-                || app.dependency(UnresolvedKeys.dependency).withLock { $0.contains(request, at: now) }
+                || app.dependency(UnresolvedKeys.dependency).withLock {
+                    $0.mayBeInProgress(request, isRepeatedWork: RepeatedWork.isCurrent, at: now)
+                }
             guard response.isInProgress(isRepetition: isRepetition) else { break }
             var wait: Duration = Self.pollInterval
             if case .retryAfter(let asked)? = retryAfter(of: response) { wait = max(wait, asked) }
@@ -180,6 +184,7 @@ public struct OutboundClient: Sendable {
                     attempts.withLock { $0.sent -= 1 }
                     throw error
                 }
+                if response.status == 409 { attempts.withLock { $0.conflicts += 1 } }
                 if response.status == 429 || response.status >= 500 {
                     attempts.withLock { if response.status == 429 { $0.throttled += 1 } else { $0.failed += 1 } }
                     throw StatusError(response: response)

@@ -75,7 +75,11 @@ final class TestBroker: Sendable {
         let handler = process.context.parts.handlers.first { $0.subscription.group == entry.group }
         do {
             try await Deadline.within(entry.group.ackTimeout, on: clock.timeouts) {
-                try await process.lifetime.run { try await handler?.handle(entry.message) ?? () }
+                try await process.lifetime.run {
+                    try await RepeatedWork.run(if: entry.attempts > 1) {
+                        try await handler?.handle(entry.message) ?? ()
+                    }
+                }
             }
             return nil
         } catch {

@@ -65,7 +65,9 @@ extension WorkflowSteps {
             do {
                 value = try await execution.traced("step \(name)") {
                     try await Deadline(after: timeout, from: start).run(on: worker.time) {
-                        try await execution.attributingTraps(to: name) { try await body(context) }
+                        try await RepeatedWork.run(if: context.attempt > 1) {
+                            try await execution.attributingTraps(to: name) { try await body(context) }
+                        }
                     }
                 }
             } catch let abort as WorkflowAbort {

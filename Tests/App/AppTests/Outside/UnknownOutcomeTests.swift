@@ -93,6 +93,21 @@ struct UnknownOutcomeTests {
         #expect(keys.contains(requests[1], at: .zero))
     }
 
+    @Test func `polling does not prolong the hour in which a key may be in progress`() throws {
+        let url = "https://bank.invalid"
+        let request = OutboundRequest(
+            method: "POST", url: url, headers: ["idempotency-key": "a"], body: [], maxResponseBytes: 0,
+            host: try #require(OutboundHost(url: url)), isForUser: false)
+        let later = MonotonicTime.zero + .seconds(3_601)
+        var keys = UnresolvedKeys()
+        keys.insert(request, at: .zero, renews: false)
+        #expect(keys.mayBeInProgress(request, isRepeatedWork: false, at: .zero))
+        keys.insert(request, at: later, renews: false)
+        #expect(!keys.mayBeInProgress(request, isRepeatedWork: true, at: later))
+        keys.insert(request, at: later)
+        #expect(keys.mayBeInProgress(request, isRepeatedWork: false, at: later))
+    }
+
     @Test func `a later call with the same key does not take the conflict for a rejection either`() async throws {
         try await Checkout.test(logLevel: .error) { app throws in
             app.fake([provider([nil, conflict], in: app)])
