@@ -81,6 +81,10 @@ struct ContractComparison {
             if after.limits?[named: rule.name]?.ignoresUnknownMembers == true { continue }
             reject("Existing clients may send unknown members to `\(rule.name)`. Keep `ignoresUnknownMembers`.")
         }
+        for rule in before.limits ?? [] where rule.ignoresEmptyParameters == true {
+            if after.limits?[named: rule.name]?.ignoresEmptyParameters == true { continue }
+            reject("Existing clients may send empty parameters to `\(rule.name)`. Keep `ignoresEmptyParameters`.")
+        }
         for added in after.methods.missing(from: before.methods) { allow("The method `\(added.name)` is new.") }
     }
 

@@ -8,13 +8,17 @@ extension ComponentContext {
     ///   - timeout: at least 1 ms, or nil for the timeout of the port. It includes the upload. A slower request gets 504.
     ///   - rate: for each user or anonymous address, at all replicas together. Further requests get 429, and never wait.
     ///   - ignoresUnknownMembers: whether JSON may have members that the input lacks. Otherwise they get 422.
+    ///   - ignoresEmptyParameters: whether a GET takes `?limit=` for a missing member, as a form's blank field needs.
+    ///     Otherwise it gets 422. A `String` is empty either way.
     public func configure<Input, Output>(
         _ method: RPCMethod<Input, Output>, maxBodyBytes: Int? = nil, timeout: Duration? = nil,
-        rate: RateLimiter.Configuration? = nil, ignoresUnknownMembers: Bool = false
+        rate: RateLimiter.Configuration? = nil, ignoresUnknownMembers: Bool = false,
+        ignoresEmptyParameters: Bool = false
     ) {
         let rule = RequestLimit.Rule(
             name: method.signature.name, maxBodyBytes: maxBodyBytes, timeoutMilliseconds: timeout?.milliseconds,
-            rate: rate, ignoresUnknownMembers: ignoresUnknownMembers)
+            rate: rate, ignoresUnknownMembers: ignoresUnknownMembers,
+            ignoresEmptyParameters: ignoresEmptyParameters ? true : nil)
         add(rule, at: RequestRules.key(method.signature.restMethod, method.signature.restPath))
     }
 
@@ -52,7 +56,10 @@ extension ComponentContext {
                 throw AppError("'\(name)' needs a body limit of 0 to 2^30 bytes, and a timeout of at least 1 ms")
             }
             let isStrict: Bool = limit.rule.ignoresUnknownMembers != true
-            exposed = exposed.map { $0.limiting(name, by: limit, maxBytes: bytes, isStrict: isStrict) }
+            let ignoresEmpty: Bool = limit.rule.ignoresEmptyParameters == true
+            exposed = exposed.map {
+                $0.limiting(name, by: limit, maxBytes: bytes, isStrict: isStrict, ignoresEmptyParameters: ignoresEmpty)
+            }
             guard partition != nil else { continue }
             // The private ports get the requests for partitions, whose encoding may be longer than the client's.
             hostSettings.maxBodyBytes = max(hostSettings.maxBodyBytes, 2 * (bytes ?? 0))

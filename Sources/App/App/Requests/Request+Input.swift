@@ -31,19 +31,23 @@ extension Request {
         return []
     }
 
-    /// Returns a query parameter that is an identifier or a number, normalized by `plainCode`; nil if it is absent or empty.
+    /// Returns a query parameter that is an identifier or a number, normalized by `plainCode`; nil if it is absent.
     ///
-    /// - Throws: `Problem` 400 when it has two values, and the errors of `queryValues`.
-    public func queryCode(_ name: String) throws -> String? {
-        let values = try queryValues(name).map(\.plainCode).filter { !$0.isEmpty }
+    /// - Parameter ignoresEmpty: whether an empty value counts as absent, as a form's blank field needs.
+    /// - Throws: `Problem` 400 when it has two values, 422 when it is empty, and the errors of `queryValues`.
+    public func queryCode(_ name: String, ignoresEmpty: Bool = false) throws -> String? {
+        let sent: [String] = try queryValues(name)
+        let values: [String] = sent.map(\.plainCode).filter { !$0.isEmpty }
+        if values.isEmpty, !sent.isEmpty, !ignoresEmpty { throw Problem.emptyParameter(name) }
         guard values.count <= 1 else { throw Problem.badRequest("\"\(name)\" is given twice.", field: name) }
         return values.first
     }
 
-    /// Returns a query parameter that is an integer; nil if it is absent or empty.
+    /// Returns a query parameter that is an integer; nil if it is absent.
     ///
-    /// - Throws: `Problem` 400 naming the parameter, for anything but one number of `range`, and the errors of `queryValues`.
-    public func queryNumber(_ name: String, in range: ClosedRange<Int>) throws -> Int? {
+    /// - Parameter ignoresEmpty: as for `queryCode`.
+    /// - Throws: `Problem` 400 naming the parameter, for anything but one number of `range`, and the errors of `queryCode`.
+    public func queryNumber(_ name: String, in range: ClosedRange<Int>, ignoresEmpty: Bool = false) throws -> Int? {
         // The usual query has only this parameter, and needs no normalization.
         if let query = uri.query?.utf8, query.starts(with: name.utf8) {
             let rest = query.dropFirst(name.utf8.count)
@@ -51,7 +55,7 @@ extension Request {
                 return number
             }
         }
-        guard let text = try queryCode(name) else { return nil }
+        guard let text = try queryCode(name, ignoresEmpty: ignoresEmpty) else { return nil }
         guard let number = Int(text), range.contains(number) else {
             throw Problem.badRequest(
                 "\"\(name)\" must be a whole number from \(range.lowerBound) to \(range.upperBound).", field: name)

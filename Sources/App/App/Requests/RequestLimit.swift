@@ -16,6 +16,7 @@ final class RequestLimit: MethodMiddleware, RouterMiddleware {
         var timeoutMilliseconds: Int64?
         var rate: RateLimiter.Configuration?
         var ignoresUnknownMembers: Bool?
+        var ignoresEmptyParameters: Bool?
     }
 
     let rule: Rule

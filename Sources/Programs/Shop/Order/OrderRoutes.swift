@@ -19,7 +19,7 @@ struct OrderRoutes: Sendable {
         router.get("/orders/:id") { request, context in try await self.show(request, context) }
         app.internalRoutes { router in
             router.get("/internal/orders/recent") { request, _ in
-                let limit = try request.queryNumber("limit", in: 1...Self.maxRecent) ?? 20
+                let limit = try request.queryNumber("limit", in: 1...Self.maxRecent, ignoresEmpty: true) ?? 20
                 return try Response.json(try await self.manager.recent(limit: limit))
             }
         }
@@ -55,8 +55,9 @@ struct OrderRoutes: Sendable {
         let user = try await verifier.caller(of: request, needing: ShopScope.orders.rawValue).user
         let service = try manager.service(of: user)
         let most = service.settings().maxPage
-        let limit = try request.queryNumber("limit", in: 1...most) ?? min(OrderSettings.defaultPage, most)
-        let cursor = try request.queryCode("cursor")
+        let limit =
+            try request.queryNumber("limit", in: 1...most, ignoresEmpty: true) ?? min(OrderSettings.defaultPage, most)
+        let cursor = try request.queryCode("cursor", ignoresEmpty: true)
         let page =
             if let shared {
                 try await shared.orders(of: user, limit: limit, after: cursor)
@@ -69,7 +70,7 @@ struct OrderRoutes: Sendable {
 
     private func show(_ request: Request, _ context: ServiceContext) async throws -> Response {
         let user = try await verifier.caller(of: request, needing: ShopScope.orders.rawValue).user
-        let wait = try request.queryNumber("wait_ms", in: 0...Self.maxWaitMilliseconds) ?? 0
+        let wait = try request.queryNumber("wait_ms", in: 0...Self.maxWaitMilliseconds, ignoresEmpty: true) ?? 0
         let id = try context.identifier("id")
         let view =
             if let shared {

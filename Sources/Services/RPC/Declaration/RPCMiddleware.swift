@@ -59,13 +59,16 @@ extension RPCService {
 
     /// Returns a copy of the service in which the unary method `name` is wrapped in `limit`, and rejects inputs larger
     /// than `maxBytes`. If `isStrict` is false, that method also ignores unknown members in JSON input.
-    package func limiting(_ name: String, by limit: any MethodMiddleware, maxBytes: Int?, isStrict: Bool) -> Self {
+    package func limiting(
+        _ name: String, by limit: any MethodMiddleware, maxBytes: Int?, isStrict: Bool, ignoresEmptyParameters: Bool
+    ) -> Self {
         replacingBodies { signature, body in
             guard signature.name == name, case .unary(let call) = body else { return body }
             return .unary { payload in
                 if let maxBytes, payload.byteCount > maxBytes { throw Problem.payloadTooLarge(limit: maxBytes) }
-                var json: JSONPayload? = isStrict ? nil : payload as? JSONPayload
-                json?.isStrict = false
+                var json: JSONPayload? = isStrict && !ignoresEmptyParameters ? nil : payload as? JSONPayload
+                if !isStrict { json?.isStrict = false }
+                json?.ignoresEmptyParameters = ignoresEmptyParameters
                 return try await limit.run { [json] in try await call(json ?? payload) }
             }
         }

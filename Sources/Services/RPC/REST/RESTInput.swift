@@ -13,8 +13,8 @@ struct RESTInput: Sendable {
     private let usesQuery: Bool
     /// Whether the input has, or may have, members that the path does not name.
     private let extendsBeyondPath: Bool
-    /// Whether the query is checked like a body. That of a GET may come from a form with blank fields, or from a link
-    /// with further parameters. To skip a parameter of a DELETE could delete more than was meant.
+    /// Whether the query is checked like a body. That of a GET may come from a link with further parameters, or from
+    /// a form, whose blank fields a method can choose to ignore. To skip a parameter of a DELETE could delete more than was meant.
     private let isQueryStrict: Bool
 
     init(_ type: any Decodable.Type, route: RPCRoute) {
@@ -65,6 +65,13 @@ struct RESTInput: Sendable {
             return JSONPayload(input: member.value, name: name)
         }
         var payload = JSONPayload(input: .object(members), isStrict: isQueryStrict)
+        if !isQueryStrict {
+            payload.omittedMember =
+                query.parameters.first { parameter in
+                    (parameter.value ?? "").isEmpty && known.schema(of: parameter.name) != nil
+                        && !members.contains { $0.name == parameter.name }
+                }?.name
+        }
         if !isQueryStrict, !known.fields.isEmpty {
             payload.emptyMembers = Set(members.dropFirst(path.count).filter { $0.value.string == "" }.map(\.name))
         }

@@ -62,3 +62,10 @@ struct RESTQuery {
         return values.first.map { RESTValue.json($0, as: schema) }
     }
 }
+
+extension Problem {
+    /// The response to `?owner=`. To take it for a missing parameter would turn a filter into one that matches everything.
+    package static func emptyParameter(_ name: String) -> Problem {
+        .unprocessable("\"\(name)\" is empty. Give it a value, or leave it out.", field: name)
+    }
+}

@@ -5,14 +5,18 @@ struct JSONPayload: RPCPayload {
     /// The field name to use in error messages if the input is a single value, such as the path parameter "id".
     var name: String?
     var isStrict: Bool = true
-    /// The names of query parameters with an empty value, as in `?limit=`. If such a parameter's type cannot be decoded
-    /// from "", as with `Int`, the parameter is treated as absent.
+    /// The names of query parameters that `input` has as "". Only the decoder knows whether that is a value of their type.
     var emptyMembers: Set<String> = []
+    /// A query parameter that `input` lacks because it is empty, as in `?limit=`, while its type has no empty value.
+    var omittedMember: String?
+    /// Whether an empty parameter that is no value of its type counts as absent, like a form's blank field.
+    var ignoresEmptyParameters: Bool = false
     /// The input's size, for checking the method's size limit. REST calls leave it at 0 to skip that check, because the
     /// host has already limited the HTTP body.
     var byteCount: Int = 0
 
     func decode<Value: Decodable>(_ type: Value.Type) throws -> Value {
+        if let omittedMember, !ignoresEmptyParameters { throw Problem.emptyParameter(omittedMember) }
         if let value = JSONCoding.decodeIfUsual(type, from: Array(input.bytes)) { return value }
         if let name { return try decode([String: Value].self, from: .object([(name: name, value: input)]))[name]! }
         do {
@@ -21,6 +25,7 @@ struct JSONPayload: RPCPayload {
             var rest: JSONPayload = self
             let field: String = problem.extensions["field"]?.stringValue ?? ""
             guard rest.emptyMembers.remove(field) != nil else { throw problem }
+            guard ignoresEmptyParameters else { throw Problem.emptyParameter(field) }
             rest.input = .object(input.members.filter { $0.name != field })
             return try rest.decode(type)
         }

@@ -45,6 +45,7 @@ struct Gallery<Key: GalleryKey>: App {
             app.configure(Photo.render, timeout: .seconds(600))
             app.configure(Photo.glance, timeout: .milliseconds(20))
             app.configure(Photo.sync, ignoresUnknownMembers: true)
+            app.configure(Photo.find, ignoresEmptyParameters: true)
 
             for path in ["/files/{id}", "/files/index"] {
                 app.router.put(RouterPath(path)) { request, _ in

@@ -59,6 +59,7 @@ struct SentMemberTests {
                 try await Response.json(request.decodeIfPresent(as: Selection.self, context: context) ?? Selection())
             }
             app.router.get("/code") { request, _ in try request.queryCode("status") ?? "all" }
+            app.router.get("/form") { request, _ in try request.queryCode("status", ignoresEmpty: true) ?? "all" }
             app.router.get("/number") { request, _ in String(try request.queryNumber("owner", in: 1...9) ?? 0) }
         }
     }
@@ -87,6 +88,7 @@ struct SentMemberTests {
             ("POST /signed?ref=mail", #"{"author":"a"}"#, #"{"author":"a"}"#),
             ("GET /signed?author=a&tags[]=b", "", #"{"author":"a","tags":["b"]}"#),
             ("POST /strict?ids=1&ref=mail", #"{"ids":[1]}"#, #"{"ids":[1]}"#),
+            ("GET /form?status=", "", "all"),
             ("POST /optional?ref=mail", "", "{}"), ("GET /code?status=a&statuses[]=b", "", "a"),
         ]
         try await Planner.test { app in

@@ -49,8 +49,8 @@ extension ProductQuery {
     ///
     /// - Throws: `Problem` 400 naming the parameter.
     init(_ request: Request) throws {
-        limit = try request.queryNumber("limit", in: 1...Self.maxLimit) ?? Self.maxLimit
-        cursor = try request.queryCode("cursor")
+        limit = try request.queryNumber("limit", in: 1...Self.maxLimit, ignoresEmpty: true) ?? Self.maxLimit
+        cursor = try request.queryCode("cursor", ignoresEmpty: true)
         let words = try request.queryValues("q").joined(separator: " ")
         search = words.isEmpty ? nil : words
     }

@@ -34,12 +34,12 @@ extension CatalogRoutes {
         for (name, _) in request.uri.queryParameters where !parameters.contains(String(name)) {
             throw Problem.badRequest("The parameters are \(parameters.joined(separator: ", ")).", field: String(name))
         }
-        let decimal = try request.queryCode("decimal")
+        let decimal = try request.queryCode("decimal", ignoresEmpty: true)
         let mark = decimal.flatMap(AmountParser.DecimalMark.init)
         guard decimal == nil || mark != nil else {
             throw Problem.badRequest("\"decimal\" must be point or comma.", field: "decimal")
         }
-        let stock = try request.queryNumber("default_stock", in: 0...Int(InventoryService.maxStock))
+        let stock = try request.queryNumber("default_stock", in: 0...Int(InventoryService.maxStock), ignoresEmpty: true)
         return ImportSettings(
             decimalMark: mark, ignoresCurrency: try flag("ignore_currency", of: request),
             columns: try request.queryValues("column"), defaultStock: stock.map { Int64($0) },
@@ -47,7 +47,7 @@ extension CatalogRoutes {
     }
 
     private static func flag(_ name: String, of request: Request) throws -> Bool {
-        switch try request.queryCode(name)?.lowercased() {
+        switch try request.queryCode(name, ignoresEmpty: true)?.lowercased() {
         case nil: return !request.uri.queryParameters.getAll(name).isEmpty
         case "true", "1": return true
         case "false", "0": return false

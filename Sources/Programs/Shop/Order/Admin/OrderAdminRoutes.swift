@@ -10,7 +10,9 @@ struct OrderAdminRoutes: Sendable {
         router.get("/admin/orders") { request, _ in
             _ = try await merchants.authorize(request)
             var filter: OrderFilter = try Self.filter(of: request)
-            filter.limit = try request.queryNumber("limit", in: OrderFilter.limits) ?? OrderSettings.defaultPage
+            filter.limit =
+                try request.queryNumber("limit", in: OrderFilter.limits, ignoresEmpty: true)
+                ?? OrderSettings.defaultPage
             let page: OrderBatch = try await admin.page(filter)
             return try Response.json(
                 OrderAPI.ListResponse(orders: page.records.map { .init($0) }, nextCursor: page.next))
@@ -39,6 +41,6 @@ struct OrderAdminRoutes: Sendable {
 
     private static func filter(of request: Request) throws -> OrderFilter {
         // `queryCode` turns plus signs into spaces, but e-mail addresses and time zones need them.
-        try OrderFilter(parsing: { try request.queryCode($0)?.replacing(" ", with: "+") })
+        try OrderFilter(parsing: { try request.queryCode($0, ignoresEmpty: true)?.replacing(" ", with: "+") })
     }
 }
