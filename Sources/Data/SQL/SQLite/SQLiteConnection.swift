@@ -9,12 +9,13 @@ final class SQLiteConnection: SQLConnection, SQLSavepoints, SQLMigrationCache, M
 
     private let texts: SQLiteKeptTexts
     private let maxResultBytes: Int
-    private let audit = SQLiteNumberAudit()
+    private let audit: SQLiteNumberAudit
     /// The result of the last look-up of a migration, until a statement may have changed it.
     private var knownMigration: (label: String, isApplied: Bool)?
 
     init(_ database: Database, texts: SQLiteKeptTexts, maxResultBytes: Int) {
         self.texts = texts
+        audit = SQLiteNumberAudit(schema: texts.schema)
         self.maxResultBytes = maxResultBytes
         self.database = database
     }
@@ -125,8 +126,8 @@ final class SQLiteConnection: SQLConnection, SQLSavepoints, SQLMigrationCache, M
             let result: T = try audit.around { try body(statement, word, database) }
             try audit.checkWrites {
                 try texts.schema.columns(of: $0, in: database)
-            } isCopied: { number in
-                ([query] + others).contains { $0.bindsUntyped(.real(number)) }
+            } isCopied: { value in
+                ([query] + others).contains { $0.bindsUntyped(value) }
             }
             return result
         } catch let error as DatabaseError {

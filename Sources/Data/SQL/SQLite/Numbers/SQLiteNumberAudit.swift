@@ -5,13 +5,18 @@ import GRDBSQLite
 /// Watches a statement for numbers that SQLite would change silently, where PostgreSQL is exact or fails.
 ///
 /// SQLite turns an integer that overflows into a double, stores that in an integer column, and rounds decimals to 15 digits.
+/// It also stores text and bytes in a column of numbers.
 final class SQLiteNumberAudit {
-    /// The first doubtful number that the statement has written to a column, whose type is looked up afterwards.
+    private enum Doubt {
+        case noInteger, rounded, noNumber
+    }
+
+    /// The first doubtful value that the statement has written to a column, whose type is looked up afterwards.
     private struct Write {
         let table: String
         let column: Int
-        let value: Double
-        let isRounded: Bool
+        let value: SQLValue
+        let doubt: Doubt
         /// Whether `column` does not count virtual columns, as in older versions of SQLite.
         let skipsVirtualColumns: Bool
     }
@@ -62,6 +67,9 @@ final class SQLiteNumberAudit {
     private var origins: [Double: SQLNumberOrigin] = [:]
     private var hasLostRoundings: Bool = false
     private var writes: [Write] = []
+    private let schema: SQLiteSchemaCache
+
+    init(schema: SQLiteSchemaCache = SQLiteSchemaCache()) { self.schema = schema }
 
     static func install(in database: Database) {
         let callback: Hook.Callback = { _, connection, operation, schema, table, _, _ in
@@ -111,16 +119,19 @@ final class SQLiteNumberAudit {
     }
 
     /// - Parameter isCopied: returns whether a value was read from a database, which may hold it since an earlier version.
-    /// - Throws: `invalidValue` if the statement has written a number that its column cannot give back.
-    func checkWrites(columns: (String) throws -> [SQLiteSchemaCache.Column], isCopied: (Double) -> Bool) throws {
+    /// - Throws: `invalidValue` if the statement has written a value that its column cannot give back.
+    func checkWrites(columns: (String) throws -> [SQLiteSchemaCache.Column], isCopied: (SQLValue) -> Bool) throws {
         for write in writes {
             let all: [SQLiteSchemaCache.Column] = try columns(write.table)
             let counted: [SQLiteSchemaCache.Column] = write.skipsVirtualColumns ? all.filter { !$0.isVirtual } : all
             guard let column = counted.dropFirst(write.column).first else { continue }
-            if column.isInteger, !write.isRounded, !isCopied(write.value) {
+            if column.isInteger, write.doubt == .noInteger, !isCopied(write.value) {
                 throw SQLError(.invalidValue, "the value for \(write.table).\(column.name) is no integer of 64 bits")
             }
-            if column.isDecimal, write.isRounded {
+            if column.isNumber, write.doubt == .noNumber, !isCopied(write.value) {
+                throw SQLError(.invalidValue, "the value for \(write.table).\(column.name) is no number")
+            }
+            if column.isDecimal, write.doubt == .rounded {
                 throw SQLError(.invalidValue, "the value for \(write.table).\(column.name) has more than 15 digits")
             }
         }
@@ -130,30 +141,65 @@ final class SQLiteNumberAudit {
         guard let hook = Hook.shared else { return }
         let count: Int32 = hook.count(connection)
         var value: OpaquePointer?
+        var hasReadSchema: Bool = false
+        var known: [SQLiteSchemaCache.Column]?
+        func record(_ doubt: Doubt, at column: Int32, _ written: @autoclosure () -> SQLValue) {
+            let name = String(cString: table)
+            guard !writes.contains(where: { $0.column == column && $0.doubt == doubt && $0.table == name }) else {
+                return
+            }
+            let new: SQLValue = written()
+            var other: OpaquePointer?
+            // A row that is damaged already may be updated, but a sum that was rounded to the old value is lost.
+            if isUpdate, doubt != .rounded, hook.old(connection, column, &other) == SQLITE_OK,
+                Self.copy(of: other) == new
+            {
+                return
+            }
+            let skipsVirtualColumns: Bool = hook.new(connection, count - 1, &other) != SQLITE_OK
+            writes.append(
+                Write(
+                    table: name, column: Int(column), value: new, doubt: doubt, skipsVirtualColumns: skipsVirtualColumns
+                ))
+        }
         for column in 0..<count where hook.new(connection, column, &value) == SQLITE_OK {
             let type: Int32 = sqlite3_value_type(value)
+            if type == SQLITE_TEXT || type == SQLITE_BLOB {
+                if !hasReadSchema { known = storedColumns(of: table, count: count) }
+                hasReadSchema = true
+                // Nearly all text is for a column of text, and must not cost its statement a check of the schema.
+                if let known, !known[Int(column)].isNumber { continue }
+                // SQLite has already converted text such as '42'.
+                record(.noNumber, at: column, Self.copy(of: value))
+            }
             guard type == SQLITE_FLOAT || type == SQLITE_INTEGER && !origins.isEmpty else { continue }
             let number: Double = sqlite3_value_double(value)
             // SQLite converts a whole double for an integer column, except at the bounds.
             let isInteger: Bool = type == SQLITE_INTEGER || number == number.rounded() && abs(number) < 0x1p63
-            for isRounded in [false, true] where isRounded ? self.isRounded(number) : !isInteger {
-                let name = String(cString: table)
-                let isKnown: Bool = writes.contains {
-                    $0.column == column && $0.isRounded == isRounded && $0.table == name
-                }
-                if isKnown { continue }
-                // A row that is damaged already may be updated, but a sum that was rounded to the old value is lost.
-                if isUpdate, !isRounded, hook.old(connection, column, &value) == SQLITE_OK,
-                    sqlite3_value_double(value) == number
-                {
-                    continue
-                }
-                let skipsVirtualColumns: Bool = hook.new(connection, count - 1, &value) != SQLITE_OK
-                writes.append(
-                    Write(
-                        table: name, column: Int(column), value: number, isRounded: isRounded,
-                        skipsVirtualColumns: skipsVirtualColumns))
-            }
+            if !isInteger { record(.noInteger, at: column, .real(number)) }
+            if isRounded(number) { record(.rounded, at: column, .real(number)) }
+        }
+    }
+
+    /// Returns the cached columns of a table, or nil unless they certainly have the hook's positions.
+    private func storedColumns(of table: UnsafePointer<CChar>, count: Int32) -> [SQLiteSchemaCache.Column]? {
+        guard let columns = schema.lastKnownColumns(of: String(cString: table)), columns.count == Int(count),
+            !columns.contains(where: \.isVirtual)
+        else { return nil }
+        return columns
+    }
+
+    private static func copy(of value: OpaquePointer?) -> SQLValue {
+        func bytes() -> UnsafeRawBufferPointer {
+            let start: UnsafeRawPointer? = sqlite3_value_blob(value)
+            return UnsafeRawBufferPointer(start: start, count: Int(sqlite3_value_bytes(value)))
+        }
+        return switch sqlite3_value_type(value) {
+        case SQLITE_INTEGER: .integer(sqlite3_value_int64(value))
+        case SQLITE_FLOAT: .real(sqlite3_value_double(value))
+        case SQLITE_TEXT: .text(String(decoding: bytes(), as: UTF8.self))
+        case SQLITE_BLOB: .blob(Array(bytes()))
+        default: .null
         }
     }
 }

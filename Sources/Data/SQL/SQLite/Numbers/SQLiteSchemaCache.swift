@@ -10,6 +10,8 @@ struct SQLiteSchemaCache: Sendable {
         let isDecimal: Bool
         /// Whether it is generated whenever it is read.
         let isVirtual: Bool
+        /// Whether it is declared as any kind of number, or as a Boolean.
+        let isNumber: Bool
     }
 
     private struct Schema {
@@ -44,6 +46,10 @@ struct SQLiteSchemaCache: Sendable {
         "INT", "INTEGER", "BIGINT", "SMALLINT", "TINYINT", "MEDIUMINT", "INT2", "INT4", "INT8", "SERIAL", "BIGSERIAL",
     ]
 
+    private static let otherNumberTypes: Set<String> = [
+        "REAL", "DOUBLE", "FLOAT", "FLOAT4", "FLOAT8", "BOOL", "BOOLEAN",
+    ]
+
     private let state: Locked<State> = Locked(State())
 
     /// Returns the number of fractional digits in a type such as `NUMERIC(12, 2)`.
@@ -58,6 +64,9 @@ struct SQLiteSchemaCache: Sendable {
     func columns(of table: String, in database: Database) throws -> [Column] {
         try schema(of: database).tables[table] ?? []
     }
+
+    /// Returns the columns as they were last read, or nil. It runs no statement, so a hook may call it.
+    func lastKnownColumns(of table: String) -> [Column]? { state.withLock { $0.schema?.tables[table] } }
 
     /// Returns the statement with exact arithmetic if it names a decimal column or type, and otherwise unchanged.
     func exactText(of sql: String, isKept: Bool, in database: Database) throws -> String {
@@ -79,9 +88,12 @@ struct SQLiteSchemaCache: Sendable {
             """
         for row in try rows(of: columns, in: database) {
             let type: String = Self.name(ofType: try row.decode(at: 2))
+            let isInteger: Bool = Self.integerTypes.contains(type)
+            let isDecimal: Bool = Self.decimalTypes.contains(type)
             let column = Column(
-                name: try row.decode(at: 1), isInteger: Self.integerTypes.contains(type),
-                isDecimal: Self.decimalTypes.contains(type), isVirtual: try row.decode(at: 3))
+                name: try row.decode(at: 1), isInteger: isInteger, isDecimal: isDecimal,
+                isVirtual: try row.decode(at: 3),
+                isNumber: isInteger || isDecimal || Self.otherNumberTypes.contains(type))
             schema.tables[try row.decode(at: 0), default: []].append(column)
             if column.isDecimal { schema.decimalWords.insert(column.name.uppercased()) }
         }
