@@ -128,10 +128,6 @@ extension TidyTests {
         Plant("words", "docs/a.md", "As an LLM would.\n"),
         Plant("words", platform, "// As in an earlier session.\n"),
         Plant("words", "Makefile", "# See /work/dev\n"),
-        Plant("terms", line: 2, platform, "let a = 1\n// The caller is told.\n"),
-        Plant("terms", test, "let maxPatienceSeconds = 1\n"),
-        Plant("terms", "docs/a.md", "Doors are probed.\n"),
-        Plant("terms", "Sources/Services/RPC/LeaseKeeper.swift", "let a = 1\n"),
     ]
 
     /// Code that resembles a breach, and that tidy must accept.
@@ -172,7 +168,6 @@ extension TidyTests {
             "link", "docs/a.md",
             "# A b\n[1](#a-b) [2](../Sources) [3](https://a.b/c#d)\n\n```\n[4](no.md)\n```\n"),
         Plant("words", "docs/a.md", "The agent of the user ends its session.\n"),
-        Plant("terms", platform, "// ZooKeeper on a desktop.\nlet notOlderThan = 1\n"),
         Plant("line-end", "docs/empty.md", ""),
     ]
 

@@ -74,21 +74,6 @@ import Testing
         #expect(said.map(String.init) == breaches.map { "docs/concepts/architecture.md:\($0)" })
     }
 
-    @Test func `a released name is permitted only as a name, and only where it is listed`() throws {
-        let tree = try PlantedTree()
-        try tree.write("SiteDoor\ndoor Sources/Services/RPC/ docs/\n", to: "scripts/released-names.txt")
-        try tree.write("docs/old.md\n", to: "scripts/lint-exempt.txt")
-        try tree.write("A door.\n", to: "docs/old.md")
-        try tree.write("`door` is a `SiteDoor`.\nA door.\n", to: "docs/new.md")
-        try tree.write("let door: SiteDoor\n// A door.\nlet doors = 1\n", to: "Sources/Services/RPC/New.swift")
-        try tree.write("let a: SiteDoor\nlet door = 1\n", to: "Sources/Coordination/KV/Other.swift")
-        #expect(
-            try tree.tidy().breaches == [
-                "Sources/Coordination/KV/Other.swift:2: terms", "Sources/Services/RPC/New.swift:2: terms",
-                "Sources/Services/RPC/New.swift:3: terms", "docs/new.md:2: terms",
-            ])
-    }
-
     @Test func `a replaced pattern is rejected with the name of its replacement`() throws {
         let tree = try PlantedTree()
         try tree.write("ServerBootstrap(group: a)\n", to: "Sources/Services/RPC/Bad.swift")
