@@ -35,6 +35,3 @@ public struct RaftError: Error, Hashable, Sendable, CustomStringConvertible {
 
     public var description: String { "\(code.rawValue): \(message)" }
 }
-
-@available(*, deprecated, renamed: "RaftError")
-public typealias Refusal = RaftError

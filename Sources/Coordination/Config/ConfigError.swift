@@ -57,6 +57,3 @@ public struct ConfigError: Error, Hashable, Sendable, CustomStringConvertible {
         invalid("duplicate key, first in line \(first)", line: line, key: key)
     }
 }
-
-@available(*, deprecated, renamed: "ConfigError")
-public typealias ConfigRefusal = ConfigError

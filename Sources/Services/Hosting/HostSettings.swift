@@ -168,7 +168,6 @@ public struct HostSettings: Sendable {
 
     /// Descriptions of the invalid values in the configuration. They are logged at startup.
     public internal(set) var warnings: [String] = []
-    @available(*, deprecated, renamed: "warnings") public var complaints: [String] { warnings }
 
     public init() {}
 }

@@ -41,7 +41,6 @@ public struct TelemetrySettings: Sendable {
     public var resource: [TelemetryAttribute] = []
     /// Warnings about invalid environment variables, whose settings keep their defaults. The exporter logs them.
     public internal(set) var warnings: [String] = []
-    @available(*, deprecated, renamed: "warnings") public var complaints: [String] { warnings }
 
     public init() {}
 

@@ -51,9 +51,6 @@ package final class AuthoritativeServer: Service {
         }
     }
 
-    @available(*, deprecated, message: "use reload()")
-    package func requestReload() { Task { try? await reload() } }
-
     /// Reloads the files now, even if they appear unchanged.
     ///
     /// - Throws: as `DNSContent.init`. The responses then stay as they were.

@@ -16,6 +16,4 @@ public struct SiteTiming: Sendable, Equatable {
 
     /// How long a response may take before its connection is suspected of being dead.
     public func responseTimeout(latency: Duration?) -> Duration { max(interval * 3, (latency ?? .zero) * 3) }
-    @available(*, deprecated, renamed: "responseTimeout(latency:)")
-    public func patience(latency: Duration?) -> Duration { responseTimeout(latency: latency) }
 }

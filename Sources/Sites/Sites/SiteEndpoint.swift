@@ -188,6 +188,3 @@ public final class SiteEndpoint: Service {
             DoorState(isReady: isReady, isDraining: drill == .drain, load: report.load), drill: drill, of: endpoint)
     }
 }
-
-@available(*, deprecated, renamed: "SiteEndpoint")
-public typealias SiteDoor = SiteEndpoint

@@ -26,11 +26,6 @@ extension SagaCoordinator {
         wakeLoop()
     }
 
-    @available(*, deprecated, renamed: "wake()")
-    public func wake(_ id: String) {
-        wake()
-    }
-
     /// Creates a saga. Concurrent calls are batched into one statement.
     ///
     /// - Throws: `SQLError.Code.uniqueViolation` if a saga with this ID exists; `SagaError`: `tooLarge` or

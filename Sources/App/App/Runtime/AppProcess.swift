@@ -1,6 +1,6 @@
 import ApusNet
 import ApusOTLP
-public import ApusObservability
+import ApusObservability
 import ApusText
 public import ArgumentParser
 import Foundation
@@ -12,10 +12,6 @@ public import ServiceLifecycle
 public enum AppProcess {
     /// The time that a graceful shutdown may take, after which the services are cancelled.
     public static let shutdownTimeout: Duration = .seconds(30)
-
-    /// Sets the service and instance under which this process exports metrics. Call it after `ApusObservability.bootstrap`.
-    @available(*, deprecated, message: "Use an App, which names its processes in the telemetry.")
-    public static func setOrigin(_ origin: TelemetryOrigin) { TelemetryRecorder.origin = origin }
 
     /// Runs a command. An error becomes one line on standard error, and status 64 for an invalid setting, or else 1.
     public static func main(_ root: any ParsableCommand.Type) async {

@@ -25,15 +25,6 @@ public struct AppRuntime: Sendable {
     public let eventLogs: [EventLog]
     /// The hosts of the instances that were added.
     public private(set) var hosts: [ServiceHost] = []
-
-    /// The client with which a partition calls the others during a resharding, if that needs credentials. The calls go from and
-    /// to the partitioned component whose name is first in the alphabet. Set it before adding that.
-    @available(*, deprecated, message: "Use an App with Cluster(), whose calls have the identity of the mesh.")
-    public var moverClient: ServiceClient? {
-        get { customMoverClient }
-        set { customMoverClient = newValue }
-    }
-    private var customMoverClient: ServiceClient?
     package private(set) var contexts: [ComponentContext] = []
     /// The partition whose instances this runtime has; nil for the runtime of the process.
     public private(set) var partition: Partition?
@@ -227,7 +218,7 @@ public struct AppRuntime: Sendable {
         }
         let context = ComponentContext(environment, health: .checking(databases))
         if let partition, instance.component == partition.set.catalog.components.first {
-            PartitionMover.install(for: partition, client: customMoverClient ?? own.routing, in: context)
+            PartitionMover.install(for: partition, client: own.routing, in: context)
             if let policies { context.run([policies]) }
         }
         try await build(context)

@@ -173,6 +173,3 @@ public final class DiskLog: Sendable {
         await withCheckedContinuation { shared.close($0) }
     }
 }
-
-@available(*, deprecated, renamed: "DiskLog")
-public typealias RaftLog = DiskLog

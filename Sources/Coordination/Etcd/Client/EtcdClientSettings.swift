@@ -29,14 +29,6 @@ public struct EtcdClientSettings: Sendable {
     public var unreachableTimeout: Duration = .seconds(5)
     /// How long watches retry while no endpoint serves them, before they end with `.unavailable`.
     public var watchRetryTimeout: Duration = .seconds(10)
-    @available(*, deprecated, renamed: "unreachableTimeout") public var patience: Duration {
-        get { unreachableTimeout }
-        set { unreachableTimeout = newValue }
-    }
-    @available(*, deprecated, renamed: "watchRetryTimeout") public var watchPatience: Duration {
-        get { watchRetryTimeout }
-        set { watchRetryTimeout = newValue }
-    }
     /// Whether a member without a leader should fail a call immediately, so that the client tries the next one.
     public var requiresLeader = true
     /// Whether to start at a random endpoint rather than the first, which spreads clients over the cluster.

@@ -18,6 +18,3 @@ public struct TokenError: Error, Hashable, Sendable {
         Self(detail: "the token is not signed with \(allowed.map(\.rawValue).joined(separator: " or "))")
     }
 }
-
-@available(*, deprecated, renamed: "TokenError")
-public typealias TokenRefusal = TokenError
