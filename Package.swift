@@ -322,8 +322,8 @@ house.enter("Sources/Transactions")
 house.platform(
     "Messaging",
     on: [
-        "Primitives", "Channels", "Resilience", "KV", "Text", "Observability", "SQL", "Storage", "Coordination", "RPC",
-        "HTTP", "Runtime", "Net",
+        "Primitives", "Channels", "Resilience", "Text", "Observability", "SQL", "Storage", "RPC", "HTTP", "Runtime",
+        "Net",
     ], using: [.deque, .heap, .lifecycle, .logging, .metrics, .nioCore])
 house.platform(
     "Transactions", on: ["Primitives", "Channels", "Resilience", "Observability", "SQL", "Storage", "Runtime", "JSON"],
