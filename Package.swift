@@ -397,7 +397,7 @@ house.preloaded("ApusFaults")
 house.platform(
     "Deployment",
     on: ["Primitives", "Channels", "Text", "CSpawn", "Documents", "Net", "Resilience", "Storage", "Runtime"],
-    using: [.asyncHTTPClient, .configuration, .lifecycle, .nioCore, .nioHTTP1, .nioPosix])
+    using: [.asyncHTTPClient, .lifecycle, .nioCore, .nioHTTP1, .nioPosix])
 house.platform(
     "Alerting",
     on: [

@@ -99,11 +99,9 @@ package final class DiskFile: Sendable {
 
     /// Tries to take an exclusive `flock`, which also excludes other opens in this process and ends with the file.
     ///
+    /// - Parameter shared: takes a shared lock instead, which several can hold together.
     /// - Returns: whether the lock was acquired.
-    package func lock() throws(DiskError) -> Bool { try lock(shared: false) }
-
-    /// As `lock()`, but several can hold a shared lock together.
-    package func lock(shared: Bool) throws(DiskError) -> Bool {
+    package func lock(shared: Bool = false) throws(DiskError) -> Bool {
         while flock(descriptor, (shared ? LOCK_SH : LOCK_EX) | LOCK_NB) != 0 {
             if errno == EWOULDBLOCK { return false }
             guard errno == EINTR else { throw failure("lock", errno) }

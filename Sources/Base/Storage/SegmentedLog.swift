@@ -37,13 +37,15 @@ package final class SegmentedLog {
 
     /// Opens the log, passes each frame of the last segment to `replay`, and truncates a torn write.
     ///
-    /// Each new segment is recorded in the directory's `Installation`. The owner checks that before, and records `parts` afterwards.
-    ///
-    /// - Parameter checkpoint: the first frame of a new log, used if there is none with this prefix.
+    /// - Parameters:
+    ///   - installation: records each new segment. The owner checks it before, and records `parts` afterwards.
+    ///   - checkpoint: the first frame of a new log, used if there is none with this prefix.
     /// - Throws: `DiskError`, `Damage`.
-    package init(in path: String, prefix: String, disk: Disk, checkpoint: [UInt8], replay: Visitor) throws {
-        installation = Installation(directory: path, advice: "restore the directory from a backup", disk: disk)
-        (directory, self.prefix, self.disk) = (installation.folder, prefix, disk)
+    package init(in installation: Installation, prefix: String, checkpoint: [UInt8], replay: Visitor) throws {
+        self.installation = installation
+        self.prefix = prefix
+        directory = installation.folder
+        disk = installation.folder.disk
         let last = try directory.numbers(prefix).last
         let name = DiskFolder.name(prefix, last ?? 0)
         if last == nil {

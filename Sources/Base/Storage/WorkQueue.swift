@@ -21,12 +21,8 @@ package final class WorkQueue<Job: Sendable>: Sendable {
     private let arrived = DispatchSemaphore(value: 0)
     private let notify: (@Sendable () -> Void)?
 
-    package convenience init(maximumJobs: Int, maximumBytes: Int) {
-        self.init(maximumJobs: maximumJobs, maximumBytes: maximumBytes, notify: nil)
-    }
-
     /// - Parameter notify: is called when the queue becomes non-empty, for a consumer that must not block.
-    package init(maximumJobs: Int, maximumBytes: Int, notify: (@Sendable () -> Void)?) {
+    package init(maximumJobs: Int, maximumBytes: Int, notify: (@Sendable () -> Void)? = nil) {
         self.maximumJobs = maximumJobs
         self.maximumBytes = maximumBytes
         self.notify = notify

@@ -34,20 +34,14 @@ public final class ServiceDirectory: Sendable, Service {
     private let state = Locked(State())
     private let hasSeenPartitions: Atomic<Bool> = Atomic(false)
 
-    /// - Parameter graceSeconds: how long to keep an instance that is missing after an outage; use the time to live of
-    ///   the registrations.
-    public convenience init(
-        store: any CoordinationStore, graceSeconds: Int64 = ServiceRegistry.defaultLeaseTTLSeconds,
-        time: TimeSource = .continuous, logger: Logger
-    ) {
-        self.init(store: store, graceSeconds: graceSeconds, selfPreservation: nil, time: time, logger: logger)
-    }
-
-    /// - Parameter selfPreservation: if many instances vanish together without having drained, `instances(of:)` keeps
-    ///   returning them for a service that has no other. With nil, a deletion always takes effect.
+    /// - Parameters:
+    ///   - graceSeconds: how long to keep an instance that is missing after an outage; use the time to live of the
+    ///     registrations.
+    ///   - selfPreservation: if many instances vanish together without having drained, `instances(of:)` keeps
+    ///     returning them for a service that has no other. With nil, a deletion always takes effect.
     public init(
         store: any CoordinationStore, graceSeconds: Int64 = ServiceRegistry.defaultLeaseTTLSeconds,
-        selfPreservation: SelfPreservation?, time: TimeSource = .continuous, logger: Logger
+        selfPreservation: SelfPreservation? = nil, time: TimeSource = .continuous, logger: Logger
     ) {
         table = Locked(InstanceTable(selfPreservation: selfPreservation, seed: .random(in: 0 ... .max)))
         follower = PrefixFollower(store: store, prefix: ServiceInstance.keyPrefix, time: time)

@@ -22,31 +22,23 @@ public struct SQLMigration: Sendable {
     /// Cached, because each start needs the analysis several times, and most migrations are static.
     private let analysis: Locked<MigrationScript?> = Locked(nil)
 
-    /// Creates a migration that runs a closure, and is breaking. The closure may run more than once before it is committed.
+    /// Creates a migration that runs a closure. The closure may run more than once before it is committed.
+    ///
+    /// - Parameter compatibility: whether older programs may run on it. By default, it is breaking.
     public init(
-        _ name: String, group: String = "main", apply: @escaping @Sendable (any SQLConnection) throws -> Void
-    ) {
-        self.init(name, group: group, declared: nil, queries: nil, body: apply)
-    }
-
-    /// Creates a migration that runs a closure, and declares whether older programs may run on it.
-    public init(
-        _ name: String, group: String = "main", compatibility: Compatibility,
+        _ name: String, group: String = "main", compatibility: Compatibility? = nil,
         apply: @escaping @Sendable (any SQLConnection) throws -> Void
     ) {
         self.init(name, group: group, declared: compatibility, queries: nil, body: apply)
     }
 
-    /// Creates a migration that runs statements in order. It is compatible if all of them are plainly additive.
+    /// Creates a migration that runs statements in order.
     ///
     /// A migration of `CREATE INDEX CONCURRENTLY` and `DROP INDEX CONCURRENTLY` runs outside a transaction on PostgreSQL, and
     /// must have no other statements. SQLite runs them without that word.
-    public init(_ name: String, group: String = "main", statements: [SQLQuery]) {
-        self.init(name, group: group, declared: nil, queries: statements, body: nil)
-    }
-
-    /// Creates a migration that runs statements in order, and declares whether older programs may run on it.
-    public init(_ name: String, group: String = "main", compatibility: Compatibility, statements: [SQLQuery]) {
+    ///
+    /// - Parameter compatibility: whether older programs may run on it. By default, they may if all statements are plainly additive.
+    public init(_ name: String, group: String = "main", compatibility: Compatibility? = nil, statements: [SQLQuery]) {
         self.init(name, group: group, declared: compatibility, queries: statements, body: nil)
     }
 

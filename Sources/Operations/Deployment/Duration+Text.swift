@@ -1,6 +1,4 @@
 import ApusPrimitives
-// The released API of this module includes the conformances that this library gives to `Duration`.
-import Configuration
 
 extension Duration {
     /// The duration as configuration files write it: `250ms`, `1.5s`, `2h`.

@@ -106,16 +106,11 @@ extension ServiceHost {
     /// Runs the host as the only service of its process. Sets up logging, metrics and telemetry export (from the
     /// `OTEL_…` variables), then serves until SIGTERM or SIGINT. SIGHUP calls the `ReloadHandler`s, as in `runServer`.
     ///
+    /// - Parameter others: services that the host depends on, such as a store. They start with it, and stop after it.
     /// - Throws: the same errors as `run`. On Linux, if `main` rethrows the error, the process prints one line and
     ///   exits with status 1.
-    public func runService(gracefulShutdownSignals: [UnixSignal] = [.sigterm, .sigint]) async throws {
-        try await runService(beside: [], gracefulShutdownSignals: gracefulShutdownSignals)
-    }
-
-    /// Runs the host as `runService()` does, together with services that the host depends on, such as a store. `others`
-    /// start together with the host, and stop after it.
     public func runService(
-        beside others: [any Service], gracefulShutdownSignals: [UnixSignal] = [.sigterm, .sigint]
+        beside others: [any Service] = [], gracefulShutdownSignals: [UnixSignal] = [.sigterm, .sigint]
     ) async throws {
         watchForgottenParts()
         claim.takePrecedence()

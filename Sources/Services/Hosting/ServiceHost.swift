@@ -64,30 +64,15 @@ public struct ServiceHost: Service {
     ///   - metadata: stored in the registration.
     ///   - services: background services that the host runs, such as coordinators and sweepers. They start before the
     ///     first request and stop after the last.
+    ///   - rpc: services whose methods are served over REST, behind the middleware that `routes` adds.
+    ///     `GET /openapi.json` describes them in OpenAPI 3.1. If `HostSettings.rpcPort` is set, that port serves them
+    ///     over `RPCWire.frames`, gRPC and net/rpc. `HostSettings.servesJSONRPC` adds JSON-RPC.
     ///   - routes: adds the routes. `/livez`, `/readyz` and `/metrics` already exist.
     public init(
         _ name: String, id: String? = nil, store: (any CoordinationStore)? = nil,
         settings: HostSettings = .environment, metrics: PrometheusRegistry? = nil,
         health: HealthRegistry = HealthRegistry(), metadata: [String: String] = [:], logger: Logger? = nil,
-        services: [any Service] = [], routes: (Router<ServiceContext>) throws -> Void
-    ) rethrows {
-        try self.init(
-            name, id: id, store: store, settings: settings, metrics: metrics, health: health, metadata: metadata,
-            logger: logger, services: services, rpc: [], routes: routes)
-    }
-
-    /// Creates a host with both HTTP routes and `RPCService`s. The RPC methods are served over REST, behind the
-    /// middleware that `routes` adds. `GET /openapi.json` describes them in OpenAPI 3.1. If `HostSettings.rpcPort` is
-    /// set, that port serves them over `RPCWire.frames`, gRPC and net/rpc. `HostSettings.servesJSONRPC` adds JSON-RPC.
-    ///
-    ///     let host = ServiceHost("arith", rpc: [arith]) { router in router.get("/") { _, _ in "Arithmetic" } }
-    ///
-    /// The other parameters are those of `init(_:id:store:settings:metrics:health:metadata:logger:services:routes:)`.
-    public init(
-        _ name: String, id: String? = nil, store: (any CoordinationStore)? = nil,
-        settings: HostSettings = .environment, metrics: PrometheusRegistry? = nil,
-        health: HealthRegistry = HealthRegistry(), metadata: [String: String] = [:], logger: Logger? = nil,
-        services: [any Service] = [], rpc: [RPCService], routes: (Router<ServiceContext>) throws -> Void
+        services: [any Service] = [], rpc: [RPCService] = [], routes: (Router<ServiceContext>) throws -> Void
     ) rethrows {
         self.name = name
         claim = HostClaim(service: name, id: id, settings: settings)

@@ -28,7 +28,7 @@ extension PolicyGuard {
             do {
                 switch try await providers.ask(provider, message, about: subject) {
                 case .allow(let changes): grant.merge(changes)
-                case .deny(let response) where response.isFailure:
+                case .error(let response):
                     errorResponse = response
                     throw MeshError("it sent an error response with status \(response.status)")
                 case .deny(let response):

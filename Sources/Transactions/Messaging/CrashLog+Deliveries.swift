@@ -35,8 +35,7 @@ extension CrashLog {
             }
         }
         let scopes: [CrashScope?] = deliveries.map { delivery in
-            recorder { (delivery.crashName(in: group), "its handler") }
-                .map { CrashScope(isSuspect: past.isSuspect, record: $0) }
+            scope(isSuspect: past.isSuspect) { (delivery.crashName(in: group), "its handler") }
         }
         return try await CrashScope.within(.shared(by: scopes), handler)
     }

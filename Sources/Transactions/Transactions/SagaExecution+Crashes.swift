@@ -24,8 +24,8 @@ extension SagaExecution {
 
     /// Returns a `CrashScope` for this step. If the process crashes inside the scope, the crash log names the step.
     func crashScope(step: String, isCompensation: Bool) -> CrashScope? {
-        coordinator.store.crashes.recorder { [saga] in
+        coordinator.store.crashes.scope(isSuspect: crashes.isSuspect) { [saga] in
             (saga.crashName, "the \(isCompensation ? "compensation of" : "step") \(step)")
-        }.map { CrashScope(isSuspect: crashes.isSuspect, record: $0) }
+        }
     }
 }

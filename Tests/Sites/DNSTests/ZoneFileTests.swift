@@ -146,7 +146,7 @@ struct ZoneFileTests {
         let zone = DNSFixture.start + "old DNAME \(label).\(label).\(label).\nkey CNAME old\nkey KEY NOKEY 3 8"
         let content = try DNSFixture.content("zones: z", files: ["z": zone])
         #expect(content.ask("\(label).old.example.test").answers.map(\.kind) == [.redirection, .alias])
-        #expect(content.ask("\(label).\(label).old.example.test").isNameTooLong)
+        #expect(content.ask("\(label).\(label).old.example.test").code == .nameTooLong)
         #expect(content.ask("key.example.test", DNSRecord.Kind(rawValue: 25)).answers.map(\.kind.rawValue) == [25])
     }
 

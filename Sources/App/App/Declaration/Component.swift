@@ -111,12 +111,7 @@ extension Component {
     }
 
     /// Creates and checks the tables in a temporary database, which stands in for all partitions.
-    package static func prepare(_ database: SQLiteDatabase) async throws {
-        try await prepare(database, isOnServer: false)
-    }
-
-    /// Is like `prepare(_:)`, for either engine.
-    package static func prepare(_ database: any SQLDatabase, isOnServer: Bool) async throws {
+    package static func prepare(_ database: any SQLDatabase, isOnServer: Bool = false) async throws {
         try await database.migrate(allMigrations + (partitionKey == nil ? [] : PartitionKey.migrations))
         try await database.read { [name, partitionKey] in try partitionKey?.check(of: name, isOnServer: isOnServer, $0)
         }

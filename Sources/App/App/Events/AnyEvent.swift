@@ -12,11 +12,6 @@ public struct Event<Payload: Codable & Sendable>: AnyEvent {
     public let maxWait: Duration
 
     /// Creates an event whose `name` has at most 64 bytes of letters, digits and `._-/`.
-    public init(_ name: String) {
-        self.init(name, formerNames: [])
-    }
-
-    /// Creates an event that was renamed, or has its own limit for waiting.
     ///
     /// - Parameters:
     ///   - formerNames: the earlier names, oldest first. Subscribers read all names. The event is stored and sent under the

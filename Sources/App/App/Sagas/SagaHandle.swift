@@ -179,15 +179,10 @@ extension ComponentContext {
     /// - Parameters:
     ///   - name: must not contain a slash. Unfinished sagas have stored it.
     ///   - steps: at least one, with distinct names.
-    public func saga<State>(_ name: String, of state: State.Type, steps: [SagaStep<State>]) -> SagaHandle<State> {
-        saga(Saga(name, steps: steps))
-    }
-
-    /// Declares a saga that saves its progress less often with `.decisions`, and repeats more steps after a crash.
-    ///
-    /// - Parameter steps: made by `call`, `tcc` and `transaction`. For others, set `Saga.hasFixedState` and `Saga.checkpoints`.
+    ///   - checkpoints: with `.decisions`, the saga saves its progress less often, and repeats more steps after a crash. Its steps must
+    ///     then be made by `call`, `tcc` and `transaction`. For others, set `Saga.hasFixedState` and `Saga.checkpoints`.
     public func saga<State>(
-        _ name: String, of state: State.Type, checkpoints: SagaCheckpoints, steps: [SagaStep<State>]
+        _ name: String, of state: State.Type, checkpoints: SagaCheckpoints = .everyStep, steps: [SagaStep<State>]
     ) -> SagaHandle<State> {
         var saga = Saga<State>(name, steps: steps)
         if checkpoints != .everyStep, let step = steps.first(where: { !$0.onlyReadsState }) {

@@ -22,9 +22,9 @@ extension ComponentContext {
                 await crashes.forget("\(call.branch)")
                 throw Problem(status: Problem.parkedStatus, detail: reason)
             }
-            let scope: CrashScope? = crashes.recorder { [branch = call.branch] in
+            let scope: CrashScope? = crashes.scope(isSuspect: past.isSuspect) { [branch = call.branch] in
                 ("\(branch)", "the handler of \(name)")
-            }.map { CrashScope(isSuspect: past.isSuspect, record: $0) }
+            }
             return try await CrashScope.within(scope) { try await handler(call) }
         }
     }

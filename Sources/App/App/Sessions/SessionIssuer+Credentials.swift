@@ -7,7 +7,7 @@ extension SessionIssuer {
 
     /// Ends a user's sessions, OAuth grants and authorization codes, unless the issuer already knows this version.
     ///
-    /// The call may be late or repeated: it never ends a session that `begin(with:)` began with this version or a later one.
+    /// The call may be late or repeated: it never ends a session that `begin(with:scopes:)` began with this version or a later one.
     ///
     /// - Throws: the errors of `logout`.
     public func endSessions(before version: CredentialVersion) async throws {
@@ -17,13 +17,8 @@ extension SessionIssuer {
 
     /// Begins a session for a user whose credentials the application has checked, and ends those of earlier versions.
     ///
-    /// - Throws: `Problem` 401 if the credentials have changed since the check; as `begin(for:)`.
-    public func begin(with version: CredentialVersion) async throws -> SessionTokens {
-        try await begin(with: version, scopes: nil)
-    }
-
-    /// Is like `begin(with:)`, with the scopes of `begin(for:scopes:)`.
-    public func begin(with version: CredentialVersion, scopes: [String]?) async throws -> SessionTokens {
+    /// - Throws: `Problem` 401 if the credentials have changed since the check; as `begin(for:scopes:)`.
+    public func begin(with version: CredentialVersion, scopes: [String]? = nil) async throws -> SessionTokens {
         try await issuing(under: version) { try await begin(for: version.userID, scopes: scopes) }
     }
 

@@ -48,14 +48,10 @@ public struct SessionIssuer: Sendable {
 
     /// Begins a session for a user whom the application has authenticated. A user's 51st session ends the oldest.
     ///
+    /// - Parameter scopes: those of its tokens, also after each refresh.
     /// - Throws: `Problem` 403 for the ID of an OAuth client, and for one that begins with the `userPrefix` of another source in
-    ///   `App.login`, unless that user is the `Caller`.
-    public func begin(for userID: String) async throws -> SessionTokens { try await begin(for: userID, scopes: nil) }
-
-    /// Begins a session whose tokens have these scopes, also after each refresh.
-    ///
-    /// - Throws: `AppError` for a scope with a space, which a token would turn into two; as `begin(for:)`.
-    public func begin(for userID: String, scopes: [String]?) async throws -> SessionTokens {
+    ///   `App.login`, unless that user is the `Caller`; `AppError` for a scope with a space, which a token would turn into two.
+    public func begin(for userID: String, scopes: [String]? = nil) async throws -> SessionTokens {
         if let scope = scopes?.first(where: { $0.contains(" ") }) { throw AppError("the scope '\(scope)' has a space") }
         try checkIsOwn(userID)
         let now: Int64 = clock.milliseconds

@@ -29,43 +29,7 @@ extension App {
         check: @escaping @Sendable (ExploredApp) async throws -> Void
     ) async throws -> ExplorationReport {
         try validate()
-        return try await simulatedSystem(partitions: options.partitions, options: options)
-            .explore(options, fileID: fileID, line: line, scenario, check: check)
-    }
-
-    static func simulatedSystem(partitions: Int, options: ExplorationOptions = .init()) throws -> SimulatedSystem {
-        // The components of a partition always run together.
-        let keyed: [any Component.Type] = components.filter { $0.isPartitionable }
-        guard partitions == 1 || !keyed.isEmpty else {
-            throw AppError("\(partitions) partitions need a component with a `partitionKey`")
-        }
-        var programs: [SimulatedSystem.Program] = components.filter { !$0.isPartitionable }.map {
-            program(of: [$0], instances: 1, options: options)
-        }
-        if !keyed.isEmpty { programs.append(program(of: keyed, instances: partitions, options: options)) }
-        var system: SimulatedSystem = SimulatedSystem(programs, layout: dataLayout)
-        system.components = components.map { $0.name }
-        system.setUp = options.setUp
-        for component in keyed { system.keyColumns[component.name] = component.partitionKey?.tables }
-        return system
-    }
-
-    private static func program(of chosen: [any Component.Type], instances: Int, options: ExplorationOptions)
-        -> SimulatedSystem.Program
-    {
-        let name: String = chosen.map { $0.name }.joined(separator: "+")
-        var program: SimulatedSystem.Program = SimulatedSystem.Program(name, instances: instances) { launch in
-            try await SecretSource.$testValues.withValue(options.secrets) {
-                try await DependencyValues.$fakes.withValue(([.offline] + options.fakes).dependencies) {
-                    try await runSimulated(
-                        chosen, instance: String(launch.instance), in: launch.directory, logger: launch.logger,
-                        authenticate: launch.authenticate, isReady: launch.isReady)
-                }
-            }
-        }
-        program.resetStaticState = {
-            for component in chosen { await component.resetStaticState() }
-        }
-        return program
+        return try await SimulatedSystem(Self.self, partitions: options.partitions)
+            .explore(options, resuming: nil, fileID: fileID, line: line, scenario, check: check)
     }
 }

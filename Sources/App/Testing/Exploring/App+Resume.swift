@@ -24,7 +24,7 @@ extension App {
     ) async throws -> ExplorationReport {
         try validate()
         // One process takes all recorded partitions.
-        return try await simulatedSystem(partitions: 1, options: options)
+        return try await SimulatedSystem(Self.self, partitions: 1)
             .explore(options, resuming: path, fileID: fileID, line: line, scenario, check: check)
     }
 }

@@ -10,7 +10,7 @@ extension ExploredApp {
         async throws
     {
         var scopes: [ConfigScope] = []
-        for name in world.system.components where component == nil || name == component?.name {
+        for name in world.system.app.components.map({ $0.name }) where component == nil || name == component?.name {
             let scope: ConfigScope = ConfigScope(application: name)
             let schema: [String: [ConfigItem]]? = try await world.store.get(ConfigLayout.schemaKey(of: scope))
                 .flatMap { ConfigLayout.decode($0.value) }

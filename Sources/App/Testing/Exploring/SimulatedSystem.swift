@@ -1,56 +1,40 @@
 import ApusPrimitives
-package import Foundation
+import Foundation
 
-/// The programs that an exploration runs, on one data directory.
-package struct SimulatedSystem: Sendable {
-    package struct Launch: Sendable {
-        /// The number of the instance, from 1. It stays the same after a crash.
-        package let instance: Int
-        package let directory: URL
-        /// Its errors appear in the timeline.
-        package let logger: Logger
-        /// Verifies the tokens that `ExploredApp` sends.
-        package let authenticate: Caller.Authenticate
-        /// Takes the number and the routes of the public port, once the process serves.
-        package let isReady: @Sendable (Int, [AppDescription.Route]) -> Void
-    }
-
-    /// The code of one kind of process. It is started again whenever it ends.
-    package struct Program: Sendable {
+/// The programs of an application that an exploration runs, on one data directory.
+struct SimulatedSystem: Sendable {
+    /// One kind of process. It is started again whenever it ends.
+    struct Program: Sendable {
         let name: String
+        let components: [any Component.Type]
         let instances: Int
-        let run: @Sendable (Launch) async throws -> Void
-        var resetStaticState: @Sendable () async -> Void = {}
 
-        package init(_ name: String, instances: Int, run: @escaping @Sendable (Launch) async throws -> Void) {
-            self.name = name
+        init(_ components: [any Component.Type], instances: Int) {
+            name = components.map { $0.name }.joined(separator: "+")
+            self.components = components
             self.instances = instances
-            self.run = run
         }
     }
 
-    package typealias Step = @Sendable (ExploredApp) async throws -> Void
+    typealias Step = @Sendable (ExploredApp) async throws -> Void
 
+    let app: any App.Type
     let programs: [Program]
     let layout: DataLayout
-    /// The names of the components, including those without a database.
-    var components: [String]
     /// The partitioned tables of each component, with their key columns.
-    var keyColumns: [String: [(name: String, id: String)]] = [:]
-    /// Runs once, without faults, and every run begins with its result.
-    package var setUp: Step = { _ in }
+    private(set) var keyColumns: [String: [(name: String, id: String)]] = [:]
 
-    package init(_ programs: [Program], layout: DataLayout) {
-        self.programs = programs
-        self.layout = layout
-        components = layout.schemas.map(\.name)
-    }
-
-    package func explore(
-        _ options: ExplorationOptions, fileID: String = #fileID, line: Int = #line, _ scenario: @escaping Step,
-        check: @escaping Step
-    ) async throws -> ExplorationReport {
-        try await explore(options, resuming: nil, fileID: fileID, line: line, scenario, check: check)
+    init(_ app: any App.Type, partitions: Int) throws {
+        // The components of a partition always run together.
+        let keyed: [any Component.Type] = app.components.filter { $0.isPartitionable }
+        guard partitions == 1 || !keyed.isEmpty else {
+            throw AppError("\(partitions) partitions need a component with a `partitionKey`")
+        }
+        let single: [Program] = app.components.filter { !$0.isPartitionable }.map { Program([$0], instances: 1) }
+        self.app = app
+        programs = keyed.isEmpty ? single : single + [Program(keyed, instances: partitions)]
+        layout = app.dataLayout
+        for component in keyed { keyColumns[component.name] = component.partitionKey?.tables }
     }
 
     /// Explores the system, or with the path of a recording resumes it as `App.resume` describes.

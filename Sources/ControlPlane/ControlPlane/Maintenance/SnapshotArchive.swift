@@ -58,7 +58,7 @@ public enum SnapshotArchive {
     /// - Throws: `SnapshotError`; `ControlPlaneError` for inconsistent settings; a disk error.
     @discardableResult
     public static func restore(
-        _ path: String, into settings: ControlPlaneSettings, checkingHash: Bool = true, revisionBump: Int64?
+        _ path: String, into settings: ControlPlaneSettings, checkingHash: Bool = true, revisionBump: Int64? = nil
     ) async throws -> Int64? {
         let plan = try await ClusterPlan.founding(settings)
         guard case .founding(let members) = plan.beginning else {
@@ -97,13 +97,6 @@ public enum SnapshotArchive {
         try MemberFile.write(plan, in: folder)
         try DataFolder(path: folder).recordParts()
         return bump > 0 ? machine.store.revision.rawValue : nil
-    }
-
-    /// Restores a snapshot as `restore(_:into:checkingHash:revisionBump:)` does, with its default revision bump.
-    public static func restore(
-        _ path: String, into settings: ControlPlaneSettings, checkingHash: Bool = true
-    ) async throws {
-        try await restore(path, into: settings, checkingHash: checkingHash, revisionBump: nil)
     }
 
     /// Reads a snapshot file and strips its checksum. `isBackup` is true for the output of `snapshot save`, which ends

@@ -1,3 +1,4 @@
+package import ApusObservability
 import ApusPrimitives
 import Dispatch
 
@@ -52,16 +53,12 @@ public struct CrashLog: Sendable {
             ])
     }
 
-    /// Returns the recorder for the `CrashScope` of a unit of work; nil if this log counts nothing.
-    ///
-    /// Naming that type here would need a `package import`, after which the API check misses conformances of Tracing.
+    /// Returns the scope in which to run a unit of work; nil if this log counts nothing.
     ///
     /// - Parameter names: is called only after a trap. `place` completes "crashes in …".
-    package func recorder(names: @escaping @Sendable () -> (work: String, place: String))
-        -> (@Sendable (_ cause: String, _ isAlone: Bool) -> Void)?
-    {
+    package func scope(isSuspect: Bool, names: @escaping @Sendable () -> (work: String, place: String)) -> CrashScope? {
         guard let source else { return nil }
-        return { cause, isAlone in
+        return CrashScope(isSuspect: isSuspect) { cause, isAlone in
             let (work, place) = names()
             source.crashStorage?.append(
                 CrashRecord(work: work, place: place, cause: cause, isAlone: isAlone, time: CrashRecord.now))

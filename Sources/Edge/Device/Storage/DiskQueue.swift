@@ -108,10 +108,7 @@ package final class DiskQueue {
     }
 
     private func open() throws {
-        log = try SegmentedLog(
-            in: installation.folder.path, prefix: Self.prefix, disk: installation.folder.disk,
-            checkpoint: Self.record(first: first, [])
-        ) {
+        log = try SegmentedLog(in: installation, prefix: Self.prefix, checkpoint: Self.record(first: first, [])) {
             payload, position in
             var reader = ByteReader(payload)
             let oldest = try reader.readCount()

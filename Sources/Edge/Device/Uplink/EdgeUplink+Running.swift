@@ -116,8 +116,8 @@ extension EdgeUplink {
         health[.declinesModels] = settings.holdsModel ? 0 : 1
         state.withLock { state in
             if tier == .edge {
-                health.revocationVersion = state.revocations.version
-                health.revocationDigest = state.revocations.digest
+                health[.revocationVersion] = state.revocations.version
+                health[.revocationDigest] = state.revocations.digest
             }
             (health[.generation], health.refusal) = (state.copy.generation, state.rejection)
             (health[.stable], health[.trial]) = (state.copy.stable?.version ?? 0, state.copy.trial?.version ?? 0)

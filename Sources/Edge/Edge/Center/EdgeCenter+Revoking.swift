@@ -30,8 +30,8 @@ extension EdgeCenter {
     /// Returns the bytes to append to the response to a sync: the list if the node needs it, and otherwise none.
     func revocationUpdate(for node: NodeHealth) async -> [UInt8] {
         let known: RevocationList = revocations.value
-        guard node.revocationDigest != 0, !known.isEnforced(by: node) else { return [] }
-        if node.revocationVersion < known.version { return known.bytes }
+        guard node[.revocationDigest] != 0, !known.isEnforced(by: node) else { return [] }
+        if node[.revocationVersion] < known.version { return known.bytes }
         // Either this center lags, or the store was restored from a backup. Reading the store settles which.
         do {
             try await Deadline.within(Self.storeTimeout / 2) { [revocations] in try await revocations.refresh() }

@@ -56,7 +56,7 @@ public struct FleetCensus: Equatable, Sendable, Codable {
         guard !revocations.isEnforced(by: health) else { return }
         current = currentBefore
         guard troubles.count < Self.maxListed else { return }
-        let isTooOld: Bool = health.revocationDigest == 0
+        let isTooOld: Bool = health[.revocationDigest] == 0
         troubles.append("\(node): \(isTooOld ? "it needs an upgrade to enforce" : "it lacks the latest") revocations")
     }
 

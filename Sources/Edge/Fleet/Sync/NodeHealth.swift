@@ -7,10 +7,12 @@ package struct NodeHealth: Equatable, Sendable {
         case queued, dropped, diskIsFull, devices
         /// The canary version during which `outcomes` and `errors` were counted.
         case tallyTrial, outcomes, errors
+        case revocationVersion
+        /// The `RevocationList.digest` that a node enforces; 0 from a device, and from a node of release 0.1.0.
+        case revocationDigest
     }
 
-    /// The two revocation values are stored after the `Field` values, because that released enum cannot get new cases.
-    private static let fieldCount = Field.allCases.count + 2
+    private static let fieldCount = Field.allCases.count
 
     private var values = [Int](repeating: 0, count: fieldCount)
 
@@ -19,17 +21,6 @@ package struct NodeHealth: Equatable, Sendable {
     package subscript(field: Field) -> Int {
         get { values[field.rawValue] }
         set { values[field.rawValue] = newValue }
-    }
-
-    package var revocationVersion: Int {
-        get { values[Self.fieldCount - 2] }
-        set { values[Self.fieldCount - 2] = newValue }
-    }
-
-    /// The `RevocationList.digest` that a node enforces; 0 from a device, and from a node of release 0.1.0.
-    package var revocationDigest: Int {
-        get { values[Self.fieldCount - 1] }
-        set { values[Self.fieldCount - 1] = newValue }
     }
 
     package var refusal: ModelRefusal? {

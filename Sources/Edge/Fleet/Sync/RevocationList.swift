@@ -59,7 +59,7 @@ package struct RevocationList: Equatable, Sendable {
     }
 
     package func isEnforced(by node: NodeHealth) -> Bool {
-        node.revocationDigest == digest || (node.revocationDigest == 0 && bySubject.isEmpty)
+        node[.revocationDigest] == digest || (node[.revocationDigest] == 0 && bySubject.isEmpty)
     }
 
     private mutating func encode() {

@@ -96,7 +96,7 @@ public struct AlertMatchers: Hashable, Sendable, Codable, CustomStringConvertibl
         let literal: String = String(rest[...inside.endIndex])
         rest = rest[inside.endIndex...].dropFirst().trimmed
         // Alertmanager keeps a backslash that is not a valid escape, as in "\d+".
-        return (try? QueryScanner.literal(startOf: literal))?.value ?? String(inside)
+        return (try? QueryScanner.literal(startOf: literal)) ?? String(inside)
     }
 }
 

@@ -270,7 +270,7 @@ struct TemplateParser {
 
     private mutating func string() throws -> String {
         rest = rest.drop { $0.properties.isWhitespace }
-        guard let literal = try? QueryScanner.literal(startOf: String(rest[..<endOfLiteral]))?.value else {
+        guard let literal = try? QueryScanner.literal(startOf: String(rest[..<endOfLiteral])) else {
             throw unexpected("a valid string in quotes")
         }
         rest = rest[endOfLiteral...]

@@ -88,10 +88,10 @@ package struct QueryScanner {
         throw error("the string has no end", at: before)
     }
 
-    /// Parses the string literal at the start of `text`, in Go's and PromQL's syntax. The length is in bytes.
-    package static func literal(startOf text: String) throws(QueryError) -> (value: String, length: Int)? {
+    /// Parses the string literal at the start of `text`, in Go's and PromQL's syntax.
+    package static func literal(startOf text: String) throws(QueryError) -> String? {
         var scanner = QueryScanner(text)
-        return try scanner.string().map { ($0, scanner.index) }
+        return try scanner.string()
     }
 
     private mutating func escape(in quote: UInt8) throws(QueryError) -> [UInt8] {

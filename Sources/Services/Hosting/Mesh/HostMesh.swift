@@ -37,9 +37,7 @@ package struct HostMesh: Sendable {
     package struct Reply: Sendable {
         package typealias HeaderEdits = (removed: [String], added: [(name: String, value: String)])
 
-        /// The headers to add to the response, whether the request is allowed or denied.
-        package var headers: [(name: String, value: String)] = []
-        /// A closure that returns further header changes. Its argument tests whether the response has a given header.
+        /// A closure that returns the header changes. Its argument tests whether the response has a given header.
         package var headerEdits: (@Sendable (_ has: (String) -> Bool) -> HeaderEdits)?
         /// The response to send for a denied request, instead of the default `Problem`.
         package var denial: (status: Int, body: [UInt8])?
@@ -47,10 +45,10 @@ package struct HostMesh: Sendable {
         package init() {}
 
         func editHeaders(of response: inout Response) {
-            let (removed, added): HeaderEdits =
-                headerEdits?({ name in response.headers.contains { $0.name.canonicalName == name } }) ?? ([], [])
+            guard let headerEdits else { return }
+            let (removed, added) = headerEdits { name in response.headers.contains { $0.name.canonicalName == name } }
             for name in removed.compactMap({ HTTPField.Name($0) }) { response.headers[name] = nil }
-            for (name, value) in headers + added {
+            for (name, value) in added {
                 if let name = HTTPField.Name(name) { response.headers.append(HTTPField(name: name, value: value)) }
             }
         }
@@ -81,14 +79,16 @@ package struct HostMesh: Sendable {
     let decide: @Sendable (Call) async -> Verdict
     /// Authorizes an RPC call. A method is reachable at several HTTP paths. All of them are checked, so that a caller
     /// cannot avoid a rule by using another path.
-    package var checkPaths: @Sendable (Call, [CallPath]) async throws -> Void = { _, _ in }
+    let checkPaths: @Sendable (Call, [CallPath]) async throws -> Void
 
     package init(
         tls: MutualTLS, member: any Service, waitUntilReady: @escaping @Sendable () async throws -> Void,
-        check: @escaping @Sendable (Call) -> Verdict?, decide: @escaping @Sendable (Call) async -> Verdict
+        check: @escaping @Sendable (Call) -> Verdict?, decide: @escaping @Sendable (Call) async -> Verdict,
+        checkPaths: @escaping @Sendable (Call, [CallPath]) async throws -> Void
     ) {
         (self.tls, self.member, self.waitUntilReady) = (tls, member, waitUntilReady)
         (self.check, self.decide) = (check, decide)
+        self.checkPaths = checkPaths
     }
 
     func verdict(on call: Call) async -> Verdict {

@@ -28,8 +28,7 @@ struct QueryMetrics: Sendable {
     }
 
     func count(_ response: DNSResponse) {
-        let code: UInt16 = response.isNameTooLong ? DNSResponse.nameTooLongCode : response.code.rawValue
-        responses[min(Int(code), responses.count - 1)].increment()
+        responses[min(Int(response.code.rawValue), responses.count - 1)].increment()
     }
 
     private static func requests(over transport: String) -> [Counter] {

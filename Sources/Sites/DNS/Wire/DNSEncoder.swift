@@ -47,8 +47,9 @@ struct DNSEncoder {
         }
 
         var flags = DNSResponse.responseFlag | query.flags & Self.copiedFlags | response.code.rawValue & 0xF
-        if response.isNameTooLong { flags |= DNSResponse.nameTooLongCode }
-        if response.code == .success || response.code == .noSuchName, !response.isReferral || answers > 0 {
+        if response.code == .success || response.code == .noSuchName || response.code == .nameTooLong,
+            !response.isReferral || answers > 0
+        {
             flags |= Self.authoritativeFlag
         }
         if isDatagram && (response.isTruncated || !isWhole) { flags |= Self.truncatedFlag }

@@ -1,13 +1,13 @@
 package struct DNSResponse {
     package enum Code: UInt16, Sendable {
         case success, formatError, serverFailure, noSuchName, notImplemented, refused
+        /// YXDOMAIN: a DNAME record leads to a name of more than 255 bytes (RFC 6672, 2.2).
+        case nameTooLong
         case badVersion = 16
     }
 
     static let responseFlag: UInt16 = 0x8000
     static let opcodeMask: UInt16 = 0x7800
-    /// YXDOMAIN. It is not a `Code`, because a new case would break the released API.
-    static let nameTooLongCode: UInt16 = 6
 
     package var code: Code
     package var answers: [DNSRecord]
@@ -17,8 +17,6 @@ package struct DNSResponse {
     var isReferral = false
     /// How many leading `additionals` are required glue (RFC 9471).
     var glueCount = 0
-    /// A DNAME record leads to a name of more than 255 bytes (RFC 6672, 2.2).
-    var isNameTooLong: Bool = false
     /// Sends the client to TCP even though everything fits.
     var isTruncated = false
     /// How many of the 128 bits of the client subnet's address the answers depend on.

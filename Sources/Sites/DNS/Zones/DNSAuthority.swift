@@ -44,7 +44,7 @@ final class DNSAuthority: Sendable {
                 if !response.answers.contains(record) { response.answers.append(record) }
                 alias = record.synthesizedAlias(for: name)
                 if alias == nil || query.type == .alias || query.type == .any {
-                    if let alias { response.answers.append(alias) } else { response.isNameTooLong = true }
+                    if let alias { response.answers.append(alias) } else { response.code = .nameTooLong }
                     return response
                 }
             } else {

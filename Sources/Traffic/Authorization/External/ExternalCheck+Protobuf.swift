@@ -34,9 +34,7 @@ extension ExternalCheck {
     private func decision(_ response: WireMessage, about subject: Subject) throws -> ExternalDecision {
         // An error response is never an allow, even if the service omitted the non-OK status that Envoy requires.
         guard try response.messages(5).isEmpty else {
-            var reply: ExternalResponse = try Self.reply(response.message(5), defaultStatus: statusOnError)
-            reply.isFailure = true
-            return .deny(reply)
+            return .error(try Self.reply(response.message(5), defaultStatus: statusOnError))
         }
         guard try response.message(1).number(1) == 0 else {
             return .deny(try Self.reply(response.message(2), defaultStatus: 403))

@@ -5,8 +5,6 @@ public struct ExternalResponse: Hashable, Sendable {
     /// The response headers. A name can occur several times.
     public var headers: [MeshVerdict.Admission.Header]
     public var body: [UInt8]
-    /// Whether the service could not decide, so that a check which fails open allows the request.
-    package var isFailure: Bool = false
 }
 
 /// The header changes that an authorization service requires for a request that it allows.
@@ -15,12 +13,6 @@ package struct ExternalGrant: Sendable {
     package var removed: [String] = []
     package var added: [ExternalCheck.Header] = []
     package var clientChanges: [ExternalHeaderChange] = []
-
-    /// The result of applying `clientChanges` to an empty response. The setter stores each header as an append.
-    package var clientHeaders: [ExternalCheck.Header] {
-        get { clientChanges.resolved { _ in false }.added }
-        set { clientChanges = newValue.map { ExternalHeaderChange(header: $0) } }
-    }
 
     package init() {}
 
@@ -46,6 +38,8 @@ package struct ExternalGrant: Sendable {
 package enum ExternalDecision: Sendable {
     case allow(ExternalGrant)
     case deny(ExternalResponse)
+    /// The service could not decide. The client gets this response, unless the check fails open.
+    case error(ExternalResponse)
 }
 
 extension ExternalCheck {
@@ -74,7 +68,7 @@ extension ExternalCheck {
         }
         var grant = ExternalGrant()
         grant.added = selected(by: upstreamHeaders)
-        grant.clientHeaders = selected(by: clientHeadersOnAllow)
+        grant.clientChanges = selected(by: clientHeadersOnAllow).map { ExternalHeaderChange(header: $0) }
         grant.removed = grant.added.flatMap { [$0.name, $0.name.replacing("-", with: "_")] }
         if isForwardAuth { grant.removed += upstreamHeaders.map { $0.lowercased() }.filter(Self.credentials.contains) }
         for header in headers where header.name == Self.removalHeader {

@@ -20,7 +20,7 @@ public enum MeshVerdict: Hashable, Sendable {
         /// The claims of the request's verified token.
         public var claims: TokenClaims?
         /// The headers that an external authorization service adds to the response.
-        public var responseHeaders: [Header] = []
+        public var responseHeaders: [Header] { responseChanges.resolved { _ in false }.added }
         /// The changes behind `responseHeaders`, with how each one merges with the response's existing headers.
         package var responseChanges: [ExternalHeaderChange] = []
 

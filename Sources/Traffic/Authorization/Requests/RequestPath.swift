@@ -23,12 +23,12 @@ package struct RequestPath: Sendable {
             return
         }
         guard let path = Self.withoutAuthority(Array(sent.utf8)),
-            !Self.decoded(path, where: { _ in true }).contains(0),
+            !PathReadings.decoded(path, where: { _ in true }).contains(0),
             !path.contains(where: { $0 <= 0x20 || $0 == 0x7F || $0 == UInt8(ascii: "#") })
         else { return nil }
-        let base = PathReadings.resolved(PathReadings.segments(Self.decoded(path, where: Self.isUnreserved)))
+        let base = PathReadings.resolved(PathReadings.segments(PathReadings.decoded(path, where: Self.isUnreserved)))
         // Decoding must not produce a new escape (`%%36%31`), which the server would decode again.
-        guard Self.decoded(base, where: Self.isUnreserved) == base else { return nil }
+        guard PathReadings.decoded(base, where: Self.isUnreserved) == base else { return nil }
         normalized = String(decoding: base, as: UTF8.self)
         isChanged = !base.elementsEqual(sent.utf8)
         readings = base.withUnsafeBytes(PathReadings.init)
@@ -59,11 +59,6 @@ package struct RequestPath: Sendable {
 
     private static func isUnreserved(_ byte: UInt8) -> Bool {
         byte.lowercased &- 0x61 < 26 || byte &- 0x30 < 10 || "-._~".utf8.contains(byte)
-    }
-
-    /// Decodes the percent escapes of the wanted bytes, and leaves invalid escapes unchanged.
-    package static func decoded(_ bytes: [UInt8], where isWanted: (UInt8) -> Bool) -> [UInt8] {
-        PathReadings.decoded(bytes, where: isWanted)
     }
 }
 

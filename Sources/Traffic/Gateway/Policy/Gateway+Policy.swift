@@ -8,15 +8,7 @@ package import Logging
 extension Gateway {
     package convenience init(
         policy: GatewayPolicy, directory: ServiceDirectory?, settings: GatewaySettings, metrics: PrometheusRegistry?,
-        logger: Logger
-    ) {
-        self.init(
-            policy: policy, directory: directory, settings: settings, metrics: metrics, health: .init(), logger: logger)
-    }
-
-    package convenience init(
-        policy: GatewayPolicy, directory: ServiceDirectory?, settings: GatewaySettings, metrics: PrometheusRegistry?,
-        health: HealthRegistry, logger: Logger
+        health: HealthRegistry = HealthRegistry(), logger: Logger
     ) {
         if let directory { health.register(directory) }
         self.init(

@@ -73,7 +73,6 @@ extension MeshVerdict {
             grant.added.filter { !admission.removedHeaders.contains($0.name) } + admission.addedHeaders
         admission.removedHeaders += grant.removed
         admission.responseChanges = grant.clientChanges
-        admission.responseHeaders = grant.clientHeaders
         return .allow(admission)
     }
 }

@@ -17,12 +17,12 @@ extension HostSettings {
                 let verdict = await policy.decide(MeshRequest(call))
                 call.reply?.withLock { $0 = HostMesh.Reply(verdict) }
                 return HostMesh.Verdict(verdict) ?? .refuse(.internalError())
+            },
+            checkPaths: {
+                if let denial = await policy.denial(of: MeshRequest($0), calling: $1) {
+                    throw Problem.denied(denial, policy: "mesh")
+                }
             })
-        mesh?.checkPaths = {
-            if let denial = await policy.denial(of: MeshRequest($0), calling: $1) {
-                throw Problem.denied(denial, policy: "mesh")
-            }
-        }
         mesh?.allowsOtherAccount = member.allowsOtherAccount
     }
 }
@@ -59,7 +59,7 @@ extension HostMesh.Reply {
             }
         }
         guard case .deny(let denial) = verdict, let response = denial.response else { return }
-        headers = response.headers.map { ($0.name, $0.value) }
+        headerEdits = { _ in ([], response.headers.map { ($0.name, $0.value) }) }
         self.denial = (response.status, response.body)
     }
 }

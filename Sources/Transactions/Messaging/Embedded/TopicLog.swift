@@ -34,9 +34,7 @@ final class TopicLog {
     /// - Parameter topic: the settings to use if the log does not exist yet.
     init(_ topic: Topic, in installation: Installation, prefix: String, limits: EmbeddedBrokerLimits) throws {
         var state = TopicState(topic: topic)
-        log = try SegmentedLog(
-            in: installation.folder.path, prefix: prefix, disk: installation.folder.disk, checkpoint: state.packed
-        ) { payload, position in
+        log = try SegmentedLog(in: installation, prefix: prefix, checkpoint: state.packed) { payload, position in
             if position.byte == 0 {
                 state = try TopicState(packed: Array(payload))
             } else {

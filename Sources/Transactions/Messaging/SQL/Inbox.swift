@@ -97,11 +97,6 @@ public struct Inbox: Sendable {
         return "SELECT 1 FROM apus_inbox WHERE consumer = \(consumer) AND id = \(Array(message.id.utf8))"
     }
 
-    /// Returns whether the message has already been handled. It is kept because it is part of the API of 0.2.0.
-    package func contains(_ message: Message, in connection: any SQLConnection) throws -> Bool {
-        try !connection.query(lookUp(of: message)).isEmpty
-    }
-
     private static func checkID(of message: Message) throws {
         if message.id.isEmpty { throw PoisonMessage("the message has no ID by which to detect a duplicate") }
     }

@@ -33,6 +33,6 @@ extension WorkflowExecution {
     }
 
     private func crashScope(in place: String, isSuspect: Bool) -> CrashScope? {
-        crashes.recorder { [crashName] in (crashName, place) }.map { CrashScope(isSuspect: isSuspect, record: $0) }
+        crashes.scope(isSuspect: isSuspect) { [crashName] in (crashName, place) }
     }
 }

@@ -47,7 +47,7 @@ struct WorkerProcess: Sendable {
             var plain: ExplorationOptions = ExplorationOptions()
             plain.recording = nil
             try WorkerProcess(
-                system: Rehearsal.simulatedSystem(partitions: 1), options: plain, scenario: Rehearsal.perform,
+                system: SimulatedSystem(Rehearsal.self, partitions: 1), options: plain, scenario: Rehearsal.perform,
                 check: { _ in }
             ).rehearse(in: "\(directory)/0")
         } catch {

@@ -103,7 +103,7 @@ final class World: @unchecked Sendable {
 
     /// Starts the servers and the programs, and returns when they are ready and have the wanted partitions.
     ///
-    /// - Parameter resumed: a recorded state to begin with, in place of empty databases and the system's `setUp`.
+    /// - Parameter resumed: a recorded state to begin with, in place of empty databases and `ExplorationOptions.setUp`.
     func start(from resumed: (state: Int, recording: Recording)? = nil) async throws {
         RunLog.origin = apus_sim_now()
         setDate(isStarted: false)
@@ -124,7 +124,7 @@ final class World: @unchecked Sendable {
             try await Task.sleep(for: .seconds(options.partitions > 1 ? 10 : 2))
         }
         databases = try await InspectedDatabase.all(of: system.layout, in: dataDirectory)
-        if resumed == nil { try await system.setUp(ExploredApp(world: self)) }
+        if resumed == nil { try await options.setUp(ExploredApp(world: self)) }
         try await settle()
         backlog = nil
         initialStrays = try await strayRows()
@@ -250,7 +250,7 @@ final class World: @unchecked Sendable {
             RunLog.note("\(process.name) restarts")
             // The instances of a program share its static variables, so these last as long as any of them.
             if !processes.contains(where: { $0.role == program.name && $0.isAlive }) {
-                await program.resetStaticState()
+                for component in program.components { await component.resetStaticState() }
             }
             launch(program, instance: process.instance).shiftClock(by: process.clockShift)
         }
@@ -272,23 +272,32 @@ final class World: @unchecked Sendable {
         let process: SimulatedProcess = SimulatedProcess(id: Self.lastID, of: program, instance: instance)
         byID[process.id] = process
         processes = processes.filter { $0.name != process.name } + [process]
-        let launch: SimulatedSystem.Launch = SimulatedSystem.Launch(
-            instance: instance, directory: dataDirectory,
-            logger: Logger(label: program.name) { _ in TimelineLogHandler(process: process.name) },
-            authenticate: { [self] in try caller(for: $0) },
-            isReady: { [self] port, all in
-                process.publicPort = port
-                if !routes.contains(where: { $0.program == program.name }) { routes.append((program.name, all)) }
-            })
         process.spawn { [self] in
             apus_sim_set_request(0)
             var ending: String = "\(process.name) has ended"
-            do { try await program.run(launch) } catch { ending = "\(process.name) has failed: \(error)" }
+            do { try await run(program, as: process) } catch { ending = "\(process.name) has failed: \(error)" }
             guard isStarted, faults.hasHappened else { RunLog.fail("The process of \(ending)") }
             RunLog.note(ending)
             crash(process)
         }
         return process
+    }
+
+    private func run(_ program: SimulatedSystem.Program, as process: SimulatedProcess) async throws {
+        try await SecretSource.$testValues.withValue(options.secrets) {
+            try await DependencyValues.$fakes.withValue(([.offline] + options.fakes).dependencies) {
+                try await system.app.runSimulated(
+                    program.components, instance: String(process.instance), in: dataDirectory,
+                    logger: Logger(label: program.name) { _ in TimelineLogHandler(process: process.name) },
+                    authenticate: { [self] in try caller(for: $0) },
+                    isReady: { [self] port, all in
+                        process.publicPort = port
+                        if !routes.contains(where: { $0.program == program.name }) {
+                            routes.append((program.name, all))
+                        }
+                    })
+            }
+        }
     }
 
     private func caller(for token: String) throws(Problem) -> Caller {

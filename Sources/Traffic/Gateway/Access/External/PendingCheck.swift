@@ -71,7 +71,7 @@ final class PendingCheck: ExchangeObserver {
             }
             request.editResponse(grant.clientChanges)
             return .pass
-        case .deny(let reply) where reply.isFailure: return failed(with: LocalReply(reply, to: request))
+        case .error(let reply): return failed(with: LocalReply(reply, to: request))
         case .deny(var denial):
             if denial.status == 401, let url = check.signInURL, !request.isGRPC {
                 let location = url + (url.hasSuffix("=") ? URLCoding.escape(subject.url) : "")
