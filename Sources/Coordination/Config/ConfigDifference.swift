@@ -1,4 +1,5 @@
 import ApusCoordination
+import ApusDocuments
 import Foundation
 
 /// A value that was added (`old` is nil), removed (`new` is nil) or changed. Secrets are masked.

@@ -1,3 +1,5 @@
+import ApusDocuments
+
 /// A request that the config center rejected. Nothing was changed, and retrying does not help. The error quotes no
 /// values, so it is safe to log.
 public struct ConfigError: Error, Hashable, Sendable, CustomStringConvertible {

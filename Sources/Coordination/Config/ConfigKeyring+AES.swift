@@ -1,4 +1,5 @@
 public import ApusCoordination
+import ApusDocuments
 import ApusPrimitives
 import ApusText
 import Crypto

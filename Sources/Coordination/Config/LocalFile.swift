@@ -1,4 +1,5 @@
 package import ApusCoordination
+import ApusDocuments
 import ApusText
 import Foundation
 

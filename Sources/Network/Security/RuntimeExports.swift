@@ -1,5 +1,2 @@
-// `WallClock` is part of this module's API too. The export makes its members visible.
+// Keys and verifiers take a `WallClock`, so callers need no other import.
 @_exported public import ApusRuntime
-
-public typealias WallClock = ApusRuntime.WallClock
-package typealias WorkLanes = BlockingQueue

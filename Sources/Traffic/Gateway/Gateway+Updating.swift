@@ -1,5 +1,6 @@
 import ApusChannels
 import ApusHTTP
+import ApusNet
 import ApusPrimitives
 import ApusStorage
 import ApusTraffic

@@ -1,4 +1,5 @@
 public import ApusCoordination
+import ApusDocuments
 import ApusText
 
 extension ConfigFormat {

@@ -1,4 +1,5 @@
 import ApusCoordination
+import ApusDocuments
 import Foundation
 
 /// Items nested by their keys. Keys that cannot nest, such as `a` beside `a.b`, stay dotted.

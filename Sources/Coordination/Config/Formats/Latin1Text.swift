@@ -1,3 +1,5 @@
+import ApusDocuments
+
 /// Reads a properties file that is not Unicode as ISO 8859-1, as Java does, unless it looks like another encoding.
 enum Latin1Text {
     private static let leadingSymbols: Set<Unicode.Scalar> = ["¡", "¿", "«", "°", "µ", "´", "·", "\u{A0}"]

@@ -1,4 +1,5 @@
 import ApusCoordination
+import ApusDocuments
 
 struct LocatedItem {
     var item: ConfigItem

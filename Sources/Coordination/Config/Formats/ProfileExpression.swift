@@ -1,4 +1,5 @@
 import ApusCoordination
+import ApusDocuments
 import ApusText
 
 /// Spring's condition for a document, such as `prod & !(eu | us)`. A comma is like `|`.

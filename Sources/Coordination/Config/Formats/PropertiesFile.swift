@@ -1,4 +1,5 @@
 import ApusCoordination
+import ApusDocuments
 import ApusText
 import Foundation
 

@@ -1,3 +1,4 @@
+import ApusNet
 import Logging
 
 /// The certificates of a listener, and which of them a client gets.

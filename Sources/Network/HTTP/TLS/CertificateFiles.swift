@@ -1,3 +1,4 @@
+import ApusNet
 import ApusPrimitives
 import ApusStorage
 import Foundation

@@ -1,3 +1,4 @@
+import ApusNet
 package import NIOCore
 import NIOSSL
 

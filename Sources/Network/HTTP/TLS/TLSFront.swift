@@ -1,3 +1,4 @@
+import ApusNet
 import ApusPrimitives
 package import Foundation
 package import Logging

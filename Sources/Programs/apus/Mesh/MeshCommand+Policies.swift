@@ -1,6 +1,7 @@
 import ApusAuthorization
 import ApusConfig
 import ApusCoordination
+import ApusDocuments
 import ApusEtcd
 import ApusMesh
 import ApusText

@@ -1,4 +1,5 @@
 import ApusHTTP
+import ApusNet
 import ApusObservability
 public import Logging
 public import NIOCore

@@ -1,4 +1,5 @@
 import ApusHTTP
+import ApusNet
 import ApusPrimitives
 import AsyncHTTPClient
 

@@ -1,5 +1,5 @@
 import ApusDocuments
-import ApusPrimitives
+package import ApusPrimitives
 package import ApusSiteHealth
 
 /// The validated configuration and zones, from the command line and the files.

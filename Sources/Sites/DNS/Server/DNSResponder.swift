@@ -1,4 +1,4 @@
-import ApusPrimitives
+package import ApusPrimitives
 package import NIOCore
 
 /// The query handler of a `DNSServer`. It is called on the threads that read the sockets, and must not block.

@@ -1,4 +1,5 @@
 import ApusNet
+import ApusPrimitives
 import NIOCore
 
 /// Serves length-prefixed messages over TCP (RFC 7766), and pauses while the client does not read.

@@ -1,9 +1,6 @@
-package import ApusPrimitives
+import ApusPrimitives
 import CDatagrams
 import Foundation
-
-/// The address of a resolver, or of the client on whose behalf it asks.
-package typealias ClientAddress = IPAddress
 
 extension IPAddress {
     init(_ address: UnsafePointer<sockaddr>) {

@@ -1,3 +1,4 @@
+import ApusPrimitives
 import ApusSiteHealth
 
 /// Resolves queries from the zones and one view of the sites (RFC 1034, 4.3.2).

@@ -1,5 +1,5 @@
 import ApusPatterns
-import ApusPrimitives
+package import ApusPrimitives
 
 package struct PatternFlaw: Error {
     package let message: String

@@ -1,4 +1,5 @@
 import ApusHTTP
+import ApusNet
 import ApusSecurity
 import ApusStorage
 import ApusText

@@ -1,5 +1,6 @@
 import ApusControlPlane
 import ApusHTTP
+import ApusNet
 import NIOSSL
 
 extension ServerOptions {
