@@ -3,7 +3,7 @@ package import Dispatch
 
 /// A bounded multi-producer, single-consumer job queue for a thread that does blocking disk I/O.
 package final class WorkQueue<Job: Sendable>: Sendable {
-    package enum Refusal: Error {
+    package enum AddError: Error {
         case closed
         /// The queue is full, with this many jobs and bytes.
         case overloaded(jobs: Int, bytes: Int)
@@ -29,8 +29,8 @@ package final class WorkQueue<Job: Sendable>: Sendable {
     }
 
     /// Adds a job. An empty queue accepts a job of any size.
-    package func add(_ job: Job, bytes: Int = 0) throws(Refusal) {
-        let isFirst = try state.withLock { state throws(Refusal) in
+    package func add(_ job: Job, bytes: Int = 0) throws(AddError) {
+        let isFirst = try state.withLock { state throws(AddError) in
             if state.isClosed { throw .closed }
             guard state.jobs.isEmpty || state.jobs.count < maximumJobs && state.bytes + bytes <= maximumBytes else {
                 throw .overloaded(jobs: state.jobs.count, bytes: state.bytes)
@@ -43,8 +43,8 @@ package final class WorkQueue<Job: Sendable>: Sendable {
     }
 
     /// Adds a final job, and rejects later calls of `add`.
-    package func close(with job: Job) throws(Refusal) {
-        let isFirst = try state.withLock { state throws(Refusal) in
+    package func close(with job: Job) throws(AddError) {
+        let isFirst = try state.withLock { state throws(AddError) in
             if state.isClosed { throw .closed }
             state.isClosed = true
             state.jobs.append(job)

@@ -16,7 +16,7 @@ enum EdgeMetrics {
             set("apus_edge_queued_reports", status.queued)
             set("apus_edge_disk_full", status.isDiskFull ? 1 : 0)
             set("apus_edge_model_version", status.model ?? 0)
-            set("apus_edge_model_rejected", status.refusal == nil ? 0 : 1)
+            set("apus_edge_model_rejected", status.rejection == nil ? 0 : 1)
             Counter(label: "apus_edge_dropped_reports_total").increment(by: max(0, status.dropped - dropped))
             dropped = status.dropped
         } while (try? await Task.sleep(for: interval)) != nil
@@ -39,7 +39,7 @@ enum EdgeMetrics {
         set("apus_edge_fleet_queued_reports", census.queued)
         set("apus_edge_fleet_dropped_reports", census.dropped)
         set("apus_edge_fleet_full_disks", census.fullDisks)
-        set("apus_edge_fleet_rejecting_nodes", census.refusals.values.reduce(0, +))
+        set("apus_edge_fleet_rejecting_nodes", census.rejections.values.reduce(0, +))
         set("apus_edge_fleet_stable_model_version", state.copy.stable?.version ?? 0)
         set("apus_edge_fleet_canary_model_version", state.copy.trial?.version ?? 0)
     }

@@ -115,7 +115,7 @@ public struct EdgeOperator: Sendable {
         return try RevocationList(from: &response).entries
     }
 
-    private func ask(_ request: OperatorRequest, timeout: Duration = EdgeLink.patience) async throws -> ByteReader {
+    private func ask(_ request: OperatorRequest, timeout: Duration = EdgeLink.callTimeout) async throws -> ByteReader {
         let bytes = Array(try JSONEncoder().encode(request))
         var failures: [EdgeError] = []
         for center in centers {

@@ -10,11 +10,11 @@ final class ChangeFollower: Sendable {
     private static let waitInterval = Duration.milliseconds(20)
     private static let maxWaits = 10
 
-    private let changeManager: ChangeDesk
+    private let changeManager: ChangeManager
     private let requests = AsyncStream.makeStream(of: Int64.self, bufferingPolicy: .bufferingNewest(1))
     private let latest = Locked<(asOf: Int64, changes: [Change])>((.min, []))
 
-    init(_ changeManager: ChangeDesk) { self.changeManager = changeManager }
+    init(_ changeManager: ChangeManager) { self.changeManager = changeManager }
 
     /// Polls on request until it is cancelled.
     func run() async {

@@ -66,7 +66,7 @@ public final class Healer: Sendable {
             }
             (ledgers, ownStore, directory) = (LedgerStore(store: store), store, nil)
         }
-        let changeManager = ChangeDesk(sources, author: Self.author, logger: logger)
+        let changeManager = ChangeManager(sources, author: Self.author, logger: logger)
         runner = StepRunner(deployment: deployment, registry: ledgers.store, changeManager: changeManager)
         let section = IncidentsSection(healer: self)
         sources.additions.sections.append(section)

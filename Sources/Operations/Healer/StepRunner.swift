@@ -9,7 +9,7 @@ import Foundation
 struct StepRunner: Sendable {
     let deployment: (any Deployment)?
     let registry: any CoordinationStore
-    let changeManager: ChangeDesk
+    let changeManager: ChangeManager
 
     func run(_ step: HealingStep, reason: String) async throws {
         switch step {

@@ -90,7 +90,7 @@ extension TelemetryStore {
     }
 
     /// Performs the periodic maintenance, which `run` calls every five seconds.
-    package func upkeep() async {
+    package func maintain() async {
         let now = nowUnixNanoseconds
         count(metrics.withLock { $0.tick(now: now / 1_000_000) }, of: "samples")
         append(

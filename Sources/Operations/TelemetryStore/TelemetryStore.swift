@@ -98,7 +98,7 @@ public final class TelemetryStore: Service {
     public func run() async {
         try? await cancelWhenGracefulShutdown {
             while true {
-                await self.upkeep()
+                await self.maintain()
                 try await Task.sleep(for: Self.maintenanceInterval)
             }
         }

@@ -176,7 +176,7 @@ final class CallResponder: MethodMiddleware {
     }
 
     private func problem(of error: any Error) -> Problem {
-        if let rejection = error as? ResilienceError, let problem = Problem(refusal: rejection, of: policy) {
+        if let rejection = error as? ResilienceError, let problem = Problem(rejection: rejection, of: policy) {
             return problem
         }
         if let error = error as? GRPCError { return error.receivedProblem }

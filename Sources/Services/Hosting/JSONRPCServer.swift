@@ -89,7 +89,7 @@ private struct CallRateLimit: RPCMiddleware {
 
     func run<T: Sendable>(_: RPCSignature, _ call: @escaping @Sendable () async throws -> T) async throws -> T {
         do { return try await policy.run { _ in try await call() } } catch let rejection as ResilienceError {
-            if let problem = Problem(refusal: rejection, of: policy) { throw problem }
+            if let problem = Problem(rejection: rejection, of: policy) { throw problem }
             throw rejection
         }
     }

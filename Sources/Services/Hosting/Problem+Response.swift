@@ -39,7 +39,7 @@ extension Problem {
 
     /// Creates the problem for a request that `policy` rejected before its handler started. Such a request can be
     /// retried on another instance even if it is not idempotent. Returns nil if `error` is not such a rejection.
-    public init?(refusal error: ResilienceError, of policy: ResiliencePolicy) {
+    public init?(rejection error: ResilienceError, of policy: ResiliencePolicy) {
         guard error.cause == nil, error.policy.hasPrefix(policy.name + " ") else { return nil }
         switch error.code {
         case .rateLimited:

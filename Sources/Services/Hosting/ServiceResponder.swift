@@ -205,7 +205,7 @@ final class ServiceResponder: Sendable {
             }
         } catch let rejection as ResilienceError {
             // Turn a rejection by this host's admission control into a `Problem`. Rethrow any other error unchanged.
-            if let problem = Problem(refusal: rejection, of: policy) { throw problem }
+            if let problem = Problem(rejection: rejection, of: policy) { throw problem }
             throw rejection
         }
     }

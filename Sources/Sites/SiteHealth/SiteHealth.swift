@@ -6,7 +6,7 @@ public import ApusPrimitives
 /// is down when a majority has reported since it fell silent, and none of them has heard from it.
 public struct SiteHealth: Sendable {
     struct Heartbeat: Sendable {
-        var state: DoorState
+        var state: SiteEndpointState
         var hasMajority: Bool
         /// A lower bound on the true time, so that gossip cannot make a heartbeat younger.
         var time: MonotonicTime
@@ -14,15 +14,15 @@ public struct SiteHealth: Sendable {
 
     /// The state of all sites as of the last `tick`.
     public internal(set) var view: SiteView
-    let endpoints: [[DoorID]]
+    let endpoints: [[SiteEndpointID]]
     /// The index of this process's site in `endpoints`.
     let local: Int?
     let timing: SiteTiming
     var started: MonotonicTime
-    var heartbeats: [DoorID: Heartbeat] = [:]
-    var trips: [DoorID: RoundTrips] = [:]
+    var heartbeats: [SiteEndpointID: Heartbeat] = [:]
+    var trips: [SiteEndpointID: RoundTrips] = [:]
     /// The endpoints of this process.
-    var own: [DoorID: DoorState] = [:]
+    var own: [SiteEndpointID: SiteEndpointState] = [:]
     /// The latest heartbeat of this site that another site is known to have received.
     var echo: MonotonicTime
     var majority = FlapDamper()
@@ -32,9 +32,10 @@ public struct SiteHealth: Sendable {
     ///   - sites: Each site's name and number of endpoints.
     ///   - local: The site of this process, or nil if it belongs to none.
     public init(
-        sites: [(name: String, doors: Int)], local: String?, timing: SiteTiming = SiteTiming(), at now: MonotonicTime
+        sites: [(name: String, endpoints: Int)], local: String?, timing: SiteTiming = SiteTiming(),
+        at now: MonotonicTime
     ) {
-        endpoints = sites.map { site in (0..<site.doors).map { DoorID(site: site.name, index: $0) } }
+        endpoints = sites.map { site in (0..<site.endpoints).map { SiteEndpointID(site: site.name, index: $0) } }
         self.local = sites.firstIndex { $0.name == local }
         (self.timing, started, echo) = (timing, now, now)
         dampers = sites.map { _ in FlapDamper() }
@@ -45,50 +46,50 @@ public struct SiteHealth: Sendable {
     public mutating func start(at now: MonotonicTime) { (started, echo) = (now, max(echo, now)) }
 
     /// Sets the state that a local endpoint reports, or nil once it has closed.
-    public mutating func announce(_ state: DoorState?, door: DoorID, at now: MonotonicTime) {
+    public mutating func announce(_ state: SiteEndpointState?, endpoint: SiteEndpointID, at now: MonotonicTime) {
         // Give the others time to hear from an endpoint that has just opened.
         if own.isEmpty { echo = max(echo, now) }
-        own[door] = state
+        own[endpoint] = state
     }
 
     /// Processes a probe response. Records of unknown endpoints are ignored.
     ///
     /// - Parameter clockOffset: How far the endpoint's wall clock is ahead, as this probe measured it.
     public mutating func answered(
-        by endpoint: DoorID, with records: [DoorRecord], clockOffset: Duration, asked: MonotonicTime,
+        by endpoint: SiteEndpointID, with records: [SiteEndpointRecord], clockOffset: Duration, asked: MonotonicTime,
         at now: MonotonicTime
     ) {
         trips[endpoint, default: RoundTrips()].add(asked: asked, answered: now, clockOffset: clockOffset)
         for record in records {
-            guard let site = endpoints.firstIndex(where: { $0.contains(record.door) }) else { continue }
+            guard let site = endpoints.firstIndex(where: { $0.contains(record.endpoint) }) else { continue }
             let time = asked - .milliseconds(record.ageMilliseconds)
-            if site == local, endpoint.site != record.door.site { echo = max(echo, time) }
-            guard heartbeats[record.door].map({ time > $0.time }) ?? true else { continue }
-            heartbeats[record.door] = Heartbeat(state: record.state, hasMajority: record.hasMajority, time: time)
+            if site == local, endpoint.site != record.endpoint.site { echo = max(echo, time) }
+            guard heartbeats[record.endpoint].map({ time > $0.time }) ?? true else { continue }
+            heartbeats[record.endpoint] = Heartbeat(state: record.state, hasMajority: record.hasMajority, time: time)
         }
     }
 
     /// Returns the heartbeats that a local endpoint includes in a probe response.
-    public func records(at now: MonotonicTime) -> [DoorRecord] {
+    public func records(at now: MonotonicTime) -> [SiteEndpointRecord] {
         endpoints.joined().compactMap { endpoint in
             guard let heartbeat = heartbeats[endpoint] else { return nil }
             let age = own[endpoint] == nil ? ((now - heartbeat.time).nanoseconds + 999_999) / 1_000_000 : 0
             guard let age = UInt32(exactly: age) else { return nil }
-            return DoorRecord(
-                door: endpoint, state: heartbeat.state, hasMajority: heartbeat.hasMajority, ageMilliseconds: age)
+            return SiteEndpointRecord(
+                endpoint: endpoint, state: heartbeat.state, hasMajority: heartbeat.hasMajority, ageMilliseconds: age)
         }
     }
 
     /// The smoothed round trip to an endpoint, or nil if it has never responded.
-    public func latency(of endpoint: DoorID) -> Duration? { trips[endpoint]?.latency }
+    public func latency(of endpoint: SiteEndpointID) -> Duration? { trips[endpoint]?.latency }
 
     /// Returns whether an endpoint has responded recently enough to count as reachable.
-    public func reaches(_ endpoint: DoorID, at now: MonotonicTime) -> Bool {
+    public func reaches(_ endpoint: SiteEndpointID, at now: MonotonicTime) -> Bool {
         trips[endpoint].map { now - $0.lastSuccess <= timing.silence + slack(for: $0.latency) } ?? false
     }
 
     /// Returns whether an endpoint's responses arrive with their usual delay.
-    public func isPrompt(_ endpoint: DoorID, at now: MonotonicTime) -> Bool {
+    public func isPrompt(_ endpoint: SiteEndpointID, at now: MonotonicTime) -> Bool {
         trips[endpoint].map { now - $0.lastSuccess <= timing.responseTimeout(latency: $0.latency) + $0.latency }
             ?? false
     }

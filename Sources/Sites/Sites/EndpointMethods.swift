@@ -12,7 +12,7 @@ enum EndpointMethods {
     }
 
     struct Pulse: Codable {
-        var records: [DoorRecord]
+        var records: [SiteEndpointRecord]
         var drill: SiteDrill?
         /// The endpoint's wall-clock time, in microseconds since 1970.
         var microseconds: Int64
@@ -28,7 +28,7 @@ enum EndpointMethods {
 
     static let probe = RPCMethod<Probe, Pulse>("apus.site.Probe", .safe)
     static let report = RPCMethod<Nothing, SiteReport>("apus.site.Report", .safe)
-    static let status = RPCMethod<Nothing, DoorStatus>("apus.site.Status", .safe)
+    static let status = RPCMethod<Nothing, SiteEndpointStatus>("apus.site.Status", .safe)
     static let drill = RPCMethod<Order, Nothing>("apus.site.Drill", .idempotent)
     static let services = RPCMethod<Nothing, [SiteInstances]>("apus.site.Services", .safe)
     /// `settings` and `registry` take an encoded `ChangeFeed.Cursor`, and return an encoded `ChangeFeed.Page`.

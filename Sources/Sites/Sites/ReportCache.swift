@@ -17,7 +17,7 @@ struct ReportCache: Sendable {
     let store: any CoordinationStore
     private let reports = Locked<[String: (report: SiteReport, asked: MonotonicTime)]>([:])
 
-    var latest: [DoorStatus.LastReport] {
+    var latest: [SiteEndpointStatus.LastReport] {
         let (reports, now) = (reports.withLock { $0 }, network.time.now())
         return network.otherSites.compactMap { other in
             reports[other].map { .init(site: other, ageMilliseconds: (now - $0.asked).milliseconds, report: $0.report) }

@@ -44,9 +44,9 @@ extension SiteEndpoint {
             hasChange: network.activity.hasKnownChange)
     }
 
-    private var status: DoorStatus {
+    private var status: SiteEndpointStatus {
         let drill = state.withLock { $0.drill }
-        return DoorStatus(
+        return SiteEndpointStatus(
             drill: drill?.drill,
             drillMilliseconds: drill.map { max(0, network.microseconds &- $0.microseconds) / 1000 },
             view: network.view, report: currentReport, lastReports: reports.latest,

@@ -35,7 +35,7 @@ public final class SiteEndpoint: Service {
     private static let reportTimeout = Duration.seconds(5)
 
     let network: SiteNetwork
-    let endpoint: DoorID
+    let endpoint: SiteEndpointID
     let store: any CoordinationStore
     let settings: SettingsMirror?
     let registry: RegistryMirror?
@@ -58,7 +58,7 @@ public final class SiteEndpoint: Service {
         (self.network, self.store, exposed, self.logger, self.report) = (
             network, store, exposing, logger.lateBound, report
         )
-        endpoint = DoorID(site: site, index: index)
+        endpoint = SiteEndpointID(site: site, index: index)
         settings =
             mirroring.namespaces.isEmpty
             ? nil : SettingsMirror(mirroring.namespaces, site: site, network: network, store: store)
@@ -185,6 +185,7 @@ public final class SiteEndpoint: Service {
             return (state.lastReady.map { now - $0 <= network.settings.timing.hold } ?? false, state.drill?.drill)
         }
         network.announce(
-            DoorState(isReady: isReady, isDraining: drill == .drain, load: report.load), drill: drill, of: endpoint)
+            SiteEndpointState(isReady: isReady, isDraining: drill == .drain, load: report.load), drill: drill,
+            of: endpoint)
     }
 }

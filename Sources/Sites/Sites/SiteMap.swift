@@ -127,7 +127,8 @@ extension SiteMap {
         return sites.flatMap { site in
             site.links.enumerated().map {
                 EndpointLink(
-                    LinkDialer(endpoint: DoorID(site: site.name, index: $0), address: $1, keys: keys, legacy: legacy))
+                    LinkDialer(
+                        endpoint: SiteEndpointID(site: site.name, index: $0), address: $1, keys: keys, legacy: legacy))
             }
         }
     }

@@ -58,7 +58,7 @@ extension SiteNetwork {
     private func callEndpoints<Input, Output>(
         _ method: RPCMethod<Input, Output>, _ input: Input, of site: String
     ) async throws -> Output {
-        var (tried, wasSent) = ([DoorID](), false)
+        var (tried, wasSent) = ([SiteEndpointID](), false)
         var reason: String?
         while let link = nextLink(of: site, except: tried) {
             do {
@@ -85,7 +85,7 @@ extension SiteNetwork {
 
     /// Returns the endpoint of `site` to try next. The endpoint that was used last is preferred while it responds
     /// promptly, because replication has to start over whenever the endpoint changes.
-    private func nextLink(of site: String, except tried: [DoorID]) -> EndpointLink? {
+    private func nextLink(of site: String, except tried: [SiteEndpointID]) -> EndpointLink? {
         let untried = links.filter { $0.endpoint.site == site && !tried.contains($0.endpoint) }
         return state.withLock { state in
             let now = time.now()

@@ -23,9 +23,9 @@ public final class SiteNetwork: Service {
         /// endpoint sets `drill` directly, and this time is `.distantFuture`.
         var ignoresDrillsUntil = MonotonicTime(nanoseconds: .min)
         /// The error of each endpoint whose last probe failed.
-        var failures: [DoorID: String] = [:]
+        var failures: [SiteEndpointID: String] = [:]
         /// The endpoint that currently gets each site's calls.
-        var chosen: [String: DoorID] = [:]
+        var chosen: [String: SiteEndpointID] = [:]
         /// When probing started; nil while the service is not running.
         var probingSince: MonotonicTime?
     }
@@ -48,7 +48,7 @@ public final class SiteNetwork: Service {
         legacy = LegacyHandshake(map, logger: logger)
         links = map.links(legacy)
         activity = SiteActivity(linger: settings.timing.silence / 2)
-        let sites = map.sites.map { (name: $0.name, doors: $0.links.count) }
+        let sites = map.sites.map { (name: $0.name, endpoints: $0.links.count) }
         state = Locked(State(health: SiteHealth(sites: sites, local: local, timing: settings.timing, at: time.now())))
     }
 
@@ -95,17 +95,17 @@ public final class SiteNetwork: Service {
 
     /// Records the state of an endpoint that this process hosts; nil means that the endpoint has closed. During a
     /// simulated outage (the drill `.fail`), the endpoint is reported as closed too.
-    func announce(_ endpointState: DoorState?, drill: SiteDrill?, of endpoint: DoorID) {
+    func announce(_ endpointState: SiteEndpointState?, drill: SiteDrill?, of endpoint: SiteEndpointID) {
         state.withLock { state in
             state.drill = drill
             state.ignoresDrillsUntil = endpointState == nil ? time.now() : .distantFuture
-            state.health.announce(drill == .fail ? nil : endpointState, door: endpoint, at: time.now())
+            state.health.announce(drill == .fail ? nil : endpointState, endpoint: endpoint, at: time.now())
             state.health.tick(at: time.now())
         }
     }
 
     private var areOthersPrompt: Bool {
-        let prompt: [DoorID] = state.withLock { state in
+        let prompt: [SiteEndpointID] = state.withLock { state in
             links.map(\.endpoint).filter { state.health.isPrompt($0, at: time.now()) }
         }
         return otherSites.allSatisfy { site in prompt.contains { $0.site == site } }

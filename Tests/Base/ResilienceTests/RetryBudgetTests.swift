@@ -54,7 +54,7 @@ import Testing
     @Test func aRejectionSaysItsNumbersAndWhenTheNextIsAllowed() {
         var budget = budget(share: 0.1, floor: 0.5, calls: 40)
         #expect(withdrawals(&budget, at: now) == 9)
-        let error = budget.refusal(at: now + .seconds(4), cause: CancellationError())
+        let error = budget.rejection(at: now + .seconds(4), cause: CancellationError())
         #expect(error.code == .retryBudgetExhausted)
         #expect(error.code.rawValue == "retry-budget-exhausted")
         #expect(error.policy == "payment")
@@ -70,7 +70,7 @@ import Testing
     }
 
     @Test func aBudgetWithoutAFloorHasNoRetryAfter() {
-        #expect(budget().refusal(at: now).retryAfter == nil)
+        #expect(budget().rejection(at: now).retryAfter == nil)
     }
 
     @Test func reconfiguringKeepsTheCounts() {

@@ -8,7 +8,7 @@ struct AgreementSearchTests {
     @Test(arguments: Experiment.allCases)
     func `decisions never differ under faults, and all nodes decide after them`(experiment: Experiment) {
         for seed in Search.seeds(experiment == .multiPaxos ? 2 : 12, of: 1...1_000) {
-            #expect(experiment.flaw(seed: seed) == nil, "seed \(seed)")
+            #expect(experiment.violation(seed: seed) == nil, "seed \(seed)")
         }
     }
 
@@ -16,7 +16,7 @@ struct AgreementSearchTests {
     func `three-phase commit ends after a crash that follows the calm point`(seed: UInt64) {
         let afterCalm = Experiment.threePhase.run(seed: seed).trace.drop { $0.event != .calm }
         #expect(afterCalm.contains { if case .incident(.crash) = $0.event { true } else { false } })
-        #expect(Experiment.threePhase.flaw(seed: seed) == nil)
+        #expect(Experiment.threePhase.violation(seed: seed) == nil)
     }
 
     @Test(arguments: Experiment.allCases) func `a seed always gives the same run`(experiment: Experiment) {

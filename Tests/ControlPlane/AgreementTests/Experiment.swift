@@ -57,7 +57,7 @@ enum Experiment: String, CaseIterable {
     }
 
     /// Returns the invariant that the run of `seed` violates, if any.
-    func flaw(seed: UInt64) -> String? {
+    func violation(seed: UInt64) -> String? {
         let run = run(seed: seed)
         if let violation = run.violation { return "safety: \(violation)" }
         return run.nodes.first(where: \.isWaiting).map { "liveness: \($0.peer) \($0.situation ?? "")" }

@@ -105,7 +105,7 @@ struct RevocationTests {
             }
             #expect(await upload(near) != nil)
             // Sooner than the timeout for a connection that never syncs.
-            try await eventually(within: EdgeLink.patience) { await upload(far) == .unavailable }
+            try await eventually(within: EdgeLink.callTimeout) { await upload(far) == .unavailable }
             #expect(await failure { try await connect(stolen, to: fleet.center("restarted")) } == .revoked)
         }
     }

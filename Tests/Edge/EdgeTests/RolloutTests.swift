@@ -27,7 +27,7 @@ struct RolloutTests {
             #expect(try await car.judge([1, 2, 3, 4, 5, 6], from: .cloud).version == 1)
 
             #expect(try await admin.rollBack() == "model 1 is stable again, as version 4")
-            try await eventually { car.status.model == 4 && node.status.refusal == nil }
+            try await eventually { car.status.model == 4 && node.status.rejection == nil }
             #expect(try await admin.status().former.isEmpty)
         }
     }

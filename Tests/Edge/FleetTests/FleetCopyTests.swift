@@ -32,7 +32,7 @@ enum Toy {
         }
 
         @discardableResult
-        mutating func accept(_ offer: FleetOffer) -> ModelRefusal? { copy.accept(offer) { $0 == signature($1) } }
+        mutating func accept(_ offer: FleetOffer) -> ModelRejection? { copy.accept(offer) { $0 == signature($1) } }
 
         mutating func sync(with above: FleetCopy, isChosen: Bool = true) throws {
             accept(try offer(from: above, isChosen: isChosen))

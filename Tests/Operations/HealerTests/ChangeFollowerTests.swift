@@ -20,7 +20,7 @@ struct ChangeFollowerTests {
     @Test func `an evaluation does not wait for a slow timeline, and a later one gets the result`() async throws {
         let source = SlowSource()
         let sources = ConsoleSources(additions: ConsoleAdditions(auditSources: [source]))
-        let follower = ChangeFollower(ChangeDesk(sources, author: "healer", logger: Logger(label: "test")))
+        let follower = ChangeFollower(ChangeManager(sources, author: "healer", logger: Logger(label: "test")))
         try await withThrowingTaskGroup(of: Void.self) { group in
             defer { group.cancelAll() }
             group.addTask { await follower.run() }

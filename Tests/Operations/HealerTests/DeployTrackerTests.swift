@@ -48,7 +48,7 @@ struct DeployTrackerTests {
         let supervisor = try LocalSupervisor([plan], folder: files.file("data"))
         let runner = StepRunner(
             deployment: supervisor, registry: EmbeddedStore(time: ManualTime().source, logger: logger),
-            changeManager: ChangeDesk(ConsoleSources(), author: Healer.author, logger: logger))
+            changeManager: ChangeManager(ConsoleSources(), author: Healer.author, logger: logger))
         var tracker = DeployTracker()
         func expectLog(_ text: String) async throws {
             try await eventually { (try? String(contentsOfFile: supervisor.log(of: "web-1"), encoding: .utf8)) == text }

@@ -24,7 +24,7 @@ struct StepRunnerTests {
         store = EmbeddedStore(time: ManualTime().source, logger: logger)
         config = ConfigManager(store: store, logger: logger)
         try await config.refresh()
-        let changeManager = ChangeDesk(
+        let changeManager = ChangeManager(
             ConsoleSources(store: store, config: config), author: Healer.author, logger: logger)
         runner = StepRunner(deployment: nil, registry: store, changeManager: changeManager)
     }

@@ -28,7 +28,7 @@ struct SystemObserverTests {
         var observer = SystemObserver(
             telemetry: try TelemetryStore(folder: files.file("data"), logger: logger), deployment: nil,
             directory: directory,
-            timeline: ChangeFollower(ChangeDesk(ConsoleSources(), author: "healer", logger: logger)))
+            timeline: ChangeFollower(ChangeManager(ConsoleSources(), author: "healer", logger: logger)))
         let view = await observer.observe().view
         let cause = Cause(
             kind: .instance, subject: "order-1-p2", service: "order", signals: [.errors], score: 1, reasons: [],

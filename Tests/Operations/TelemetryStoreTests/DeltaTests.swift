@@ -36,7 +36,7 @@ struct DeltaTests {
         try await bench.push(first)
         try await bench.push(first, delta("jobs_total", .counter(4)))
         bench.advance(seconds: 400)
-        await bench.store.upkeep()
+        await bench.store.maintain()
         try await bench.reopen { bench.advance(seconds: 10) }
         try await bench.push(delta("jobs_total", .counter(1)))
         #expect(try values("jobs_total") == [0, 3, 7, 7, 8])

@@ -19,10 +19,10 @@ struct ProcessStateTests {
                 record.isDelta = isDelta
                 try await bench.store.ingest(TelemetryBatch(metrics: [record]))
             }
-            if second % 20 == 0 { await bench.store.upkeep() }
+            if second % 20 == 0 { await bench.store.maintain() }
             bench.advance(seconds: 1)
         }
-        await bench.store.upkeep()
+        await bench.store.maintain()
         guard let up = try bench.current("up", by: "job")["order"] else {
             return try bench.current(metric, by: "job").isEmpty ? "ended" : "ended with results"
         }

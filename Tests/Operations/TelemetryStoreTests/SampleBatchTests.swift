@@ -10,7 +10,7 @@ struct SampleBatchTests {
             var batch = SampleBatch()
             batch.append(Sample(time: StoreBench.start / 1_000_000 + second * 1000, value: 1), to: up)
             #expect(try await bench.store.accept(batch, canRetry: true).message == "")
-            await bench.store.upkeep()
+            await bench.store.maintain()
         }
     }
 
@@ -36,7 +36,7 @@ struct SampleBatchTests {
         try await write(0...0, to: bench)
         try await bench.reopen()
         bench.advance(seconds: 100)
-        await bench.store.upkeep()
+        await bench.store.maintain()
         #expect(try seconds(in: bench) == [0] && bench.store.processes.isEmpty)
     }
 
@@ -53,7 +53,7 @@ struct SampleBatchTests {
         let values: [Double] = bench.store.exemplars(matchingAny: [[]], from: 0, to: 1).map(\.sample.value)
         #expect(values.count == 20_000 && values.min() == 1)
         bench.advance(seconds: 7 * 3600)
-        await bench.store.upkeep()
+        await bench.store.maintain()
         #expect(bench.store.metadata.isEmpty)
     }
 }

@@ -27,7 +27,7 @@ struct SeriesTests {
         let bench = try StoreBench()
         try await bench.push(bench.metric("calm", [:], .gauge(1)))
         bench.advance(seconds: -2)
-        await bench.store.upkeep()
+        await bench.store.maintain()
         #expect(bench.dropped == ["samples out_of_order": 1])
     }
 
@@ -66,7 +66,7 @@ struct SeriesTests {
             try await bench.push(bench.metric("calm\(round)", [:], .gauge(1), job: "cart"))
             #expect(try bench.series("calm\(round)").count == 1 && bench.store.statistics.series <= 100)
             bench.advance(seconds: 400)
-            await bench.store.upkeep()
+            await bench.store.maintain()
         }
     }
 

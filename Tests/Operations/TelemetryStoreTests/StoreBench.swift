@@ -78,7 +78,7 @@ final class StoreBench {
     func push(_ metrics: MetricRecord...) async throws {
         try await store.ingest(TelemetryBatch(metrics: metrics))
         advance(seconds: 5)
-        await store.upkeep()
+        await store.maintain()
     }
 
     func messages(_ query: LogQuery = LogQuery(limit: 10_000)) async throws -> [String] {

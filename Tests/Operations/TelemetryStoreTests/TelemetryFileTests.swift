@@ -23,13 +23,13 @@ struct TelemetryFileTests {
         try await bench.write("old")
         try await bench.push(bench.metric("old", [:], .gauge(1)))
         bench.advance(seconds: 500)
-        await bench.store.upkeep()
+        await bench.store.maintain()
         try await bench.write("new")
         bench.advance(seconds: 200)
-        await bench.store.upkeep()
+        await bench.store.maintain()
         #expect(try await bench.messages() == ["new"])
         bench.advance(seconds: 700)
-        await bench.store.upkeep()
+        await bench.store.maintain()
         #expect(try bench.files("logs-").isEmpty && bench.series("old").isEmpty)
     }
 

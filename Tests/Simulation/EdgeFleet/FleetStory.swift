@@ -80,7 +80,7 @@ struct FleetStory {
 
         let fooled = try await verdict("forged model", on: cloud.forge(worse, plan: plan), is: "rejected it")
         guard fooled.isEmpty else { throw Broken("\(fooled.count) nodes ran the forged model") }
-        try await wait("the rejections") { $0.census.refusals["model 4 has no valid signature"] != nil }
+        try await wait("the rejections") { $0.census.rejections["model 4 has no valid signature"] != nil }
     }
 
     private mutating func failCenters() async throws {

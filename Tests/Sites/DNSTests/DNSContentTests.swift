@@ -45,7 +45,7 @@ struct DNSContentTests {
         var view = DNSFixture.healthy
         view.sites[1].condition = .down
         #expect(
-            try content.explain("shop.example.test", client: ClientAddress("10.1.200.1"), view: view).prefix(4) == [
+            try content.explain("shop.example.test", client: IPAddress("10.1.200.1"), view: view).prefix(4) == [
                 "shop.example.test. A: 10.1.200.1 is in a network of dns.yaml:7, so the first healthy site of oslo, lisbon, tokyo",
                 "lisbon: in 100% of the answers (up, this server's site, load 0%, weight 100)",
                 "oslo: in 0% of the answers (down, 90 ms, weight 100)",

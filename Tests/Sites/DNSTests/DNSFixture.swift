@@ -58,7 +58,7 @@ extension DNSContent {
         view: SiteView = DNSFixture.healthy
     ) -> DNSResponse {
         guard let query = DNSQuery(ByteBuffer(bytes: DNSFixture.query(name, type, subnet: subnet))),
-            let source = ClientAddress(source)
+            let source = IPAddress(source)
         else { return DNSResponse(code: .serverFailure) }
         return DNSAuthority(self, view: view).answer(query, from: source, luck: 0)
     }

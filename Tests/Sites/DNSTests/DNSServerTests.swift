@@ -69,7 +69,7 @@ struct DNSServerTests {
     @Test func `over its limit a network gets every other response truncated, and the rest not at all`() throws {
         var limiter = ResponseLimiter()
         func verdicts(_ sources: [String], at second: Int) -> [ResponseLimiter.Verdict] {
-            sources.compactMap(ClientAddress.init(_:)).map { limiter.admit($0, limit: 2, at: .zero + .seconds(second)) }
+            sources.compactMap(IPAddress.init(_:)).map { limiter.admit($0, limit: 2, at: .zero + .seconds(second)) }
         }
         for (second, network) in ["10.0.0.", "2001:db8:0:ff::"].enumerated() {
             let sources = (1...5).map { "\(network)\($0)" }

@@ -9,7 +9,7 @@ struct NetworkTableTests {
     @Test(arguments: Search.seeds(20, of: 1...3000))
     func `the smallest network counts, and the scope is the widest prefix with the same match`(seed: UInt64) {
         var random = SeededRandom(seed: seed)
-        let base = [0, ClientAddress(ipv4: 0x0A00_0100).bits, UInt128.max - 255][Int(seed % 3)]
+        let base = [0, IPAddress(ipv4: 0x0A00_0100).bits, UInt128.max - 255][Int(seed % 3)]
         var networks: [(network: NetworkTable.Network, region: Int)] = []
         for _ in 0..<Int.random(in: 1...12, using: &random) {
             let hostBits = Int.random(in: 0...7, using: &random)
@@ -26,7 +26,7 @@ struct NetworkTableTests {
         }
         for offset in 0..<256 {
             let match = table.locate(
-                subnet: ClientAddress(bits: base + UInt128(offset)), resolver: ClientAddress(ipv4: 1))
+                subnet: IPAddress(bits: base + UInt128(offset)), resolver: IPAddress(ipv4: 1))
             let widest = (0...8).last { bits in
                 expected[((offset >> bits) << bits)...].prefix(1 << bits).allSatisfy { $0 == expected[offset] }
             }
@@ -38,7 +38,7 @@ struct NetworkTableTests {
     @Test func `all of IPv6 does not contain IPv4`() throws {
         let table = NetworkTable(
             regions: [.init(origin: "", sites: [])], networks: [(try #require(NetworkTable.Network("::/0")), 0)])
-        #expect(table.locate(subnet: nil, resolver: try #require(ClientAddress("2001:db8::1"))).region != nil)
-        #expect(table.locate(subnet: nil, resolver: try #require(ClientAddress("::ffff:10.0.0.1"))).region == nil)
+        #expect(table.locate(subnet: nil, resolver: try #require(IPAddress("2001:db8::1"))).region != nil)
+        #expect(table.locate(subnet: nil, resolver: try #require(IPAddress("::ffff:10.0.0.1"))).region == nil)
     }
 }

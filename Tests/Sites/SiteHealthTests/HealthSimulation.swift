@@ -9,7 +9,7 @@ final class HealthSimulation {
         /// The index of the process's endpoint; nil for a process that only observes.
         var endpointIndex: Int? = 0
         var dead: [Range<Double>] = []
-        var state = DoorState(isReady: true)
+        var state = SiteEndpointState(isReady: true)
     }
 
     /// A one-way partition: the connections that one site opens to another deliver nothing.
@@ -103,8 +103,8 @@ final class HealthSimulation {
         events.insert(Event(time: time, number: scheduled, work: work))
     }
 
-    private func endpointID(_ process: Int) -> DoorID? {
-        processes[process].endpointIndex.map { DoorID(site: "s\(processes[process].site)", index: $0) }
+    private func endpointID(_ process: Int) -> SiteEndpointID? {
+        processes[process].endpointIndex.map { SiteEndpointID(site: "s\(processes[process].site)", index: $0) }
     }
 
     private func life(_ process: Int) -> Life? {
@@ -142,7 +142,7 @@ final class HealthSimulation {
         let life = Life(
             SiteHealth(sites: sites, local: "s\(processes[process].site)", at: time), born: now, origin: origin)
         if let endpoint = endpointID(process) {
-            life.health.announce(processes[process].state, door: endpoint, at: time)
+            life.health.announce(processes[process].state, endpoint: endpoint, at: time)
         }
         lives[process] = life
         return life

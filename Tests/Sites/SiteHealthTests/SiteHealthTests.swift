@@ -119,8 +119,8 @@ struct SiteHealthTests {
 
     @Test func `sites that are starting or draining count for a majority`() {
         let world = HealthSimulation(sites: 3, seed: 1)
-        world.processes[0].state = DoorState(isReady: false)
-        world.processes[1].state = DoorState(isReady: true, isDraining: true, load: 0.25)
+        world.processes[0].state = SiteEndpointState(isReady: false)
+        world.processes[1].state = SiteEndpointState(isReady: true, isDraining: true, load: 0.25)
         world.processes[2].dead = [0..<99]
         world.run(until: 8)
         for site in 0..<2 { #expect(world.seen(by: site, 5..<8) == steady("srd")) }

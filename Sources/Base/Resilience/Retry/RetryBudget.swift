@@ -95,7 +95,7 @@ public struct RetryBudget: Sendable {
     }
 
     /// Returns the error to throw when no retry is allowed.
-    public func refusal(at now: MonotonicTime, cause: (any Error)? = nil) -> ResilienceError {
+    public func rejection(at now: MonotonicTime, cause: (any Error)? = nil) -> ResilienceError {
         shortage(at: now).error(cause: cause)
     }
 

@@ -43,7 +43,7 @@ final class DNSZone: DNSResponder {
         datacenter = settings.datacenter.lowercased()
     }
 
-    func answer(_ query: DNSQuery, from source: ClientAddress, isDatagram: Bool) -> DNSResponse? {
+    func answer(_ query: DNSQuery, from source: IPAddress, isDatagram: Bool) -> DNSResponse? {
         guard clients.contains(where: { $0.contains(source) }) else {
             rejections.record(
                 "DNS \(query.name)", route: "DNS", status: "\(DNSResponse.Code.refused)",

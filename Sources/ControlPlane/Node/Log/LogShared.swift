@@ -52,7 +52,7 @@ final class LogShared: Sendable {
 
     func add(_ write: Write, bytes: Int, _ completion: @escaping LogCompletion) throws(RaftLogError) {
         if let failure { throw failure }
-        do throws(WorkQueue<Job>.Refusal) {
+        do throws(WorkQueue<Job>.AddError) {
             try queue.add(.write(write, completion), bytes: bytes)
         } catch {
             switch error {
@@ -65,7 +65,7 @@ final class LogShared: Sendable {
 
     func close(_ continuation: CheckedContinuation<Void, Never>?) {
         state.withLock { $0.isClosing = true }
-        do throws(WorkQueue<Job>.Refusal) {
+        do throws(WorkQueue<Job>.AddError) {
             try queue.close(with: .close(continuation))
         } catch {
             continuation?.resume()

@@ -23,7 +23,7 @@ final class LogQueue: Sendable {
 
     /// - Throws: `.overloaded`, `.closed`.
     func add(_ job: Job, bytes: Int = 0) throws(CoordinationError) {
-        do throws(WorkQueue<Job>.Refusal) {
+        do throws(WorkQueue<Job>.AddError) {
             switch job {
             case .commit, .keepAlive, .expire: try jobs.add(job, bytes: bytes)
             case .snapshotEnded: jobs.addInternal(job)

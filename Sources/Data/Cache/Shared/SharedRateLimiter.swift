@@ -60,7 +60,7 @@ public final class SharedRateLimiter: Sendable {
         if key.utf8.count <= Self.maxKeyBytes,
             let wait = try? await guardian.call({
                 try await store.reserve(
-                    permits, of: storeKey("limit", name, key), limit: configuration, patience: allowedWait)
+                    permits, of: storeKey("limit", name, key), limit: configuration, maxWait: allowedWait)
             })
         {
             guard wait > allowedWait else { return wait }

@@ -23,10 +23,10 @@ public protocol CacheStore: Sendable {
     /// Sets the key to `owner`, unless it has another value.
     func lock(_ key: String, for owner: Bytes, ttl: Duration) async throws -> LockAnswer
 
-    /// Takes `permits`, at most the burst, from a token bucket if they become available within `patience`.
+    /// Takes `permits`, at most the burst, from a token bucket if they become available within `maxWait`.
     ///
     /// - Returns: the time until they are available.
-    func reserve(_ permits: Int, of key: String, limit: RateLimiter.Configuration, patience: Duration) async throws
+    func reserve(_ permits: Int, of key: String, limit: RateLimiter.Configuration, maxWait: Duration) async throws
         -> Duration
 
     /// Reads an entry of a cache, and tries to take the claim unless that is fresh for longer than `freshness`.

@@ -73,7 +73,7 @@ public final class EmbeddedCacheStore: CacheStore {
         }
     }
 
-    public func reserve(_ permits: Int, of key: String, limit: RateLimiter.Configuration, patience: Duration) throws
+    public func reserve(_ permits: Int, of key: String, limit: RateLimiter.Configuration, maxWait: Duration) throws
         -> Duration
     {
         let (burst, interval) = (Double(limit.effectiveBurst), limit.per.seconds / Double(limit.permits))
@@ -81,7 +81,7 @@ public final class EmbeddedCacheStore: CacheStore {
             let bucket = state.buckets.value(of: key, at: now) ?? (permits: burst, at: now)
             let left = min(burst, bucket.permits + (now - bucket.at).seconds / interval) - Double(permits)
             let wait = Duration.microseconds(Int64(min(max(0, -left) * interval * 1e6, 1e18).rounded()))
-            if wait <= patience {
+            if wait <= maxWait {
                 try state.buckets.set(key, to: (left, now), ttl: .seconds((burst - left) * interval), at: now)
             }
             return wait

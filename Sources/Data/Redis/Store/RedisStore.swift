@@ -51,7 +51,7 @@ public struct RedisStore: CacheStore {
         return .held(by: try await translating { try reply.bytes() })
     }
 
-    public func reserve(_ permits: Int, of key: String, limit: RateLimiter.Configuration, patience: Duration)
+    public func reserve(_ permits: Int, of key: String, limit: RateLimiter.Configuration, maxWait: Duration)
         async throws
         -> Duration
     {
@@ -59,7 +59,7 @@ public struct RedisStore: CacheStore {
         return try await translating {
             let wait = try await client.evaluate(
                 StoreScripts.reserve, keys: [keys.plain(key)],
-                arguments: [permits, limit.effectiveBurst, interval, patience.nanoseconds / 1_000])
+                arguments: [permits, limit.effectiveBurst, interval, maxWait.nanoseconds / 1_000])
             // A wait that overflows is returned as `Int64.min`.
             return .microseconds(Int64(clamping: try wait.integer().magnitude))
         }

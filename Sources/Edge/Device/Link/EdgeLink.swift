@@ -28,7 +28,7 @@ package final class EdgeLink: Sendable {
                 throw EdgeError(.unavailable, "cannot connect to \(address): \(ErrorText.reason(error))")
             }
             do {
-                _ = try await link.call(.hello, timeout: EdgeLink.patience) {
+                _ = try await link.call(.hello, timeout: EdgeLink.callTimeout) {
                     $0.write(count: EdgeWire.version)
                     $0.write(credential.identity)
                     $0.write(blob: credential.proof)
@@ -48,7 +48,7 @@ package final class EdgeLink: Sendable {
     }
 
     /// The timeout of a handshake, a sync or an upload. It allows for the admission queue and a poor link.
-    package static let patience = Duration.seconds(20)
+    package static let callTimeout = Duration.seconds(20)
     /// The maximum number of pending calls. A server allows twice that, as it may still be working on timed-out ones.
     static let maxCalls = 512
 

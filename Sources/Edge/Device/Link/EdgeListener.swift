@@ -133,7 +133,7 @@ package final class EdgeListener: Sendable {
             try self.check(peer)
             return try await handle(session, peer, call, request)
         }
-        session.expect(within: EdgeLink.patience * 2)
+        session.expect(within: EdgeLink.callTimeout * 2)
         try channel.pipeline.syncOperations.addHandlers(
             NIOSSLServerHandler(context: tls),
             EdgeWire(

@@ -60,7 +60,7 @@ extension EdgeUplink {
     /// - Returns: the time until the next sync.
     private func sync(on link: EdgeLink, since last: inout NodeHealth, devices: Int) async throws -> Duration {
         let health = health(devices: devices)
-        var response = try await link.call(.sync, timeout: EdgeLink.patience) { health.write(since: last, to: &$0) }
+        var response = try await link.call(.sync, timeout: EdgeLink.callTimeout) { health.write(since: last, to: &$0) }
         last = health
         let interval = min(max(try response.readSpan(), Self.intervals.lowerBound), Self.intervals.upperBound)
         var offer = try FleetOffer(from: &response)
@@ -119,7 +119,7 @@ extension EdgeUplink {
                 health[.revocationVersion] = state.revocations.version
                 health[.revocationDigest] = state.revocations.digest
             }
-            (health[.generation], health.refusal) = (state.copy.generation, state.rejection)
+            (health[.generation], health.rejection) = (state.copy.generation, state.rejection)
             (health[.stable], health[.trial]) = (state.copy.stable?.version ?? 0, state.copy.trial?.version ?? 0)
             (health[.tallyTrial], health[.outcomes]) = (state.copy.running, state.tally.outcomes)
             (health[.errors], health[.diskIsFull]) = (
@@ -143,7 +143,7 @@ extension EdgeUplink {
             }
             let batch = try await storage.withQueue { $0.oldest(maxBytes: size) }
             do {
-                _ = try await link.call(.reports, timeout: EdgeLink.patience) {
+                _ = try await link.call(.reports, timeout: EdgeLink.callTimeout) {
                     $0.write(list: batch.items) { $1.write(blob: $0) }
                 }
             } catch let error as EdgeError {

@@ -13,7 +13,7 @@ package final class EdgeUplink: Sendable {
         var listener: EdgeListener?
         var link: EdgeLink?
         var problem: String?
-        var rejection: ModelRefusal?
+        var rejection: ModelRejection?
         var isQueueDiskFull = false
         var isCopyDiskFull = false
         var isCopySaved = true
@@ -69,7 +69,8 @@ package final class EdgeUplink: Sendable {
         let (queued, dropped) = (storage.queued, storage.dropped)
         return state.withLock {
             UplinkStatus(
-                isConnected: $0.link != nil, problem: $0.problem, model: $0.copy.active?.version, refusal: $0.rejection,
+                isConnected: $0.link != nil, problem: $0.problem, model: $0.copy.active?.version,
+                rejection: $0.rejection,
                 queued: queued, dropped: dropped, isDiskFull: $0.isQueueDiskFull || $0.isCopyDiskFull)
         }
     }
@@ -110,7 +111,7 @@ package final class EdgeUplink: Sendable {
 
     /// Sends reports directly, bypassing the queue, and returns when the tier above has stored them.
     package func forward(_ reports: [EdgeReport]) async throws {
-        _ = try await link().call(.reports, timeout: EdgeLink.patience / 2) { EdgeReport.write(reports, to: &$0) }
+        _ = try await link().call(.reports, timeout: EdgeLink.callTimeout / 2) { EdgeReport.write(reports, to: &$0) }
     }
 
     /// Counts the local model's errors on real outcomes while a canary runs in the fleet.

@@ -9,7 +9,7 @@ public struct UplinkStatus: Sendable, Equatable {
     /// The version of the model that runs here.
     public let model: Int?
     /// The most recent rejection of a model; nil again once a model is accepted.
-    public let refusal: ModelRefusal?
+    public let rejection: ModelRejection?
     /// The number of reports that the tier above has not acknowledged.
     public let queued: Int
     /// The number of reports that `QueueOverflow.dropOldest` has dropped since the start.

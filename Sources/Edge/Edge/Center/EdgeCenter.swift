@@ -115,7 +115,7 @@ public final class EdgeCenter: Service {
 
     private func read(_ key: String, within budget: Duration) async throws -> EdgeReading {
         try await cache.read(key) { [self] in
-            let value = try await Deadline.within(min(budget, EdgeLink.patience)) { try await origin(key) }
+            let value = try await Deadline.within(min(budget, EdgeLink.callTimeout)) { try await origin(key) }
             try Self.check(value: value)
             return EdgeReading(value: value, tier: .cloud, age: .zero, policy: settings.readPolicy)
         }

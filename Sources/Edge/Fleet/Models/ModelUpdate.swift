@@ -18,15 +18,15 @@ package struct ModelUpdate: Equatable, Sendable {
     }
 
     /// Reconstructs the model, and verifies its signature before parsing it.
-    func open(on held: [SignedModel], _ verify: Verifier) throws(ModelRefusal) -> SignedModel {
+    func open(on held: [SignedModel], _ verify: Verifier) throws(ModelRejection) -> SignedModel {
         let old = held.first { $0.version == base }
         guard let bytes = base == 0 ? body : old.flatMap({ ByteDifference.apply(body, to: $0.model.bytes) }) else {
-            throw ModelRefusal(version: version, reason: .damaged)
+            throw ModelRejection(version: version, reason: .damaged)
         }
         guard verify(signature, SignedModel.message(version: version, bytes: bytes)) else {
-            throw ModelRefusal(version: version, reason: .signature)
+            throw ModelRejection(version: version, reason: .signature)
         }
-        guard let model = try? EdgeModel(bytes: bytes) else { throw ModelRefusal(version: version, reason: .damaged) }
+        guard let model = try? EdgeModel(bytes: bytes) else { throw ModelRejection(version: version, reason: .damaged) }
         return SignedModel(version: version, model: model, signature: signature)
     }
 
@@ -44,7 +44,7 @@ package struct ModelUpdate: Equatable, Sendable {
 }
 
 /// The reason why a node or a device rejected a model.
-public struct ModelRefusal: Error, Hashable, Sendable, CustomStringConvertible {
+public struct ModelRejection: Error, Hashable, Sendable, CustomStringConvertible {
     public enum Reason: Int, Sendable {
         /// The signature is invalid: the model is forged, or was changed in transit.
         case signature = 1

@@ -1,6 +1,12 @@
 /// Aggregate statistics of the connected nodes. Each center counts its own nodes, and the results are summed.
 public struct FleetCensus: Equatable, Sendable, Codable {
-    /// The maximum number of entries in `troubles`, `models` and `refusals`.
+    private enum CodingKeys: String, CodingKey {
+        case nodes, current, devices, queued, dropped, fullDisks, models
+        case rejections = "refusals"
+        case troubles, running, trial, rest
+    }
+
+    /// The maximum number of entries in `troubles`, `models` and `rejections`.
     public static let maxListed = 20
 
     public private(set) var nodes = 0
@@ -15,7 +21,7 @@ public struct FleetCensus: Equatable, Sendable, Codable {
     /// The number of nodes that run each model version; version 0 means none.
     public private(set) var models: [Int: Int] = [:]
     /// The number of nodes for each reason for rejecting a model.
-    public private(set) var refusals: [String: Int] = [:]
+    public private(set) var rejections: [String: Int] = [:]
     /// Some of the nodes with a full disk, a rejected model or an outdated revocation list, as `name: what`.
     public private(set) var troubles: [String] = []
     /// The canary version that `trial` and `rest` refer to.
@@ -32,16 +38,16 @@ public struct FleetCensus: Equatable, Sendable, Codable {
         (dropped, fullDisks) = (dropped + Self.bounded(health[.dropped]), fullDisks + min(health[.diskIsFull], 1))
         let active = max(health[.stable], health[.trial])
         Self.add(1, for: active, to: &models)
-        if let rejection = health.refusal { Self.add(1, for: rejection.description, to: &refusals) }
+        if let rejection = health.rejection { Self.add(1, for: rejection.description, to: &rejections) }
         if troubles.count < Self.maxListed,
-            let problem = health[.diskIsFull] > 0 ? "its disk is full" : health.refusal?.description
+            let problem = health[.diskIsFull] > 0 ? "its disk is full" : health.rejection?.description
         {
             troubles.append("\(node): \(problem)")
         }
         guard state.trial != nil else { return }
         let isChosen = state.chooses(node)
         var group = TrialGroup()
-        (group.heard, group.refusing) = (1, health[.refusedVersion] == running ? 1 : 0)
+        (group.heard, group.refusing) = (1, health[.rejectedVersion] == running ? 1 : 0)
         if health[.tallyTrial] == running, active == (isChosen ? running : state.copy.stable?.version) {
             group.addNode(outcomes: health[.outcomes], errors: health[.errors])
         }
@@ -64,7 +70,7 @@ public struct FleetCensus: Equatable, Sendable, Codable {
         (nodes, current, devices) = (nodes + other.nodes, current + other.current, devices + other.devices)
         (queued, dropped, fullDisks) = (queued + other.queued, dropped + other.dropped, fullDisks + other.fullDisks)
         for (key, count) in other.models.sorted(by: <) { Self.add(count, for: key, to: &models) }
-        for (key, count) in other.refusals.sorted(by: <) { Self.add(count, for: key, to: &refusals) }
+        for (key, count) in other.rejections.sorted(by: <) { Self.add(count, for: key, to: &rejections) }
         troubles = Array((troubles + other.troubles).sorted().prefix(Self.maxListed))
         guard other.running == running else { return }
         trial.add(other.trial)

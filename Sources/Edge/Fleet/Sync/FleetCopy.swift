@@ -54,7 +54,7 @@ package struct FleetCopy: Equatable, Sendable, Codable {
     }
 
     /// Applies the parts of an offer that are new and verified. An offer of an earlier generation changes nothing.
-    package mutating func accept(_ offer: FleetOffer, verify: ModelUpdate.Verifier) -> ModelRefusal? {
+    package mutating func accept(_ offer: FleetOffer, verify: ModelUpdate.Verifier) -> ModelRejection? {
         guard offer.generation >= generation else { return nil }
         var changed = settings
         if let difference = offer.settings { changed.apply(difference) }
@@ -91,12 +91,12 @@ package struct FleetCopy: Equatable, Sendable, Codable {
 
     private func open(
         _ version: Int, in offer: FleetOffer, _ verify: ModelUpdate.Verifier
-    ) throws(ModelRefusal) -> SignedModel? {
+    ) throws(ModelRejection) -> SignedModel? {
         guard let update = offer.updates.first(where: { $0.version == version }),
             version != stable?.version, version != trial?.version
         else { return nil }
         guard version > max(stable?.version ?? 0, takenBack) else {
-            throw ModelRefusal(version: version, reason: .replayed)
+            throw ModelRejection(version: version, reason: .replayed)
         }
         return try update.open(on: held, verify)
     }

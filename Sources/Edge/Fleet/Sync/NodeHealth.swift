@@ -3,7 +3,7 @@ package import ApusPrimitives
 /// The status that a node or a device reports. A sync sends only the fields that changed on this connection.
 package struct NodeHealth: Equatable, Sendable {
     package enum Field: Int, CaseIterable {
-        case generation, stable, trial, declinesModels, refusedVersion, refusalReason
+        case generation, stable, trial, declinesModels, rejectedVersion, rejectionReason
         case queued, dropped, diskIsFull, devices
         /// The canary version during which `outcomes` and `errors` were counted.
         case tallyTrial, outcomes, errors
@@ -23,13 +23,15 @@ package struct NodeHealth: Equatable, Sendable {
         set { values[field.rawValue] = newValue }
     }
 
-    package var refusal: ModelRefusal? {
+    package var rejection: ModelRejection? {
         get {
-            ModelRefusal.Reason(rawValue: self[.refusalReason]).map {
-                ModelRefusal(version: self[.refusedVersion], reason: $0)
+            ModelRejection.Reason(rawValue: self[.rejectionReason]).map {
+                ModelRejection(version: self[.rejectedVersion], reason: $0)
             }
         }
-        set { (self[.refusedVersion], self[.refusalReason]) = (newValue?.version ?? 0, newValue?.reason.rawValue ?? 0) }
+        set {
+            (self[.rejectedVersion], self[.rejectionReason]) = (newValue?.version ?? 0, newValue?.reason.rawValue ?? 0)
+        }
     }
 
     package func write(since old: NodeHealth, to writer: inout ByteWriter) {

@@ -22,7 +22,7 @@ extension HTTP2Connection {
     /// Opens a client's stream and sends the request headers. Pseudo fields come first, in `template` if there is one.
     public mutating func openStream(
         _ template: HTTP2Template? = nil, adding fields: HTTP2Headers? = nil, endStream: Bool = false
-    ) throws(HTTP2OpenRefusal) -> HTTP2Stream {
+    ) throws(HTTP2OpenError) -> HTTP2Stream {
         if let error = openError { throw error }
         lastStreamID = lastStreamID == 0 ? 1 : lastStreamID + 2
         let id = lastStreamID
@@ -34,7 +34,7 @@ extension HTTP2Connection {
         return HTTP2Stream(id: id, slot: slot)
     }
 
-    var openError: HTTP2OpenRefusal? {
+    var openError: HTTP2OpenError? {
         if isGoingAway || role == .server { return .goingAway }
         if lastStreamID >= 0x7FFF_FFFD { return .outOfStreams }
         return streams.openCount >= peer.maxConcurrentStreams ? .tooManyStreams : nil

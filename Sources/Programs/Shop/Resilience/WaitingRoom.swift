@@ -19,7 +19,7 @@ struct WaitingRoom: Sendable {
         do {
             return try await policy.run { _ in try await body() }
         } catch let rejection as ResilienceError {
-            throw Problem(refusal: rejection, of: policy) ?? rejection
+            throw Problem(rejection: rejection, of: policy) ?? rejection
         }
     }
 }

@@ -83,7 +83,7 @@ struct DNSCommand: AsyncParsableCommand {
         @OptionGroup var arguments: DNSArguments
 
         func run() async throws {
-            let address = client.flatMap(ClientAddress.init(_:))
+            let address = client.flatMap(IPAddress.init(_:))
             if let client, address == nil { throw ValidationError("--client: '\(client)' is not an IP address") }
             var options = arguments.options
             if options.configuration == nil, options.names.isEmpty { options.names = [asked] }

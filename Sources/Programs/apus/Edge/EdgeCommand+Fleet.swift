@@ -40,7 +40,7 @@ extension EdgeCommand {
                 ("stable", [status.stable.map { "model \($0)" } ?? "none"]),
                 ("canary", status.trial.map { ["model \($0): \(status.finding ?? "")"] } ?? []),
                 ("running", models),
-                ("rejected", census.refusals.sorted(by: <).map { "by \($0.value): \($0.key)" }),
+                ("rejected", census.rejections.sorted(by: <).map { "by \($0.value): \($0.key)" }),
                 ("problems", census.troubles),
                 ("settings", status.settings.sorted(by: <).map { "\($0.key)=\($0.value)" }),
                 ("history", Array(status.history.suffix(10))),

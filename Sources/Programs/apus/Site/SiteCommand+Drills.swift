@@ -44,7 +44,7 @@ extension SiteCommand {
             let (limit, map) = (try SiteCommand.timeout(timeout), try file.map())
             let report: DrillReport
             do {
-                report = try await SiteOperator(map).run(drill, at: name, force: force, patience: limit)
+                report = try await SiteOperator(map).run(drill, at: name, force: force, timeout: limit)
             } catch let error as SiteError where error.code == .refused {
                 throw CommandError("rejected: \(error); use --force to proceed")
             }

@@ -33,7 +33,7 @@ package struct DNSContent: Sendable {
     /// Explains, in human-readable lines, why a client gets its addresses.
     ///
     /// - Throws: `PolicyError` if `name` is not steered.
-    package func explain(_ name: String, client: ClientAddress?, view: SiteView) throws -> [String] {
+    package func explain(_ name: String, client: IPAddress?, view: SiteView) throws -> [String] {
         let authority = DNSAuthority(self, view: view)
         let types = [DNSRecord.Kind.ipv4, .ipv6].filter { type in
             names.contains { $0.sites.contains { $0.addresses.contains { DNSRecord.address($0).kind == type } } }

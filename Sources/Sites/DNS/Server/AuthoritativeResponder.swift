@@ -45,7 +45,7 @@ final class AuthoritativeResponder: DNSResponder {
         Gauge(label: "apus_dns_names_without_healthy_site").record(unhealthy)
     }
 
-    func answer(_ query: DNSQuery, from source: ClientAddress, isDatagram: Bool) -> DNSResponse? {
+    func answer(_ query: DNSQuery, from source: IPAddress, isDatagram: Bool) -> DNSResponse? {
         metrics.count(query, isDatagram: isDatagram)
         let (authority, luck) = state.withLock { ($0.authority, $0.random.next()) }
         if isDatagram, let limit = authority.content.rateLimit {

@@ -81,7 +81,7 @@ package final class DNSServer: Service {
         let id = ObjectIdentifier(channel)
         connections.withLock { $0[id] = channel }
         channel.closeFuture.whenComplete { _ in self.connections.withLock { $0[id] = nil } }
-        let source = channel.remoteAddress?.withSockAddr { address, _ in ClientAddress(address) }
+        let source = channel.remoteAddress?.withSockAddr { address, _ in IPAddress(address) }
         try channel.pipeline.syncOperations.addHandlers(
             BackPressureHandler(), IdleStateHandler(writeTimeout: TimeAmount(idleTimeout)),
             DNSStreamHandler(responder, source: source ?? .unspecified))

@@ -8,11 +8,11 @@ final class DNSStreamHandler: ChannelInboundHandler {
     typealias OutboundOut = ByteBuffer
 
     private let responder: any DNSResponder
-    private let source: ClientAddress
+    private let source: IPAddress
     private var unread = ByteBuffer()
     private var slot: ConnectionSlot?
 
-    init(_ responder: any DNSResponder, source: ClientAddress) {
+    init(_ responder: any DNSResponder, source: IPAddress) {
         (self.responder, self.source) = (responder, source)
     }
 

@@ -41,7 +41,7 @@ final class DatagramListener: Sendable {
                 request.writeBytes(
                     UnsafeRawBufferPointer(
                         start: apus_batch_bytes(batch, index), count: Int(apus_batch_length(batch, index))))
-                let source = ClientAddress(apus_batch_peer(batch, index))
+                let source = IPAddress(apus_batch_peer(batch, index))
                 guard responder.respond(to: request, from: source, isDatagram: true, into: &encoder) else { continue }
                 encoder.message.withUnsafeReadableBytes { apus_batch_reply(batch, index, $0.baseAddress, $0.count) }
             }

@@ -11,12 +11,12 @@ struct ResponseLimiter {
 
     /// The size of the hash table. On a collision, the new network evicts the old one, whose count restarts.
     static let slots = 1 << 16
-    private static let networkBits = (ipv4: ClientAddress.mappedBits + 24, ipv6: 56)
+    private static let networkBits = (ipv4: IPAddress.mappedBits + 24, ipv6: 56)
 
     private var counts: [(key: Int, second: Int32, count: UInt32)] = []
 
     /// `limit` is in responses per second.
-    mutating func admit(_ source: ClientAddress, limit: Int, at now: MonotonicTime) -> Verdict {
+    mutating func admit(_ source: IPAddress, limit: Int, at now: MonotonicTime) -> Verdict {
         if counts.isEmpty { counts = Array(repeating: (0, 0, 0), count: Self.slots) }
         let hostBits = 128 - (source.isIPv4 ? Self.networkBits.ipv4 : Self.networkBits.ipv6)
         let key = ((source.bits >> hostBits) << hostBits).hashValue

@@ -21,7 +21,7 @@ struct NetworkTable: Sendable {
     struct Match {
         var region: Region?
         /// The address that matched: the client's subnet or the resolver's.
-        var address: ClientAddress?
+        var address: IPAddress?
         /// The prefix length, out of 128 bits, of the client subnets that have the same match (RFC 7871, 7.2.1).
         var scopeBits = 0
     }
@@ -35,7 +35,7 @@ struct NetworkTable: Sendable {
         self.regions = regions
         guard !networks.isEmpty else { return }
         // Reserve the IPv4-mapped block, so that no IPv6 network matches IPv4 clients.
-        let ipv4 = Network(first: ClientAddress(ipv4: 0).bits, bits: ClientAddress.mappedBits)
+        let ipv4 = Network(first: IPAddress(ipv4: 0).bits, bits: IPAddress.mappedBits)
         var entries: [(network: Network, region: Int?)] = networks.map { ($0.network, $0.region) }
         if !networks.contains(where: { $0.network == ipv4 }) { entries.append((ipv4, nil)) }
         var open: [(network: Network, region: Int?)] = []
@@ -59,7 +59,7 @@ struct NetworkTable: Sendable {
     }
 
     /// Looks up the client's subnet, and falls back to the resolver's address.
-    func locate(subnet: ClientAddress?, resolver: ClientAddress) -> Match {
+    func locate(subnet: IPAddress?, resolver: IPAddress) -> Match {
         var match = Match()
         if let subnet {
             let index = range(of: subnet)
@@ -75,7 +75,7 @@ struct NetworkTable: Sendable {
         return match
     }
 
-    private func range(of address: ClientAddress) -> Int {
+    private func range(of address: IPAddress) -> Int {
         var (low, high) = (0, ranges.count)
         while high - low > 1 {
             let middle = (low + high) / 2

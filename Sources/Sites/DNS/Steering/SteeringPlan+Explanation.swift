@@ -4,7 +4,7 @@ import ApusSiteHealth
 extension SteeringPlan {
     /// Returns the deciding rule and a line for each site, in ASCII because they are also sent as TXT records. `client`
     /// is the address that matched `region`.
-    func explain(_ type: DNSRecord.Kind, client: ClientAddress?, region: NetworkTable.Region?) -> [String] {
+    func explain(_ type: DNSRecord.Kind, client: IPAddress?, region: NetworkTable.Region?) -> [String] {
         let (pool, mnemonic) = (pool(type), type == .ipv4 ? "A" : "AAAA")
         let shares = pool.candidates.isEmpty ? [] : shares(among: pool.candidates, region: region)
         let sites = name.sites.map { site in
@@ -28,7 +28,7 @@ extension SteeringPlan {
         return ["\(name.name) \(mnemonic): \(rule(pool, client: client, region: region))"] + sites
     }
 
-    private func rule(_ pool: Pool, client: ClientAddress?, region: NetworkTable.Region?) -> String {
+    private func rule(_ pool: Pool, client: IPAddress?, region: NetworkTable.Region?) -> String {
         if pool.candidates.isEmpty { return "an empty answer, because no usable site has such an address" }
         if SiteRank.isPartitioned(local, in: view) {
             let names = pool.candidates.map(\.name).joined(separator: ", ")

@@ -9,7 +9,7 @@ struct ClientSubnet {
     private let sourceBits: UInt8
     private let prefix: ByteBuffer
     /// Nil if the client wants no part of its address to be used.
-    let address: ClientAddress?
+    let address: IPAddress?
 
     /// Returns nil for a malformed option, which requires a FORMERR response (7.2.1).
     init?(_ option: ByteBuffer) {
@@ -25,14 +25,14 @@ struct ClientSubnet {
             << (width - 8 * prefix.readableBytes)
         guard bits.trailingZeroBitCount >= width - Int(source) else { return nil }
         (self.family, sourceBits, self.prefix) = (family, source, prefix)
-        address = source == 0 ? nil : family == 1 ? ClientAddress(ipv4: UInt32(bits)) : ClientAddress(bits: bits)
+        address = source == 0 ? nil : family == 1 ? IPAddress(ipv4: UInt32(bits)) : IPAddress(bits: bits)
     }
 
     var optionBytes: Int { 8 + prefix.readableBytes }
 
     /// - Parameter scopeBits: how many of the 128 bits of `address` the answer depends on.
     func write(scopeBits: Int, to buffer: inout ByteBuffer) {
-        let scope = UInt8(clamping: scopeBits - (family == 1 ? ClientAddress.mappedBits : 0))
+        let scope = UInt8(clamping: scopeBits - (family == 1 ? IPAddress.mappedBits : 0))
         buffer.writeMultipleIntegers(Self.optionCode, UInt16(optionBytes - 4), family, sourceBits, scope)
         buffer.writeImmutableBuffer(prefix)
     }

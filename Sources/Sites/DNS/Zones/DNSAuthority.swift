@@ -17,7 +17,7 @@ final class DNSAuthority: Sendable {
     }
 
     /// `luck` is a random number for choosing among the sites of a steered name.
-    func answer(_ query: DNSQuery, from source: ClientAddress, luck: UInt64) -> DNSResponse {
+    func answer(_ query: DNSQuery, from source: IPAddress, luck: UInt64) -> DNSResponse {
         if let fault = query.fault { return DNSResponse(code: fault) }
         if query.type.isMeta, query.type != .any {
             return DNSResponse(code: query.type == .options ? .formatError : .notImplemented)
@@ -66,7 +66,7 @@ final class DNSAuthority: Sendable {
     }
 
     /// Explains, in human-readable lines, why a steered name gets its addresses. Returns nil for other names.
-    func explain(_ name: DNSName, type: DNSRecord.Kind?, subnet: ClientAddress?, source: ClientAddress) -> [String]? {
+    func explain(_ name: DNSName, type: DNSRecord.Kind?, subnet: IPAddress?, source: IPAddress) -> [String]? {
         guard let index = zone(of: name, type: .ipv4)?.node(for: name)?.steered else { return nil }
         let found = content.networks.locate(subnet: subnet, resolver: source)
         return plans[index].explain(type ?? plans[index].firstType, client: found.address, region: found.region)
@@ -74,7 +74,7 @@ final class DNSAuthority: Sendable {
 
     private func finish(
         _ response: inout DNSResponse, at node: AuthoritativeZone.Node, named name: DNSName, in zone: AuthoritativeZone,
-        for query: DNSQuery, from source: ClientAddress, luck: UInt64
+        for query: DNSQuery, from source: IPAddress, luck: UInt64
     ) {
         var (records, denial): ([DNSRecord], _) = ([], zone.denial)
         if let index = node.steered, query.type == .ipv4 || query.type == .ipv6 || query.type == .any {
@@ -106,7 +106,7 @@ final class DNSAuthority: Sendable {
         return content.zone(of: name)
     }
 
-    private func explanation(for query: DNSQuery, from source: ClientAddress) -> DNSResponse? {
+    private func explanation(for query: DNSQuery, from source: IPAddress) -> DNSResponse? {
         guard query.name.firstLabel == Self.explainingLabel, let name = query.name.parent,
             let lines = explain(name, type: nil, subnet: query.subnet?.address, source: source)
         else { return nil }

@@ -15,7 +15,7 @@ final class EndpointLink: Sendable {
 
     init(_ dialer: LinkDialer) { self.dialer = dialer }
 
-    var endpoint: DoorID { dialer.endpoint }
+    var endpoint: SiteEndpointID { dialer.endpoint }
     var address: SiteAddress { dialer.address }
 
     func connect() -> LinkConnection { LinkConnection(dialer) }

@@ -6,7 +6,7 @@ import ApusSiteHealth
 /// An endpoint accepts only one authentication key. During a key rotation, that may be either the old key or the new
 /// key, so the dialer tries both.
 struct LinkDialer: Sendable {
-    let endpoint: DoorID
+    let endpoint: SiteEndpointID
     let address: SiteAddress
     /// The keys to try; never empty.
     let keys: [SiteKey]

@@ -22,7 +22,7 @@ struct LinkListener: Sendable {
     private static let maxUnauthenticated = 512
     private static let backlog: Int32 = 4096
 
-    let endpoint: DoorID
+    let endpoint: SiteEndpointID
     let key: SiteKey
     let legacy: LegacyHandshake
     let logger: Logger

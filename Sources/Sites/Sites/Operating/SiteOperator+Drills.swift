@@ -14,7 +14,7 @@ extension SiteOperator {
     ///   - timeout: How long to wait for the drill to take effect; see `DrillReport.waitingFor`.
     /// - Throws: `SiteError`: `.invalidRequest`, `.unreachable`, `.refused`; `CancellationError`.
     public func run(
-        _ drill: SiteDrill?, at site: String, force: Bool = false, patience timeout: Duration = .seconds(60)
+        _ drill: SiteDrill?, at site: String, force: Bool = false, timeout: Duration = .seconds(60)
     ) async throws -> DrillReport {
         _ = try map.site(named: site)
         return try await withLinks { links in
@@ -84,7 +84,7 @@ extension DrillReport {
 }
 
 extension SiteSurvey {
-    fileprivate var alive: [(name: String, status: DoorStatus)] {
+    fileprivate var alive: [(name: String, status: SiteEndpointStatus)] {
         sites.compactMap { site in site.status.flatMap { $0.drill == .fail ? nil : (site.name, $0) } }
     }
 

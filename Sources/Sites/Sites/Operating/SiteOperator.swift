@@ -41,7 +41,7 @@ public struct SiteOperator: Sendable {
     }
 
     func survey(_ links: [EndpointLink]) async -> (survey: SiteSurvey, responding: [EndpointLink]) {
-        let results = await withTaskGroup(of: (DoorID, Result<DoorStatus, any Error>).self) { group in
+        let results = await withTaskGroup(of: (SiteEndpointID, Result<SiteEndpointStatus, any Error>).self) { group in
             for link in links {
                 group.addTask {
                     do {
@@ -54,7 +54,7 @@ public struct SiteOperator: Sendable {
             }
             return await group.reduce(into: [:]) { $0[$1.0] = $1.1 }
         }
-        var (statuses, failures, responding) = ([String: DoorStatus](), [String: [String]](), [EndpointLink]())
+        var (statuses, failures, responding) = ([String: SiteEndpointStatus](), [String: [String]](), [EndpointLink]())
         for link in links {
             switch results[link.endpoint] {
             case .success(let status):

@@ -9,11 +9,11 @@ public struct SiteSurvey: Sendable, Codable {
         /// the condition, this is the site's own view.
         public var condition: SiteCondition
         /// The status of the site's first responding endpoint, if any.
-        public var status: DoorStatus?
+        public var status: SiteEndpointStatus?
         /// The error of each endpoint that did not respond.
         public var failures: [String]
         /// For a site that did not respond, the latest report that another site has kept.
-        public var lastReport: DoorStatus.LastReport?
+        public var lastReport: SiteEndpointStatus.LastReport?
     }
 
     /// The largest difference between two sites' clocks that causes no warning.
@@ -26,7 +26,7 @@ public struct SiteSurvey: Sendable, Codable {
 
     public subscript(name: String) -> Entry? { sites.first { $0.name == name } }
 
-    init(names: [String], statuses: [String: DoorStatus], failures: [String: [String]]) {
+    init(names: [String], statuses: [String: SiteEndpointStatus], failures: [String: [String]]) {
         let all = names.compactMap { statuses[$0] }
         sites = names.map { name in
             let others = names.filter { $0 != name }.compactMap { statuses[$0]?.view }.filter(\.hasMajority)

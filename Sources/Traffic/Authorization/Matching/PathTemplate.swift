@@ -7,14 +7,14 @@ package struct PathTemplate: Hashable, Sendable {
     /// The literal after `{**}`; nil if the template has none.
     private var tail: [UInt8]?
 
-    init(_ text: String) throws(PatternFlaw) {
-        guard text.hasPrefix("/") else { throw PatternFlaw("a path template must begin with /") }
+    init(_ text: String) throws(PatternError) {
+        guard text.hasPrefix("/") else { throw PatternError("a path template must begin with /") }
         for segment in text.dropFirst().split(separator: "/", omittingEmptySubsequences: false) {
             let isOperator = segment == "{*}" || segment == "{**}"
             guard isOperator || !segment.contains(where: "*{}".contains) else {
-                throw PatternFlaw("in a path template, *, { and } may only stand in a whole segment {*} or {**}")
+                throw PatternError("in a path template, *, { and } may only stand in a whole segment {*} or {**}")
             }
-            guard !isOperator || tail == nil else { throw PatternFlaw("{**} must be the last operator of a path") }
+            guard !isOperator || tail == nil else { throw PatternError("{**} must be the last operator of a path") }
             let literal = [.slash] + (isOperator ? [] : Array(segment.utf8))
             if tail == nil { middle += literal } else { tail? += literal }
             if segment == "{**}" { tail = [] }

@@ -1,7 +1,7 @@
 import ApusPatterns
 package import ApusPrimitives
 
-package struct PatternFlaw: Error {
+package struct PatternError: Error {
     package let message: String
 
     init(_ message: String) { self.message = message }
@@ -19,33 +19,33 @@ package enum ValuePattern: Hashable, Sendable {
     case port(Int)
 
     /// - Parameter namespace: the policy's namespace, which is the default for a service account.
-    package init(_ text: String, for attribute: RequestAttribute, namespace: String) throws(PatternFlaw) {
-        guard !text.isEmpty else { throw PatternFlaw("an empty value matches nothing; \"*\" matches any") }
+    package init(_ text: String, for attribute: RequestAttribute, namespace: String) throws(PatternError) {
+        guard !text.isEmpty else { throw PatternError("an empty value matches nothing; \"*\" matches any") }
         guard attribute.isFreeText || text.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7F }) else {
-            throw PatternFlaw("a space or a character beyond ASCII could never match here")
+            throw PatternError("a space or a character beyond ASCII could never match here")
         }
         switch attribute {
         case .sourceAddress, .remoteAddress, .destinationAddress:
             guard let block = AddressBlock(text) else {
-                throw PatternFlaw("expected an IP address, or a block like 10.0.0.0/8")
+                throw PatternError("expected an IP address, or a block like 10.0.0.0/8")
             }
             self = .block(block)
         case .port:
-            guard let port = UInt16(text) else { throw PatternFlaw("expected a port from 0 to 65535, without *") }
+            guard let port = UInt16(text) else { throw PatternError("expected a port from 0 to 65535, without *") }
             self = .port(Int(port))
         case .serviceAccount:
             let parts = text.split(separator: "/", omittingEmptySubsequences: false)
             guard parts.count <= 2, !parts.contains(""), !text.contains("*") else {
-                throw PatternFlaw("expected ACCOUNT or NAMESPACE/ACCOUNT, without *")
+                throw PatternError("expected ACCOUNT or NAMESPACE/ACCOUNT, without *")
             }
             self = .exact(
                 Array("ns/\(parts.count == 2 ? String(parts[0]) : namespace)/sa/\(parts[parts.count - 1])".utf8))
         case .path where text.contains("{*}") || text.contains("{**}"):
             self = .template(try PathTemplate(text))
         case .principal where text.hasPrefix("spiffe://"):
-            throw PatternFlaw("a principal is written without spiffe://")
+            throw PatternError("a principal is written without spiffe://")
         case .namespace where text.contains("/"), .trustDomain where text.contains("/"):
-            throw PatternFlaw("expected a name without /")
+            throw PatternError("expected a name without /")
         default:
             self.init(wildcard: attribute == .host ? text.utf8.map(\.lowercased) : Array(text.utf8))
         }

@@ -101,7 +101,7 @@ extension Exchange {
             // Close the client's connection instead of waiting for the rest of the request body.
             if failure == .bodyTimedOut { request.endsConnection = true }
             let isDenied = failure == .retryDenied || failure == .retryDeniedAfterLoss
-            let budgetError = isDenied ? set.budget.refusal(at: MonotonicTime(.now())) : nil
+            let budgetError = isDenied ? set.budget.rejection(at: MonotonicTime(.now())) : nil
             request.respond(report(problem(for: failure, budgetError: budgetError)))
         case .truncate:
             end(keep: nil)

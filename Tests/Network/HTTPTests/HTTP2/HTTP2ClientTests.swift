@@ -104,14 +104,14 @@ struct HTTP2ClientTests {
 
     @Test func theServersLimitOnStreamsIsKept() throws {
         let client = ScriptedSide(.client, greet: false)
-        #expect(throws: HTTP2OpenRefusal.tooManyStreams) {
+        #expect(throws: HTTP2OpenError.tooManyStreams) {
             for _ in 0...HTTP2PeerSettings.initialStreams { _ = try client.side.open() }
         }
         client.send(Wire.settings([(3, 101)]))
         _ = try client.side.open()
-        #expect(throws: HTTP2OpenRefusal.tooManyStreams) { _ = try client.side.open() }
+        #expect(throws: HTTP2OpenError.tooManyStreams) { _ = try client.side.open() }
         client.send(Wire.settings([(3, 100)]) + Wire.settings([(3, 101)]) + Wire.settings())
-        #expect(throws: HTTP2OpenRefusal.tooManyStreams) { _ = try client.side.open() }
+        #expect(throws: HTTP2OpenError.tooManyStreams) { _ = try client.side.open() }
         client.send(Wire.reset(1))
         _ = try client.side.open()
         let unlimited = try Self.client(open: 500)
@@ -123,7 +123,7 @@ struct HTTP2ClientTests {
         let client = try Self.client(open: 3)
         client.send(Wire.goAway(3, 0, "bye"))
         #expect(client.takeEvents() == ["going away 3 NO_ERROR bye", "closed 5 refused"])
-        #expect(throws: HTTP2OpenRefusal.goingAway) { _ = try client.side.open() }
+        #expect(throws: HTTP2OpenError.goingAway) { _ = try client.side.open() }
         client.send(Wire.headers(1, Wire.response))
         client.send(Wire.goAway(0x7FFF_FFFF))
         #expect(

@@ -20,7 +20,7 @@ struct HTTP2ShutdownTests {
             if case .headers(let stream, _, _) = event { stream } else { nil }
         }
         #expect(served.map(\.id) == [first.id, second.id])
-        #expect(throws: HTTP2OpenRefusal.goingAway) { _ = try pair.client.open() }
+        #expect(throws: HTTP2OpenError.goingAway) { _ = try pair.client.open() }
         for stream in served {
             #expect(pair.server.respond(on: stream))
             #expect(pair.server.finish(on: stream))
@@ -58,7 +58,7 @@ struct HTTP2ShutdownTests {
         _ = try client.side.open(endStream: true)
         client.side.connection.shutDown()
         _ = client.takeLines()
-        #expect(throws: HTTP2OpenRefusal.goingAway) { _ = try client.side.open() }
+        #expect(throws: HTTP2OpenError.goingAway) { _ = try client.side.open() }
         client.send(Wire.headers(1, Wire.response))
         #expect(client.takeEvents().suffix(2) == ["closed 1 completed", "drained"])
     }
@@ -84,7 +84,7 @@ struct HTTP2ShutdownTests {
         client.side.connection.transportClosed()
         #expect(client.takeEvents() == ["closed 1 connectionLost", "closed 3 connectionLost", "failed NO_ERROR"])
         #expect(client.takeLines() == [])
-        #expect(throws: HTTP2OpenRefusal.goingAway) { _ = try client.side.open() }
+        #expect(throws: HTTP2OpenError.goingAway) { _ = try client.side.open() }
         client.side.connection.transportClosed()
         client.side.connection.shutDown()
         client.side.connection.close()

@@ -41,11 +41,11 @@ struct OTLPReceiverTests {
                     "endTimeUnixNano":"\(end)"}]}]}]}
                     """
                 _ = try await bench.send("POST /v1/traces", ["Content-Type: application/json"], body: Array(json.utf8))
-                await bench.store.upkeep()
+                await bench.store.maintain()
             }
             let counts = LabelMatcher("__name__", equals: "apus_span_server_duration_seconds_count")
             try await eventually {
-                await bench.store.upkeep()
+                await bench.store.maintain()
                 return try bench.store.series(matching: [counts], from: 0, to: .max).contains {
                     $0.labels["route"] == "ended"
                 }

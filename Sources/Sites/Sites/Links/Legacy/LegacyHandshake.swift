@@ -6,7 +6,7 @@ import Logging
 final class LegacyHandshake: Sendable {
     private struct State {
         /// The endpoints whose latest connection from this process used the legacy handshake.
-        var callees = Set<DoorID>()
+        var callees = Set<SiteEndpointID>()
         var callers = 0
         var hasLoggedRejection = false
     }
@@ -36,7 +36,7 @@ final class LegacyHandshake: Sendable {
     /// Connects with the legacy handshake. Called after a TLS attempt has shown that the endpoint does not speak TLS.
     ///
     /// - Throws: `LinkFailure`, `CancellationError`.
-    func connect(to endpoint: DoorID, at address: SiteAddress, key: SiteKey) async throws -> any LinkTransport {
+    func connect(to endpoint: SiteEndpointID, at address: SiteAddress, key: SiteKey) async throws -> any LinkTransport {
         guard isOn else { throw LinkFailure.notSent("does not speak TLS; \(Self.turnOn)", at: address) }
         let transport = try await LegacyTransport.connect(to: endpoint.site, at: address, key: key)
         if state.withLock({ $0.callees.insert(endpoint).inserted }) {
@@ -46,7 +46,7 @@ final class LegacyHandshake: Sendable {
         return transport
     }
 
-    func noteTLS(of endpoint: DoorID) {
+    func noteTLS(of endpoint: SiteEndpointID) {
         if state.withLock({ $0.callees.remove(endpoint) }) != nil {
             logger?.info("the site \(endpoint.site) now speaks TLS")
         }

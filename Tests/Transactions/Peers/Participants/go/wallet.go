@@ -30,7 +30,7 @@ func main() {
 			http.Error(w, "needs a positive amount", 409)
 		} else if _, err := db.Exec(pay, gid, branch, op, moves[op][0]*body.Amount, moves[op][1]*body.Amount); err == nil {
 			w.WriteHeader(200)
-		} else if refusal, ok := err.(*pq.Error); ok && refusal.Code.Name() == "check_violation" {
+		} else if failure, ok := err.(*pq.Error); ok && failure.Code.Name() == "check_violation" {
 			http.Error(w, "not enough money", 409)
 		} else {
 			http.Error(w, err.Error(), 500)

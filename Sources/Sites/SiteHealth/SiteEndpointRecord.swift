@@ -1,5 +1,5 @@
 /// Identifies one of the endpoints at which a site serves the others.
-public struct DoorID: Hashable, Comparable, Sendable, Codable {
+public struct SiteEndpointID: Hashable, Comparable, Sendable, Codable {
     public var site: String
     /// The position in the site's list of links, from 0.
     public var index: Int
@@ -12,7 +12,7 @@ public struct DoorID: Hashable, Comparable, Sendable, Codable {
 }
 
 /// The state of a site, as one of its endpoints reports it.
-public struct DoorState: Sendable, Equatable, Codable {
+public struct SiteEndpointState: Sendable, Equatable, Codable {
     public var isReady: Bool
     public var isDraining: Bool
     /// The load of the site, from 0 to 1.
@@ -24,9 +24,14 @@ public struct DoorState: Sendable, Equatable, Codable {
 }
 
 /// An endpoint's heartbeat, as it is gossiped. It has an age instead of a time, so clocks are never compared.
-public struct DoorRecord: Sendable, Equatable, Codable {
-    public var door: DoorID
-    public var state: DoorState
+public struct SiteEndpointRecord: Sendable, Equatable, Codable {
+    private enum CodingKeys: String, CodingKey {
+        case endpoint = "door"
+        case state, hasMajority, ageMilliseconds
+    }
+
+    public var endpoint: SiteEndpointID
+    public var state: SiteEndpointState
     public var hasMajority: Bool
     public var ageMilliseconds: UInt32
 }

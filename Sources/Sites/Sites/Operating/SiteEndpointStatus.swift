@@ -2,7 +2,7 @@ public import ApusCoordination
 public import ApusSiteHealth
 
 /// The status of one site endpoint, for an operator.
-public struct DoorStatus: Sendable, Codable {
+public struct SiteEndpointStatus: Sendable, Codable {
     /// The last report that an endpoint has received from another site.
     public struct LastReport: Sendable, Codable {
         public var site: String

@@ -12,7 +12,7 @@ package enum ChangeOrigin: Hashable, Codable, Sendable {
 }
 
 /// Lets a program read the timeline of changes, revert a change, and reapply it.
-package final class ChangeDesk: Sendable {
+package final class ChangeManager: Sendable {
     private let author: String
     private let timeline: AuditTimeline
     private let history: LiveSettingsHistory?
