@@ -95,7 +95,7 @@ struct BenchBuyer: Sendable {
             response = try await call("GET", "/orders/\(id)?wait_ms=\(isFar ? 0 : Self.wait.request)")
             guard response.status == 200 else { throw response.unexpected("the order \(id) was accepted, and then") }
             let delay = backoff.next()
-            // Earlier releases do not support long polling.
+            // A long poll can end early, for example when its partition changes its owner.
             if !isFar, response["status"] == "pending" { try await time.sleep(until: asked + delay) }
         }
         let isConfirmed = response["status"] == "confirmed"

@@ -23,7 +23,7 @@ import Testing
 
     func service(database: SQLiteDatabase? = nil, tunables: SettingValues = .defaults) async throws -> AuthService {
         let database = try await database.asyncOr { try await Fixtures.database(AuthStore.migrations) }
-        let users = PeerStub().on(UserRPC.logIn) { request in
+        let users = PeerStub().on(UserRPC.passwordVersion) { _ in 0 }.on(UserRPC.logIn) { request in
             guard request.password == "correct horse" else { throw Problem.invalidCredentials }
             return CredentialVersion(userID: "user-1")
         }

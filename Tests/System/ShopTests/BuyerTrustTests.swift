@@ -60,7 +60,7 @@ struct BuyerTrustTests {
             await withTaskGroup(of: Int.self) { group in
                 for email in ["ada@example.org", "ADA@Example.org"].flatMap({ Array(repeating: $0, count: 6) }) {
                     group.addTask {
-                        do { _ = try await service.verify(.init(email: email, password: password)) } catch {
+                        do { _ = try await service.logIn(.init(email: email, password: password)) } catch {
                             return (error as? Problem)?.status ?? 500
                         }
                         return 200

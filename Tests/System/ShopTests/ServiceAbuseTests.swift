@@ -23,7 +23,6 @@ import Testing
         .user: [
             ("POST", "/users", ["name": "Ada", "email": "ada@example.org", "password": "correct horse"]),
             ("GET", "/users/x", nil),
-            ("POST", "/internal/credentials/verify", ["email": "ada@example.org", "password": "correct horse"]),
         ],
         .auth: [
             ("POST", "/auth/login", ["email": "ada@example.org", "password": "correct horse"]),

@@ -52,7 +52,7 @@ import Testing
         let service = try await service()
         let user = try await service.create(UserServiceTests.request(email: first))
         #expect(EmailAddress(user.email)?.text == user.email)
-        #expect(try await service.verify(.init(email: second, password: "correct horse")) == user.id)
+        #expect(try await service.logIn(.init(email: second, password: "correct horse")).userID == user.id)
         let problem = try await #require(throws: Problem.self) {
             try await service.create(UserServiceTests.request(email: second))
         }
@@ -63,7 +63,7 @@ import Testing
         let service = try await service()
         let user = try await service.create(UserServiceTests.request(password: "corréct horse-1"))
         for typed in ["corréct\u{A0}horse-1", "corréct horse\u{2011}1", "corre\u{301}ct horse-１"] {
-            #expect(try await service.verify(.init(email: "ada@example.org", password: typed)) == user.id)
+            #expect(try await service.logIn(.init(email: "ada@example.org", password: typed)).userID == user.id)
         }
     }
 
@@ -80,7 +80,7 @@ import Testing
         let user = Account(id: "old", name: "Old", email: "old@example.org", encodedHash: hash.encoded, createdAt: 0)
         #expect(try await service.store.insert(user))
         for _ in 0..<2 {
-            #expect(try await service.verify(.init(email: user.email, password: password)) == user.id)
+            #expect(try await service.logIn(.init(email: user.email, password: password)).userID == user.id)
         }
         // The login has replaced the hash with a PHC string.
         let renewed = try #require(try await service.store.account(email: user.email)?.passwordHash)

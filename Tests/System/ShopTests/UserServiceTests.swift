@@ -1,3 +1,4 @@
+import ApusApp
 import ApusRPC
 import ApusSQL
 import ApusSecurity
@@ -82,14 +83,14 @@ import Testing
     @Test func `a password is right or wrong, an unknown user the same as a wrong password`() async throws {
         let service = try await service()
         let user = try await service.create(Self.request())
-        #expect(try await service.verify(.init(email: "ADA@example.org", password: "correct horse")) == user.id)
+        #expect(try await service.logIn(.init(email: "ADA@example.org", password: "correct horse")).userID == user.id)
         for request in [
             UserAPI.VerifyRequest(email: "ada@example.org", password: "wrong horse"),
             UserAPI.VerifyRequest(email: "bob@example.org", password: "correct horse"),
             UserAPI.VerifyRequest(email: "nonsense", password: "correct horse"),
             UserAPI.VerifyRequest(email: "ada@example.org", password: ""),
         ] {
-            let problem = try await #require(throws: Problem.self) { try await service.verify(request) }
+            let problem = try await #require(throws: Problem.self) { try await service.logIn(request) }
             #expect(problem == Problem.invalidCredentials)
         }
     }
@@ -101,9 +102,9 @@ import Testing
         _ = try await old.create(Self.request())
         let dearer = PasswordHash.Cost(log2N: 5, r: 8, p: 1)
         let new = UserService(database: database, hasher: PasswordHasher { dearer }, clock: clock.clock)
-        _ = try await new.verify(.init(email: "ada@example.org", password: "correct horse"))
+        _ = try await new.logIn(.init(email: "ada@example.org", password: "correct horse"))
         let stored = try await UserStore(database: database).account(email: "ada@example.org")
         #expect(stored?.passwordHash?.cost == dearer)
-        _ = try await new.verify(.init(email: "ada@example.org", password: "correct horse"))
+        _ = try await new.logIn(.init(email: "ada@example.org", password: "correct horse"))
     }
 }

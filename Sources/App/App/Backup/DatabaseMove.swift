@@ -103,7 +103,6 @@ struct DatabaseMove {
         let notes: [String] = try await destination.transaction { try copy.objects.apply(to: target, $0) }.notes
         try await destination.transaction { connection in
             if target.hasCatalog { try PartitionOrigin.record(in: target, connection) }
-            try target.schema.afterMove?(target, connection)
             try target.park(as: arrival, connection)
         }
         return (rows, notes)

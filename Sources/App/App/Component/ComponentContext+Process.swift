@@ -16,7 +16,7 @@ extension ComponentContext {
         }
         return environment.runtime()?.data.key(of: instance.component) ?? Array(repeating: 0, count: 32)
     }
-    /// The main database and its further shards; those of the first partition in all partitions. None in `App.test`.
+    /// The main database; that of the first partition in all partitions. None in `App.test`.
     public var storedDatabases: [ComponentDatabase] {
         environment.runtime()?.data.databases(of: instance.component) ?? []
     }

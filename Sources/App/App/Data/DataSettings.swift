@@ -13,8 +13,6 @@ public struct DataSettings: Sendable, Equatable {
     public var keys: URL?
     /// The variables that have the secrets and keys of the components.
     var secrets: SecretSource = SecretSource()
-    /// Whether existing databases get their `DatabaseSchema.formatMigrations`.
-    public var upgradesData: Bool = false
     /// Whether data without partitions becomes the first partition. Data that has partitions keeps them in any case.
     public var isPartitioned: Bool = false
     /// The process's one budget of connections to each PostgreSQL server. Nil gives each database its own connections.

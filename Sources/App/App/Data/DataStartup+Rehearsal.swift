@@ -13,10 +13,7 @@ extension DataStartup {
     /// No transaction spans databases. Without this, a failure in one could leave another that the previous version rejects.
     func rehearse(_ databases: [StoredDatabase]) async throws {
         var steps: [Step] = []
-        for stored in databases {
-            let isNew: Bool = try await explaining(at: stored) { try await stored.isVacant() }
-            steps.append(try await plan(stored, adding: formats(of: stored, isNew: isNew)))
-        }
+        for stored in databases { steps.append(try await plan(stored, adding: stored.schema.formatMigrations)) }
         guard let first = steps.firstIndex(where: { !$0.pending.isEmpty }) else { return }
         // A first start has no previous version, but a developer must still be able to correct a migration.
         let isFirstStart: Bool = steps.allSatisfy(\.isNew)
@@ -26,11 +23,8 @@ extension DataStartup {
 
         var others: [StoredDatabase] = []
         defer { for stored in others { stored.close() } }
-        if !isFirstStart { try await openShardsAndPartitions(of: databases, into: &others) }
-        for stored in others {
-            let shard: [SQLMigration] = stored.shard > 1 ? stored.schema.sharding?.migrations ?? [] : []
-            try await unlessUnavailable { steps.append(try await plan(stored, adding: shard)) }
-        }
+        if !isFirstStart { try await openPartitions(of: databases, into: &others) }
+        for stored in others { try await unlessUnavailable { steps.append(try await plan(stored, adding: [])) } }
         // Trying a concurrent index blocks writes, which is the lesser harm only if a failure would exclude the previous version.
         let buildsIndexes: Bool = steps.contains { !$0.isNew && $0.pending.contains { $0.compatibility == .breaking } }
         for (index, step) in steps.enumerated() {
@@ -72,16 +66,9 @@ extension DataStartup {
         }
     }
 
-    private func openShardsAndPartitions(of databases: [StoredDatabase], into opened: inout [StoredDatabase])
+    private func openPartitions(of databases: [StoredDatabase], into opened: inout [StoredDatabase])
         async throws
     {
-        for stored in databases {
-            guard let shards = try await stored.shards(), shards.isComplete else { continue }
-            for number in stride(from: 2, through: shards.count, by: 1) {
-                // The start explains a shard that is missing or being merged.
-                if let shard = try? await stored.openShard(number) { opened.append(shard) }
-            }
-        }
         guard let found = try await StoredCatalog(beside: databases, isGivenUp: record.isGivenUp) else { return }
         opened.append(found.control)
         try PartitionSet.checkComponents(of: found.catalog, against: layout)
@@ -104,7 +91,7 @@ extension DataStartup {
     }
 
     private func reportUnchecked(_ error: any Error) {
-        logger.warning("cannot try the migrations on a partition or shard", metadata: ["error": "\(error)"])
+        logger.warning("cannot try the migrations on a partition", metadata: ["error": "\(error)"])
     }
 
     private func explaining<T>(at stored: StoredDatabase, _ body: () async throws -> T) async throws -> T {

@@ -98,35 +98,17 @@ struct DataStartup {
 
     private mutating func migrate(_ stored: StoredDatabase) async throws {
         let schema = stored.schema
-        let isNew = try await stored.isVacant()
         let keyFile = schema.hasKey ? KeyFile(schema, of: layout, with: settings) : nil
         let key = try await keyFile?.key(for: stored, in: record) ?? []
-        try await stored.migrate(adding: formats(of: stored, isNew: isNew))
+        try await stored.migrate(adding: schema.formatMigrations)
         try await stored.checkTables()
         try await stored.checkShards()
-        let isPartitioned = settings.isPartitioned && schema.partitioning != nil
-        if isPartitioned { try await record.checkShards(of: stored) }
+        try await record.checkShards(of: stored)
         try await schema.afterMigration?(stored)
         try await keyFile?.record(key, at: stored, in: record)
         try await record.adoptIfGivenUp(stored)
         keys[schema.name] = key
-
-        guard let sharding = schema.sharding, let shards = try await stored.shards() else { return }
-        guard !isPartitioned else { throw AppError("\(schema.name) cannot have both shards and partitions") }
-        // The first shard decides the formats of new shards too, which an earlier version may have to open.
-        let formats = try await stored.hasBegun(schema.formatMigrations) ? schema.formatMigrations : []
-        for number in stride(from: 2, through: shards.count, by: 1) {
-            let shard = try await stored.openShard(number, creates: !shards.isComplete)
-            add(shard)
-            if shards.isComplete { try await record.check(shard) }
-            try await shard.migrate(adding: sharding.migrations + formats)
-            try await record.adoptIfGivenUp(shard)
-        }
-    }
-
-    /// Returns the migrations to newer formats that this start applies to a main database.
-    func formats(of stored: StoredDatabase, isNew: Bool) -> [SQLMigration] {
-        isNew || settings.upgradesData ? stored.schema.formatMigrations : []
+        guard try await stored.shards() == nil else { throw AppError("the shards of \(schema.name) were not merged") }
     }
 
     private mutating func add(_ stored: StoredDatabase) {

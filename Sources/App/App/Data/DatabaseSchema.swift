@@ -2,7 +2,7 @@ public import ApusSQL
 
 /// The database of one component: a SQLite file, or a schema on PostgreSQL.
 public struct DatabaseSchema: Sendable {
-    /// Describes how a component spreads its rows over several databases.
+    /// Describes stored rows that are spread over several databases. A start must merge them in `afterMigration`.
     public struct Sharding: Sendable {
         /// The number of shards, and whether all have been created. After that, a missing one is an error.
         public typealias State = (count: Int, isComplete: Bool)
@@ -13,7 +13,7 @@ public struct DatabaseSchema: Sendable {
         /// Creates the description of a component's shards.
         ///
         /// - Parameters:
-        ///   - migrations: the additional migrations of every shard. Apply them to the first database in `afterMigration`.
+        ///   - migrations: the additional migrations of every shard.
         ///   - state: reads the state from the first database, once that has the migrations. Nil means one shard.
         public init(migrations: [SQLMigration], state: @escaping @Sendable (any SQLConnection) throws -> State?) {
             self.migrations = migrations
@@ -25,12 +25,11 @@ public struct DatabaseSchema: Sendable {
     public let name: String
     /// The migrations that every start applies.
     public let migrations: [SQLMigration]
-    /// The migrations to formats that earlier versions cannot read. A new database gets them immediately, and an existing
-    /// one with `DataSettings.upgradesData`.
+    /// Further migrations that every start applies. Unlike with `migrations`, the commands also accept data without them.
     public var formatMigrations: [SQLMigration] = []
     /// Lists of migrations that the application applies itself. A database that has the first of a list also gets the rest.
     public var optionalMigrations: [[SQLMigration]] = []
-    /// Nil for a component that always has one database.
+    /// Nil for a component that has always had one database.
     public var sharding: Sharding?
     /// Nil for a component whose data is never partitioned.
     public var partitioning: Partitioning?
@@ -52,8 +51,6 @@ public struct DatabaseSchema: Sendable {
     var check: (@Sendable (StoredDatabase, any SQLConnection) throws -> Void)?
     /// Runs at each start, after the first database was migrated. An error ends the start.
     public var afterMigration: (@Sendable (StoredDatabase) async throws -> Void)?
-    /// Runs in the transaction that fills the target of a move.
-    public var afterMove: (@Sendable (StoredDatabase, any SQLConnection) throws -> Void)?
     /// Runs after a restore, and after the operator gave up this database or one of `dependencies`. Use it to end sessions.
     public var afterDataLoss: (@Sendable (any SQLConnection) throws -> Void)?
     /// The names of the other schemas whose loss also runs `afterDataLoss`.

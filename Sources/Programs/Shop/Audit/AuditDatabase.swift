@@ -1,6 +1,6 @@
 import ApusApp
 
-/// A snapshot of one database, which may have the schema of an earlier release.
+/// A snapshot of one database, which may lack the tables of the latest migrations.
 struct AuditDatabase: Sendable {
     let stored: StoredDatabase
     private(set) var tables: Set<String> = []

@@ -41,7 +41,7 @@ struct AuditExcerpt: Sendable {
         let idempotencyKey: String?
         var lineTotal: Int64
         var quantities: Quantities
-        /// Whether it was refunded because the same request was taken twice. Earlier releases stored no refund for that.
+        /// Whether it was refunded because the same request was taken twice. It then needs no row in `refunds`.
         var isDuplicate: Bool = false
         /// Whether its reason says that it was refunded.
         var claimsRefund: Bool = false

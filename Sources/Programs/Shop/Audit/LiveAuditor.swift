@@ -34,7 +34,7 @@ struct LiveAuditor: Sendable {
         }
     }
 
-    /// How far the orders of one database have been checked.
+    /// How far the orders have been checked.
     private struct Cursor {
         /// The end time and ID of the last order that was checked.
         var ended: (time: Int64, id: String) = (0, "")
@@ -42,8 +42,7 @@ struct LiveAuditor: Sendable {
     }
 
     private struct State {
-        /// Keyed by the index in `stores`.
-        var cursors: [Int: Cursor] = [:]
+        var cursor: Cursor = Cursor()
         var findings: [Discrepancy] = []
         var suspects: [String] = []
         /// Whether the last round has left ended orders unchecked.
@@ -51,7 +50,7 @@ struct LiveAuditor: Sendable {
         var status = Status()
     }
 
-    let stores: [OrderStore]
+    let store: OrderStore
     let inventory: Peer
     let payments: Peer
     let clock: WallClock
@@ -61,14 +60,14 @@ struct LiveAuditor: Sendable {
     var status: Status { state.withLock { $0.status } }
 
     var nextInterval: Duration {
-        stores[0].partition == nil || state.withLock { $0.isBehind || !$0.findings.isEmpty }
+        store.partition == nil || state.withLock { $0.isBehind || !$0.findings.isEmpty }
             ? Self.interval : Self.partitionInterval
     }
 
     var breachGauge: Meter {
         Meter(
             label: "shop_audit_breaches",
-            dimensions: stores.compactMap(\.partition).map { ("partition", String($0.number)) })
+            dimensions: store.partition.map { [("partition", String($0.number))] } ?? [])
     }
 
     /// Runs one audit round. Do not call it concurrently. If it fails, the next round repeats its work.
@@ -76,51 +75,45 @@ struct LiveAuditor: Sendable {
         guard !pausesForMove() else { return }
         var next = state.withLock { $0 }
         let settled = clock.milliseconds - Self.commitLag
-        var (mark, batches, freshCount) = (Identifiers.first(at: settled), [[String]](), 0)
-        for (index, store) in stores.enumerated() {
-            var cursor: Cursor = next.cursors[index] ?? Cursor()
-            // A crash may have left the last finished orders unchecked.
-            if next.status.rounds == 0 { cursor.ended.time = (try await store.lastEnd() ?? 0) - 5 * Self.commitLag }
-            let (oldestOpen, fresh, old) = try await store.database.read { [cursor] connection in
-                (
-                    try OrderStore.oldestOpen(in: connection),
-                    try OrderStore.ended(
-                        after: cursor.ended, upTo: settled, limit: Self.maxFresh,
-                        in: connection),
-                    try OrderStore.ids(after: cursor.rechecked, limit: Self.rechecks, in: connection)
-                )
-            }
-            (mark, freshCount) = (min(oldestOpen ?? mark, mark), freshCount + fresh.count)
-            let ended: [String] = fresh.map { RefundSaga.orderID(of: $0.id) ?? $0.id }
-            batches.append(Set(ended + old + next.suspects).sorted())
-            next.cursors[index] = Cursor(
-                ended: fresh.last ?? cursor.ended, rechecked: old.count < Self.rechecks ? "" : old.last ?? "")
+        // A crash may have left the last finished orders unchecked.
+        if next.status.rounds == 0 { next.cursor.ended.time = (try await store.lastEnd() ?? 0) - 5 * Self.commitLag }
+        let (oldestOpen, fresh, old) = try await store.database.read { [cursor = next.cursor] connection in
+            (
+                try OrderStore.oldestOpen(in: connection),
+                try OrderStore.ended(after: cursor.ended, upTo: settled, limit: Self.maxFresh, in: connection),
+                try OrderStore.ids(after: cursor.rechecked, limit: Self.rechecks, in: connection)
+            )
         }
-        var findings = try await inventory.call(InventoryRPC.audit, mark)
-        for (ids, store) in zip(batches, stores) where !ids.isEmpty { findings += try await check(ids, in: store) }
+        let newest: String = Identifiers.first(at: settled)
+        let ended: [String] = fresh.map { RefundSaga.orderID(of: $0.id) ?? $0.id }
+        let ids: [String] = Set(ended + old + next.suspects).sorted()
+        next.cursor = Cursor(
+            ended: fresh.last ?? next.cursor.ended, rechecked: old.count < Self.rechecks ? "" : old.last ?? "")
+        var findings = try await inventory.call(InventoryRPC.audit, min(oldestOpen ?? newest, newest))
+        if !ids.isEmpty { findings += try await check(ids) }
         guard !pausesForMove() else { return }
         findings = Array(findings.prefix(Self.maxFindings))
 
         let before = Set(next.findings.map(\.subject))
         let breaches = findings.filter { before.contains($0.subject) }
         report(breaches, after: next.status.breaches)
-        next.suspects = Set(findings.map(\.recordID)).intersection(batches.joined()).sorted()
+        next.suspects = Set(findings.map(\.recordID)).intersection(ids).sorted()
         next.findings = findings
-        next.isBehind = freshCount >= Self.maxFresh
+        next.isBehind = fresh.count >= Self.maxFresh
         next.status = Status(
-            rounds: next.status.rounds + 1, orders: next.status.orders + freshCount, checkedAt: clock.milliseconds,
+            rounds: next.status.rounds + 1, orders: next.status.orders + fresh.count, checkedAt: clock.milliseconds,
             breaches: breaches)
         state.withLock { $0 = next }
     }
 
     /// Returns whether a move is under way, which copies and deletes the rows of one service after the other.
     private func pausesForMove() -> Bool {
-        guard stores.contains(where: \.isMoving) else { return false }
+        guard store.isMoving else { return false }
         state.withLock { $0.findings = $0.status.breaches }
         return true
     }
 
-    private func check(_ ids: [String], in store: OrderStore) async throws -> [Discrepancy] {
+    private func check(_ ids: [String]) async throws -> [Discrepancy] {
         // The orders are read first, because an order or a refund ends after all its steps.
         var excerpt = try await AuditExcerpt.endedOrders(of: ids, in: store.database)
         let ended = excerpt.orders.map(\.id)

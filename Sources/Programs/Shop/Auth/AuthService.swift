@@ -41,14 +41,13 @@ struct AuthService: Sendable {
     /// - Throws: `Problem`: 401 `invalid-credentials`, 429 `too-many-failed-logins`, 503.
     func authenticate(_ request: UserAPI.VerifyRequest) async throws -> CredentialVersion {
         guard let email = EmailAddress(request.email) else { throw Problem.invalidCredentials }
-        let number: Int64 = try await users.callIfPresent(UserRPC.passwordVersion, email.text) ?? 0
+        let number: Int64 = try await users.call(UserRPC.passwordVersion, email.text)
         let login = UserAPI.VerifyRequest(email: email.text, password: request.password)
         let version: CredentialVersion? = try await logins.attempt(
             email.text, passwordVersion: number, tunables: tunables
         ) {
             do {
-                if let version = try await users.callIfPresent(UserRPC.logIn, login) { return version }
-                return CredentialVersion(userID: try await users.call(UserRPC.verify, login))
+                return try await users.call(UserRPC.logIn, login)
             } catch let problem as Problem where problem.status == 401 {
                 return nil
             }

@@ -5,7 +5,7 @@ import ApusSecurity
 ///
 /// It is a digest of products, quantities and prices rather than the version, which differs between replicas and ignores prices.
 enum CartTag {
-    /// The value must not change: during an upgrade, one release may check the tag that another has sent.
+    /// The value must not change: clients keep tags, and one site checks those that another has sent.
     static func of(_ cart: CartAPI.CartResponse) -> String {
         let parts: [String] = cart.lines.map { $0.productID + " \($0.quantity) \($0.unitPrice.minorUnits)" }
         return "\"\(Secrets.digest(parts.count == 1 ? parts[0] : parts.sorted().joined(separator: ",")))\""

@@ -32,9 +32,7 @@ extension TokenVerifier {
 /// The verifier that the partitions of a process share. It outlives them, so a takeover needs no new keys.
 struct StandbyVerifier: Sendable {
     static let dependency: Dependency<StandbyVerifier> = Dependency("standby") { app in
-        let keys = StandbyKeys { [auth = app.peer(Auth.self), client = app.client] in
-            try await auth.signingKeys(or: client)
-        }
+        let keys = StandbyKeys { [auth = app.peer(Auth.self)] in try await auth.call(AuthRPC.keys, NoContent()) }
         let revocations = Revocations(
             store: app.store, prefix: ShopTokens.revocationPrefix, readsStore: false, logger: app.logger)
         let verifier = TokenVerifier(
@@ -57,19 +55,14 @@ extension ComponentContext {
         if let cache = try dependency(ShopCaches.dependency).revokedSessions {
             cached = { try await cache.value(for: $0) }
         }
-        let (auth, client) = (optionalPeer(Auth.self), client)
+        let auth: Peer = optionalPeer(Auth.self)
         let verifier = TokenVerifier(
-            keys: PublishedKeys { if let keys { try await keys() } else { try await auth.signingKeys(or: client) } },
+            keys: PublishedKeys {
+                if let keys { try await keys() } else { try await auth.call(AuthRPC.keys, NoContent()) }
+            },
             revocations: Revocations(store: store, prefix: ShopTokens.revocationPrefix, cache: cached, logger: logger),
             clock: clock, publicURL: try cluster.publicURL)
         run(verifier.services)
         return verifier
-    }
-}
-
-extension Peer {
-    fileprivate func signingKeys(or client: ServiceClient) async throws -> JSONWebKeySet {
-        if let keys = try await callIfPresent(AuthRPC.keys, NoContent()) { return keys }
-        return try await client.get(name, "/.well-known/jwks.json")
     }
 }

@@ -19,7 +19,7 @@ struct OrderEvent: Codable, Sendable, Equatable {
     let currency: String
     /// Only present in a `placed` event.
     var lines: [OrderLine]?
-    /// Whether the order has a delivery address. Only present in a `placed` event, and not in those of 0.2.0.
+    /// Whether the order has a delivery address. Only present in a `placed` event; without it, the order service is asked.
     var hasAddress: Bool?
     /// Only present in a `cancelled` event.
     var reason: String?

@@ -79,7 +79,6 @@ final class InventoryStore: Sendable {
                     """)
             }
         },
-        // A separate group lets the previous release still start on this data.
         StockQueue.migration(group: "inventory-line"),
         ProductTable.migration,
         RetentionMarks.migration(group: "inventory-retention"), RetiredStock.migration,

@@ -51,16 +51,6 @@ struct ProcessFlags: ShopFlags {
     @Flag(help: .shop(nil, "Use mutual TLS, and let only the order service call the payment service.", "SHOP_MESH=1"))
     var mesh: Bool = false
 
-    @Option(
-        help: .shop(
-            "count", "The number of order shards, 1 to 16. It cannot be changed again.", "SHOP_ORDER_SHARDS",
-            default: "the stored number, or 1"))
-    var orderShards: String?
-    @Flag(
-        help: .shop(
-            nil, "Switch existing data to the current formats, once all processes run this release.",
-            "SHOP_UPGRADE_DATA=1"))
-    var upgradeData: Bool = false
     @Flag(
         help: .shop(
             nil, "Partition the data by buyer, for good. Stop all processes of an existing shop first.",

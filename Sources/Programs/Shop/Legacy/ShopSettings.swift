@@ -20,8 +20,6 @@ struct ShopSettings: Sendable {
     let carts: CartReplication?
     /// Nil unless the shop runs at several sites.
     let site: SiteChoice?
-    /// The number of order shards; nil keeps the current number.
-    let orderShards: Int?
 
     /// - Throws: `AppError.invalid`, which never quotes a URL, because that may hold a password.
     init(_ variables: AppVariables) throws {
@@ -30,14 +28,13 @@ struct ShopSettings: Sendable {
         retention = try variables["SHOP_RETENTION"].map(Self.retention)
         carts = try CartReplication(variables)
         site = try SiteChoice(variables)
-        orderShards = try variables.number("SHOP_ORDER_SHARDS", in: OrderShards.counts)
         if site != nil, let carts, carts.listen != nil || !carts.peers.isEmpty {
             throw AppError.invalid(
                 "--site: sites share their carts by themselves; leave out --cart-listen and --cart-peers")
         }
     }
 
-    /// Adds the startup checks that reject data which conflicts with these settings, and creates or merges shards.
+    /// Adds the startup checks that reject data which conflicts with these settings, and merges order shards.
     func checkData(at plan: inout RunPlan) throws {
         if plan.runtime.usesPostgresEngines, plan.runtime.instances.contains(where: { $0.component == Mailer.name }) {
             try mail.checkStateless(data: plan.runtime.data.directory)
@@ -54,12 +51,7 @@ struct ShopSettings: Sendable {
             plan.layout.schemas[index].beforeMigration = check
             plan.layout.schemas[index].afterMigration = { stored in
                 try await check(stored)
-                guard stored.schema.name == Orders.name else { return }
-                if try await stored.isPartitioned() || wantsPartitions {
-                    try await OrderShards.merge(into: stored)
-                } else if let orderShards {
-                    try await OrderShards.begin(orderShards, at: stored)
-                }
+                if stored.schema.name == Orders.name { try await OrderShards.merge(into: stored) }
             }
         }
     }
@@ -75,8 +67,7 @@ struct ShopSettings: Sendable {
             return "--instances: a partitioned shop has one instance of \(names[index]) for each partition; "
                 + "add partitions with `shop reshard`"
         }
-        guard orderShards ?? 1 > 1 else { return nil }
-        return "--order-shards: a partitioned shop has no order shards; leave it out, and existing shards are merged"
+        return nil
     }
 
     private static func retention(_ text: String) throws -> Duration {

@@ -94,7 +94,6 @@ struct ShopVariables: AppExtension {
             throw AppError.invalid("SHOP_REPLICAS: a replica needs --database")
         }
         plan.runtime.data.replicas = try replicas.map { try DataLocation.address(String($0), from: "SHOP_REPLICAS") }
-        plan.runtime.data.upgradesData = try variables.flag("SHOP_UPGRADE_DATA") == true
         plan.runtime.data.isPartitioned = try variables.flag("SHOP_PARTITIONED") == true
         // The shop's ports must open while the control plane is down, as they did in earlier releases.
         plan.runtime.reservesNames = false
@@ -108,8 +107,6 @@ struct ShopVariables: AppExtension {
 
     func attach(to process: inout ProcessContext) async throws {
         try Self.reportDatabaseURL(process.app.variables, to: process.app.logger)
-        let shards = try await OrderShards(process.data.databases(of: Orders.name), logger: process.app.logger)
-        process.provide(OrderShards.dependency, shards)
     }
 
     /// Returns the standard variables that do not apply. Earlier releases ignore them, so beside an existing shop they may be

@@ -19,7 +19,7 @@ enum MailRPC {
 
     struct Account: Codable, Sendable {
         let userID: String
-        /// The `ShopMail.digest` of its address, which finds the files of earlier releases: they have no user ID.
+        /// The `ShopMail.digest` of its address, which finds the files that have no user ID.
         var addressDigest: String?
     }
 }

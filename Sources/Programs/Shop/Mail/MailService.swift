@@ -99,8 +99,7 @@ struct MailService: Sendable {
         for spool in spools?.all ?? [] {
             try await spool.eraseFiles { file in
                 if let id = ShopMail.userID(in: file.text) { return ids.contains(id) }
-                return ShopMail.recipient(in: file.text).map { digests.contains(ShopMail.digest(of: $0.address)) }
-                    ?? false
+                return ShopMail.hasRecipient(file.text, amongDigests: digests)
             }
         }
     }
@@ -148,7 +147,7 @@ struct MailService: Sendable {
             do {
                 let batch: [String] = Array(ids[start...].prefix(UserRPC.maxIDs))
                 let found: [UserAPI.UserResponse] = try await RequestPriority.$current.withValue(.background) {
-                    try await find(batch)
+                    try await users.call(UserRPC.findAll, batch)
                 }
                 if found.count < batch.count {
                     let missing: Set<String> = Set(batch).subtracting(found.map(\.id))
@@ -162,16 +161,6 @@ struct MailService: Sendable {
             }
         }
         return results
-    }
-
-    /// Returns those of at most `UserRPC.maxIDs` users that exist.
-    private func find(_ ids: [String]) async throws -> [UserAPI.UserResponse] {
-        if ids.count > 1, let all = try await users.callIfPresent(UserRPC.findAll, ids) { return all }
-        var found: [UserAPI.UserResponse] = []
-        for id in ids {
-            if let user = try await users.call(UserRPC.find, id).user { found.append(user) }
-        }
-        return found
     }
 
     private func recipient(_ user: UserAPI.UserResponse) throws -> Recipient {

@@ -33,8 +33,6 @@ struct OrderLookup: Sendable {
                 for contents in found { results[contents.key] = .success(contents) }
                 missing.removeAll { results[$0] != nil }
             }
-        } catch let problem as Problem where problem.status == 501 {
-            // During a rolling upgrade, an instance of 0.2.0 lacks that method.
         } catch {
             for key in missing { results[key] = .failure(error) }
         }

@@ -1,6 +1,5 @@
 import ApusApp
 import ApusMail
-import Crypto
 import Foundation
 
 struct ShopMail {
@@ -28,12 +27,6 @@ struct ShopMail {
         return SpoolFile(name: fileName, text: message.bytes)
     }
 
-    /// Returns a value that identifies an address without containing it.
-    static func digest(of address: String) -> String {
-        Data(SHA256.hash(data: Data(address.utf8))).base64EncodedString()
-    }
-
-    /// Returns nil for the files of earlier releases.
     static func userID(in file: [UInt8]) -> String? { header(userHeader, in: file) }
 
     static func recipient(in file: [UInt8]) -> MailAddress? { header("To", in: file).flatMap(MailAddress.init) }
@@ -50,8 +43,7 @@ struct ShopMail {
     static func isComplete(_ file: [UInt8]) -> Bool {
         func ends(with text: String) -> Bool { file.reversed().starts(with: text.utf8.reversed()) }
         guard !file.contains(0) else { return false }
-        // The files of 0.2.0 have no mark, and always this name.
-        guard let mark = file.ranges(of: signatureMark).last else { return ends(with: "\n\(defaultShopName)\r\n") }
+        guard let mark = file.ranges(of: signatureMark).last else { return hasUnmarkedSignature(file) }
         // The signature is one line, and `=` would continue it.
         return mark.upperBound < file.count && ends(with: "\r\n") && !ends(with: "=\r\n")
     }

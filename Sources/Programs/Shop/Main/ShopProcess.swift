@@ -50,11 +50,13 @@ extension DataLayout {
 }
 
 extension ComponentStorage {
-    /// Returns a database that releases without components can still open, as a rolling upgrade needs.
+    /// Returns a database with the shop's own tables instead of the standard ones of a component.
     static func shop(_ complete: @escaping @Sendable (inout DatabaseSchema) -> Void) -> ComponentStorage {
         .adopted { schema in
             schema.isRequired = true
-            schema.optionalMigrations = [ShopPart(rawValue: schema.name)?.siteMigrations ?? []]
+            schema.optionalMigrations = [
+                ShopPart(rawValue: schema.name)?.siteMigrations ?? [], [SiteMark.tlsMigration],
+            ]
             complete(&schema)
         }
     }

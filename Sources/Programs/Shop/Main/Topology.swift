@@ -10,7 +10,7 @@ protocol Topology: Sendable {
     func replicateAccounts(in app: ComponentContext) -> AccountPublisher
     func replicateCarts(in app: ComponentContext) -> CartReplica
     func sessions(in app: ComponentContext) -> any SharedSessions
-    func orders(in app: ComponentContext, manager: OrderManager) -> any SharedOrders
+    func orders(in app: ComponentContext, service: OrderService) -> any SharedOrders
     func stock(in app: ComponentContext, recall: StockRecall?) -> any SharedSupply
     /// Returns the table of the home partition, whose rows show this deployment's share of the stock.
     func stockTable(isLender: Bool) -> StockTable

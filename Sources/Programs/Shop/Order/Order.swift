@@ -33,7 +33,6 @@ struct OrderLine: Codable, Sendable, Equatable {
     let quantity: Int64
     let total: Int64
 
-    /// The order of the keys must not change, because the RPC of 0.2.0 identifies fields by position.
     enum CodingKeys: String, CodingKey {
         case name
         case productID = "product_id"

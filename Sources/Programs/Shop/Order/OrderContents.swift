@@ -12,33 +12,23 @@ struct OrderContents: Codable, Sendable {
     var address: Address?
 }
 
-extension OrderManager {
-    /// Returns the contents of as many orders as fit into a response, without those of other partitions and unavailable databases.
+extension OrderService {
+    /// Returns the contents of as many orders as fit into a response, without those of other partitions.
     ///
-    /// - Throws: `Problem` 422 for too many keys; the error of a database, if there is nothing else to return.
+    /// - Throws: `Problem` 422 for too many keys; `SQLError`.
     func contents(of keys: [OrderRPC.OrderKey]) async throws -> [OrderContents] {
         guard keys.count <= OrderContents.maxCount else {
             throw FieldErrors.fail("keys", "must be at most \(OrderContents.maxCount)")
         }
-        let byDatabase: [Int: [OrderRPC.OrderKey]] = try Dictionary(grouping: keys) { try self.index(of: $0.userID) }
+        let own: [OrderRPC.OrderKey] = keys.filter { store.serves($0.userID) }
         var contents: [OrderContents] = []
         var lineCount: Int = 0
-        var failure: (any Error)?
-        for (index, service) in services.enumerated() {
-            let store: OrderStore = service.store
-            guard let own = byDatabase[index]?.filter({ store.serves($0.userID) }), !own.isEmpty else { continue }
-            do {
-                // A move may have taken the rows away during the read.
-                for found in try await store.contents(of: own)
-                where lineCount < OrderStore.maxBatchLines && store.serves(found.key.userID) {
-                    contents.append(found)
-                    lineCount += found.lines.count
-                }
-            } catch {
-                failure = error
-            }
+        // A move may have taken the rows away during the read.
+        for found in try await store.contents(of: own)
+        where lineCount < OrderStore.maxBatchLines && store.serves(found.key.userID) {
+            contents.append(found)
+            lineCount += found.lines.count
         }
-        if let failure, contents.isEmpty { throw failure }
         return contents
     }
 }

@@ -6,7 +6,6 @@ import Foundation
 /// It is stored before the cart is asked for, so that no crash loses the lines. The cart service gives the same response every
 /// time, so anybody may settle a draft. A user has at most one, and places no other order meanwhile.
 struct OrderDraft: Codable, Sendable {
-    /// A separate group lets the previous release still start on this data.
     static let migration = SQLMigration(
         "drafts", group: "order-draft",
         statements: [

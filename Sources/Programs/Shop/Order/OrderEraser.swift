@@ -4,14 +4,13 @@ import ApusApp
 struct OrderEraser: Sendable {
     private static let pageSize: Int = 200
 
-    let manager: OrderManager
+    let store: OrderStore
     /// Nil for a standalone shop.
     let shared: (any SharedOrders)?
     let payments: Peer
 
     /// - Throws: `Problem` 409 while an order or a refund is open, because it may still write such data.
     func forget(_ user: String) async throws {
-        let store: OrderStore = try manager.service(of: user).store
         let isOpen: Bool = try await store.database.transaction { try Self.erase(user, in: $0) }
         var last: String?
         repeat {

@@ -14,16 +14,14 @@ enum OrderRPC {
     /// Returns the number of events that are not published yet.
     static let outboxLength = RPCMethod<NoContent, Int>("shop.Orders.OutboxLength", .safe)
     static let sale = RPCMethod<NoContent, SaleStatus.Orders>("shop.Orders.Sale", .safe)
-    /// Takes the ID of an order, for a `RetentionGate`.
+    /// Takes the ID of an order, for a `RetentionGate`. An order is `pending` from its draft to the end of its saga, and
+    /// `cancelled` if it does not exist.
     static let status: RPCMethod<String, Order.Status> = RPCMethod("shop.Orders.Status", .safe)
     /// Returns the steps of an order's saga, at the buyer's partition.
     static let steps: RPCMethod<OrderKey, [OrderStep]> = RPCMethod("shop.Orders.Steps", .safe)
     static let search: RPCMethod<OrderFilter, OrderBatch> = RPCMethod("shop.Orders.Search", .safe)
     /// Returns false if the order already has a refund.
     static let refund: RPCMethod<Refund.Request, Bool> = RPCMethod("shop.Orders.Refund", .idempotent)
-    /// A method of its own, because 0.2.0 would ignore the request's `restock`, and must reject the call instead.
-    static let refundWithoutRestock: RPCMethod<Refund.Request, Bool> = RPCMethod(
-        "shop.Orders.RefundWithoutRestock", .idempotent)
     static let contents: RPCMethod<[OrderKey], [OrderContents]> = RPCMethod("shop.Orders.Contents", .safe)
     /// Takes the ID of a deleted user, at that user's partition. It fails with 409 while the user has an open order.
     static let forget: RPCMethod<String, NoContent> = RPCMethod("shop.Orders.Forget", .idempotent)

@@ -6,7 +6,7 @@ struct OrderRoutes: Sendable {
     /// The maximum `wait_ms`, which is below the deadline of a request.
     static let maxWaitMilliseconds = 8_000
 
-    let manager: OrderManager
+    let service: OrderService
     let waitingRoom: WaitingRoom
     /// Nil for a standalone shop.
     let shared: (any SharedOrders)?
@@ -20,7 +20,7 @@ struct OrderRoutes: Sendable {
         app.internalRoutes { router in
             router.get("/internal/orders/recent") { request, _ in
                 let limit = try request.queryNumber("limit", in: 1...Self.maxRecent, ignoresEmpty: true) ?? 20
-                return try Response.json(try await self.manager.recent(limit: limit))
+                return try Response.json(try await self.service.recent(limit: limit))
             }
         }
     }
@@ -41,8 +41,8 @@ struct OrderRoutes: Sendable {
                 try await shared.place(
                     user: user, card: card, to: address, key: key, if: condition, waitingRoom: waitingRoom)
             } else {
-                try await waitingRoom.admit { [manager] in
-                    try await manager.service(of: user).place(
+                try await waitingRoom.admit { [service] in
+                    try await service.place(
                         user: user, card: card, to: address, key: key, if: condition)
                 }
             }
@@ -53,7 +53,6 @@ struct OrderRoutes: Sendable {
 
     private func list(_ request: Request) async throws -> Response {
         let user = try await verifier.caller(of: request, needing: ShopScope.orders.rawValue).user
-        let service = try manager.service(of: user)
         let most = service.settings().maxPage
         let limit =
             try request.queryNumber("limit", in: 1...most, ignoresEmpty: true) ?? min(OrderSettings.defaultPage, most)
@@ -76,7 +75,7 @@ struct OrderRoutes: Sendable {
             if let shared {
                 try await shared.order(id, of: user, waiting: .milliseconds(wait))
             } else {
-                try await manager.service(of: user).order(id, of: user, waiting: .milliseconds(wait))
+                try await service.order(id, of: user, waiting: .milliseconds(wait))
             }
         return try Response.json(view)
     }

@@ -1,6 +1,5 @@
 import ApusApp
 import ApusObservability
-import Foundation
 
 /// All data that the saga of an order needs. It is written once, with the order.
 ///
@@ -28,7 +27,7 @@ final class OrderSagaState: Codable, Sendable {
 
     private static let userMember: [UInt8] = Array(#""userID":""#.utf8)
 
-    /// Returns the user of a stored state. Members are sorted, so it is last, except in the states of earlier releases.
+    /// Returns the user of a stored state. Members are sorted, so it is last.
     static func userID(in stored: [UInt8]) -> String? {
         let text: ArraySlice<UInt8> = stored.dropLast(2)
         if let quote = text.lastIndex(of: UInt8(ascii: "\"")),
@@ -36,7 +35,7 @@ final class OrderSagaState: Codable, Sendable {
         {
             return String(decoding: text[(quote + 1)...], as: UTF8.self)
         }
-        return try? JSONDecoder().decode(OrderSagaState.self, from: Data(stored)).userID
+        return userID(inUnsorted: stored)
     }
 
 }

@@ -24,8 +24,8 @@ extension OrderService {
                 "It is not known yet whether the order was placed. Retry with the same Idempotency-Key.")
         }
         let new = OrderStore.NewOrder(
-            order: draft.order, attempt: draft.attempt, slot: try slot(of: draft.order.userID),
-            place: try await nextPlace(), hasStoredAddress: draft.hasAddress == true)
+            order: draft.order, attempt: draft.attempt, place: try await nextPlace(),
+            hasStoredAddress: draft.hasAddress == true)
         let wasSettled = try await coordinator.start(saga, id: new.order.id, state: draft.state) {
             connection -> Bool? in
             guard try draft.delete(in: connection) else { return true }

@@ -13,18 +13,13 @@ final class OrderService: Sendable {
     let fingerprint: CardFingerprint
     let clock: WallClock
     let settings: @Sendable () -> OrderSettings
-    /// Nil unless `store` is one of several.
-    let shards: OrderShards?
 
-    /// Each shard has its own coordinator and queue, so that an unavailable shard does not delay the others.
-    init(steps: OrderSteps, shards: OrderShards?, config: ConfigCenter, retention: Duration?, in app: ComponentContext)
-    {
+    init(steps: OrderSteps, config: ConfigCenter, retention: Duration?, in app: ComponentContext) {
         sagaSteps = steps
-        self.shards = shards
         store = steps.store
         clock = steps.clock
         fingerprint = CardFingerprint(key: app.key)
-        settings = OrderSettings.reader(of: config, sharedAmong: shards?.count ?? 1)
+        settings = OrderSettings.reader(of: config)
         var limits = SagaCoordinator.Settings()
         // Sagas are kept longer than `retention`, because `OrderRetention` must first check each against its order.
         limits.retention = Self.sagaRetention + (retention ?? .zero)
@@ -133,8 +128,7 @@ final class OrderService: Sendable {
         let state = OrderSagaState(order, cartVersion: cart.version, cardToken: token)
         let place = try await nextPlace()
         let new = OrderStore.NewOrder(
-            order: order, attempt: attempt, limits: settings.limits, slot: try slot(of: user),
-            place: place, address: address)
+            order: order, attempt: attempt, limits: settings.limits, place: place, address: address)
         guard condition == nil else { return try await acceptAfterCheckOut(new, state) }
         // The saga may end right after the commit, so remember the order first. If it is not stored, nobody has its ID.
         if place == nil, address == nil { open.remember(order) }

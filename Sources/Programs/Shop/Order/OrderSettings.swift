@@ -38,19 +38,17 @@ struct OrderSettings: Sendable, Equatable {
     static let all: [any AnySetting] = [
         Key.accepting, Key.auditing, Key.maxPending, Key.maxRunning, Key.maxPage, Key.overdueSeconds, Key.maxOpen,
         Key.maxPerMinute, Key.maxUnpaid, Key.purchaseLimits,
-        // It has no effect, and stays so that scripts can still set it.
-        Setting<Int>("event_delay_seconds", default: 0),
     ]
 
-    /// Returns a function that gives the current settings of one of `count` databases, and parses them only after a change.
-    static func reader(of config: ConfigCenter, sharedAmong count: Int) -> @Sendable () -> OrderSettings {
+    /// Returns a function that gives the current settings, and parses them only after a change.
+    static func reader(of config: ConfigCenter) -> @Sendable () -> OrderSettings {
         let last = Locked<(texts: [String: String], settings: OrderSettings)?>(nil)
         return {
             // Two references to one dictionary are compared in constant time.
             let texts = config.texts
             return last.withLock { last in
                 let settings = last?.texts == texts ? last?.settings : nil
-                let current = settings ?? OrderSettings(SettingValues(config)).shared(among: count)
+                let current = settings ?? OrderSettings(SettingValues(config))
                 last = (texts, current)
                 return current
             }

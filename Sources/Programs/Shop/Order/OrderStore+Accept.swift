@@ -8,8 +8,6 @@ extension OrderStore {
         let order: Order
         let attempt: Attempt?
         let limits: BuyerLimits
-        /// The value of `orders.slot`, or nil if the database has no such column.
-        let slot: Int?
         /// The order's position in the queue, or nil if it starts immediately.
         let place: QueueEstimate.Place?
         let address: Address?
@@ -18,13 +16,12 @@ extension OrderStore {
         let trace = TraceContext.active
 
         init(
-            order: Order, attempt: Attempt? = nil, limits: BuyerLimits = BuyerLimits(), slot: Int? = nil,
+            order: Order, attempt: Attempt? = nil, limits: BuyerLimits = BuyerLimits(),
             place: QueueEstimate.Place? = nil, address: Address? = nil, hasStoredAddress: Bool = false
         ) {
             self.order = order
             self.attempt = attempt
             self.limits = limits
-            self.slot = slot
             self.place = place
             self.address = address
             hasAddress = address != nil || hasStoredAddress
@@ -101,7 +98,6 @@ extension OrderStore {
 
     private static func insertion(of new: NewOrder) -> SQLQuery {
         let order = new.order
-        if let slot = new.slot { return new.insertion(inSlot: slot) }
         return """
             INSERT INTO orders (id, user_id, status, total, currency, idempotency_key, fingerprint, created_at)
             VALUES (\(order.id), \(order.userID), \(order.status.rawValue), \(order.total), \(order.currency),

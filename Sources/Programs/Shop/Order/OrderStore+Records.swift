@@ -2,7 +2,7 @@ import ApusApp
 import ApusSecurity
 
 extension OrderStore {
-    /// `refunds.*` has `restock` unless the data is that of 0.2.0. It is last, so `reason` and `ended_at` are the order's.
+    /// `refunds.*` is for `Refund.restocks`. It is last, so `reason` and `ended_at` are the order's.
     private static let detailColumns: SQLQuery = """
         orders.*, recipient, street, postal_code, city, country, trace_id,
         refunds.reason AS refund_reason, refunds.ended_at AS refunded_at, refunds.*
@@ -54,19 +54,23 @@ extension OrderStore {
     }
 
     /// Returns the newest orders that match, including the copies of a partition move.
-    ///
-    /// - Parameter hasDetails: false for data that this release has not migrated.
-    func search(_ filter: OrderFilter, hasDetails: Bool = true) async throws -> OrderBatch {
-        guard hasDetails || filter.status != .refunded else { return OrderBatch() }
-        let source: SQLQuery = hasDetails ? "\(Self.detailColumns) FROM \(Self.detailTables)" : "* FROM orders"
-        return try await database.read { connection in
+    func search(_ filter: OrderFilter) async throws -> OrderBatch {
+        try await search(filter, selecting: "\(Self.detailColumns) FROM \(Self.detailTables)", record: Self.record)
+    }
+
+    /// - Parameter source: the columns and the `FROM` clause of the rows that `record` gets.
+    func search(
+        _ filter: OrderFilter, selecting source: SQLQuery,
+        record: @escaping @Sendable (Order, SQLRow) throws -> OrderRecord
+    ) async throws -> OrderBatch {
+        try await database.read { connection in
             let rows: [SQLRow] = try connection.query(
                 "SELECT \(source) WHERE \(filter.condition) ORDER BY id DESC LIMIT \(filter.limit + 1)")
             var batch = OrderBatch()
             var lineCount: Int = 0
             for (order, row) in zip(try Self.orders(rows, in: connection).prefix(filter.limit), rows)
             where lineCount < Self.maxBatchLines {
-                batch.records.append(hasDetails ? try Self.record(of: order, row) : OrderRecord(order: order))
+                batch.records.append(try record(order, row))
                 lineCount += order.lines.count
             }
             if batch.records.count < rows.count { batch.next = batch.records.last?.order.id }

@@ -3,7 +3,6 @@ import ApusSecurity
 
 /// The statements of the queue, the buyers' limits and the auditor.
 extension OrderStore {
-    /// A separate group lets the previous release still start on this data.
     static let saleTables = SQLMigration(
         "places and unpaid orders", group: "order-sale",
         statements: [

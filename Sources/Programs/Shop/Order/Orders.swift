@@ -23,45 +23,33 @@ struct Orders: Component {
         let (carts, inventory, payments) = (app.peer(Carts.self), app.peer(Inventory.self), app.peer(Payments.self))
         let config: ConfigCenter = try app.operatorSettings(OrderSettings.all, check: OrderSettings.validationError)
         let retention: Duration? = try app.dependency(ShopSettings.dependency).retention
-        let shards: OrderShards? = try app.dependency(OrderShards.dependency)
-        let databases: [any SQLDatabase] = try shards?.databases ?? [app.database]
-        let services: [OrderService] = databases.map { database in
-            let steps = OrderSteps(
-                carts: carts, inventory: inventory, payments: payments,
-                store: OrderStore(database: database, partition: app.partition), clock: app.clock, logger: app.logger)
-            return OrderService(steps: steps, shards: shards, config: config, retention: retention, in: app)
-        }
-        let manager = OrderManager(services: services, shards: shards)
+        let store = OrderStore(database: app.database, partition: app.partition)
+        let steps = OrderSteps(
+            carts: carts, inventory: inventory, payments: payments, store: store, clock: app.clock, logger: app.logger)
+        let service = OrderService(steps: steps, config: config, retention: retention, in: app)
         let budget = ResiliencePolicy.Configuration(retryBudget: SagaCoordinator.Settings().retryBudget)
-        app.policies?.add("order-steps", builtIn: budget) {
-            for service in manager.services { service.coordinator.update(retryBudget: $0.retryBudget) }
+        app.policies?.add("order-steps", builtIn: budget) { service.coordinator.update(retryBudget: $0.retryBudget) }
+        let shared: (any SharedOrders)? = app.topology?.orders(in: app, service: service)
+        app.run([ClosureService { await cancelWhenGracefulShutdown { await follow(config, in: service) } }])
+        for restocks in [true, false] {
+            service.coordinator.register(
+                RefundSaga.definition(
+                    restocks: restocks, service, payments: payments, inventory: inventory, shared: shared))
         }
-        let shared: (any SharedOrders)? = app.topology?.orders(in: app, manager: manager)
-        app.run([ClosureService { await cancelWhenGracefulShutdown { await follow(config, in: services) } }])
-        if let shards { app.run([shards.set]) }
-        for service in manager.services {
-            for restocks in [true, false] {
-                service.coordinator.register(
-                    RefundSaga.definition(
-                        restocks: restocks, service, payments: payments, inventory: inventory, shared: shared))
+        app.showInConsole(service.coordinator)
+        app.run([
+            app.repeating("resuming drafts and refunds", every: .seconds(OrderService.draftTimeoutSeconds)) {
+                try await store.resumeMovedRefunds(with: service.coordinator)
+                try await service.settleOldDrafts()
             }
-            app.showInConsole(service.coordinator)
-            app.run([
-                app.repeating("resuming drafts and refunds", every: .seconds(OrderService.draftTimeoutSeconds)) {
-                    try await service.store.resumeMovedRefunds(with: service.coordinator)
-                    try await service.settleOldDrafts()
-                }
-            ])
-            app.relayOutbox(
-                of: service.store.database, every: app.partition == nil ? relayInterval : partitionRelayInterval)
-            app.run([shared.map { app.afterPeers($0.delaying(service.coordinator)) } ?? service.coordinator])
-        }
-        let stores: [OrderStore] = manager.services.map(\.store)
+        ])
+        app.relayOutbox(of: store.database, every: app.partition == nil ? relayInterval : partitionRelayInterval)
+        app.run([shared.map { app.afterPeers($0.delaying(service.coordinator)) } ?? service.coordinator])
         let auditor = LiveAuditor(
-            stores: stores, inventory: inventory, payments: payments, clock: app.clock, logger: app.logger)
+            store: store, inventory: inventory, payments: payments, clock: app.clock, logger: app.logger)
         if app.partition != nil {
             app.run([
-                ClosureService { [health = app.health] in await handOver(services, auditor: auditor, health: health) }
+                ClosureService { [health = app.health] in await handOver(service, auditor: auditor, health: health) }
             ])
         }
         app.run([
@@ -71,24 +59,24 @@ struct Orders: Component {
         ])
         if let retention {
             let passes = OrderRetention(
-                period: retention, stores: stores, carts: carts, inventory: inventory, payments: payments,
+                period: retention, store: store, carts: carts, inventory: inventory, payments: payments,
                 clock: app.clock)
             app.run([app.repeating("retention", every: passes.interval) { try await passes.pass() }])
         }
 
         let (verifier, waitingRoom) = (try app.verifier(), WaitingRoom(in: app))
-        app.serve(OrderRPC.sale) { _ in try await manager.sale(audit: auditor.status) }
-        app.serve(OrderRPC.recent) { try await manager.recent(limit: min(max($0, 1), OrderRoutes.maxRecent)) }
-        app.serve(OrderRPC.overdue) { try await manager.overdue(limit: min($0, OrderRoutes.maxRecent)) }
-        app.serve(OrderRPC.status) { try await manager.status(of: $0) }
+        app.serve(OrderRPC.sale) { _ in try await service.sale(audit: auditor.status) }
+        app.serve(OrderRPC.recent) { try await service.recent(limit: min(max($0, 1), OrderRoutes.maxRecent)) }
+        app.serve(OrderRPC.overdue) { try await service.overdue(limit: min($0, OrderRoutes.maxRecent)) }
+        app.serve(OrderRPC.status) { try await store.status(of: $0) ?? .cancelled }
         app.serve(OrderRPC.steps) {
-            try await manager.service(of: $0.userID).order($0.orderID, of: $0.userID).steps ?? []
+            try await service.order($0.orderID, of: $0.userID).steps ?? []
         }
-        app.serve(OrderRPC.contents) { try await manager.contents(of: $0) }
-        app.serve(OrderRPC.intervene) { try await manager.intervene($0) }
-        app.serve(OrderRPC.outboxLength) { _ in try await manager.outboxLength() }
-        OrderRoutes(manager: manager, waitingRoom: waitingRoom, shared: shared, verifier: verifier).add(to: app)
-        let admin: OrderAdmin = .serving(manager, shared: shared, payments: payments, in: app)
+        app.serve(OrderRPC.contents) { try await service.contents(of: $0) }
+        app.serve(OrderRPC.intervene) { try await service.intervene($0) }
+        app.serve(OrderRPC.outboxLength) { _ in try await Outbox.count(in: store.database) }
+        OrderRoutes(service: service, waitingRoom: waitingRoom, shared: shared, verifier: verifier).add(to: app)
+        let admin: OrderAdmin = .serving(service, shared: shared, payments: payments, in: app)
         let merchants = MerchantGuard(verifier: verifier, users: app.optionalPeer(Users.self))
         OrderAdminRoutes(admin: admin, merchants: merchants).add(to: app.router)
         shared?.serve(in: app, waitingRoom: waitingRoom)
@@ -96,25 +84,23 @@ struct Orders: Component {
     }
 
     /// Applies changes of the settings `max_running` and `overdue_seconds`.
-    private static func follow(_ config: ConfigCenter, in services: [OrderService]) async {
+    private static func follow(_ config: ConfigCenter, in service: OrderService) async {
         for await _ in config.changes() {
-            for service in services {
-                let count = service.settings().maxRunning
-                service.open.update(concurrency: count)
-                service.coordinator.update(maxConcurrent: count)
-                service.coordinator.update(overdueAfter: .seconds(service.settings().overdueSeconds))
-            }
+            let count = service.settings().maxRunning
+            service.open.update(concurrency: count)
+            service.coordinator.update(maxConcurrent: count)
+            service.coordinator.update(overdueAfter: .seconds(service.settings().overdueSeconds))
         }
     }
 
     /// Ends the long polls of a partition that stops, which would delay its next owner, and clears its alert in this process.
-    private static func handOver(_ services: [OrderService], auditor: LiveAuditor, health: HealthRegistry) async {
+    private static func handOver(_ service: OrderService, auditor: LiveAuditor, health: HealthRegistry) async {
         defer { auditor.breachGauge.set(0.0) }
         // A host stops its services only after its last request, so the graceful shutdown would come too late.
         try? await cancelWhenGracefulShutdown {
             while !health.isDraining { try await Task.sleep(for: .milliseconds(100)) }
         }
-        for service in services { service.open.endWaits() }
+        service.open.endWaits()
         try? await gracefulShutdown()
     }
 

@@ -21,8 +21,8 @@ extension LocalSite: Topology {
     }
 
     func sessions(in app: ComponentContext) -> any SharedSessions { SiteSessions(app, at: self) }
-    func orders(in app: ComponentContext, manager: OrderManager) -> any SharedOrders {
-        SiteOrders(app, at: self, manager: manager)
+    func orders(in app: ComponentContext, service: OrderService) -> any SharedOrders {
+        SiteOrders(app, at: self, service: service)
     }
     func stockTable(isLender: Bool) -> StockTable { StockLedger.table(at: name, isLender: isLender) }
 

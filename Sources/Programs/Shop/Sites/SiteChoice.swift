@@ -4,7 +4,7 @@ import ApusSites
 struct SiteChoice: Sendable, Equatable {
     let name: String
     let file: String
-    var map: SiteMap
+    let map: SiteMap
 
     var isFirst: Bool { map.sites.first?.name == name }
     var endpointCount: Int { map[name]?.links.count ?? 0 }
@@ -12,14 +12,11 @@ struct SiteChoice: Sendable, Equatable {
     /// Marks the databases as this site's, and runs its network, and its endpoint beside a gateway.
     func attach(to process: inout ProcessContext) async throws {
         let app: AppContext = process.app
-        var databases: [ComponentDatabase] = []
         for part in ShopPart.allCases {
             guard let database = process.data.databases(of: part.rawValue).first else { continue }
             try await SiteMark.write(self, of: part, to: database)
-            databases.append(database)
         }
-        let choice: SiteChoice = try await settingLegacyHandshake(from: databases, store: app.store, logger: app.logger)
-        let site = LocalSite(name, of: choice.map, logger: app.logger)
+        let site = LocalSite(name, of: map, logger: app.logger)
         process.provide(ComponentContext.topologyKey, site)
         process.services.append(site.network)
         guard let gateway = process.instances.first(where: { $0.component == RunPlan.gateway }),

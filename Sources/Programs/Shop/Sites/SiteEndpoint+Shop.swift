@@ -14,12 +14,12 @@ extension SiteEndpoint {
         func passing<Input, Output>(_ method: RPCMethod<Input, Output>, to part: ShopPart) -> SiteMethod {
             SiteMethod(method) { try await peer(part).call(method, $0) }
         }
-        let orders: [SiteMethod] = SiteOrders.placeMethods.map { method in
+        let orders: [SiteMethod] = ([SiteOrders.placeMethod] + SiteOrders.placeAliases).map { method in
             SiteMethod(method) { request in
                 guard order.instances.contains(where: { $0.partition != nil }) else {
-                    return try await order.call(method, request)
+                    return try await order.call(SiteOrders.placeMethod, request)
                 }
-                return try await order.call(method, request, at: .key(request.user))
+                return try await order.call(SiteOrders.placeMethod, request, at: .key(request.user))
             }
         }
         let methods =

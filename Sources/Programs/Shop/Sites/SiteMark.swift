@@ -12,15 +12,6 @@ struct SiteMark: Decodable, Sendable, Equatable {
         "mark", group: "shop-site",
         statements: ["CREATE TABLE shop_site (name TEXT PRIMARY KEY, is_first BIGINT NOT NULL)"])
 
-    /// Has a row if the data became a site after links got TLS. Its own group lets the previous release open the data.
-    fileprivate static let tlsMigration = SQLMigration(
-        "mark", group: "shop-site-tls", statements: ["CREATE TABLE shop_site_tls (name TEXT PRIMARY KEY)"])
-
-    /// Returns whether marked data was a site before links had TLS.
-    static func predatesTLS(_ database: any SQLDatabase) async throws -> Bool {
-        try await database.query("SELECT name FROM shop_site_tls").isEmpty
-    }
-
     /// Returns nil for the data of a standalone shop.
     static func read(at site: StoredDatabase, _ connection: any SQLConnection) throws -> SiteMark? {
         try site.tables(connection).contains("shop_site") ? read(connection) : nil
@@ -54,14 +45,13 @@ struct SiteMark: Decodable, Sendable, Equatable {
             guard try read(connection) == nil else { return }
             try connection.execute(
                 "INSERT INTO shop_site (name, is_first) VALUES (\(choice.name), \(choice.isFirst ? 1 : 0))")
-            try connection.execute("INSERT INTO shop_site_tls (name) VALUES (\(choice.name))")
         }
     }
 }
 
 extension ShopPart {
     var siteMigrations: [SQLMigration] {
-        let marks = [SiteMark.migration, SiteMark.tlsMigration]
+        let marks = [SiteMark.migration]
         let copies = marks + SiteRecords.migrations
         return switch self {
         case .user: copies + [SiteUsers.migration]

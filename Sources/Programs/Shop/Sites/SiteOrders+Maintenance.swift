@@ -39,9 +39,7 @@ extension SiteOrders {
 
     func serve(in app: ComponentContext, waitingRoom: WaitingRoom) {
         app.router.get(RouterPath(LocalSite.path)) { [site] _, _ in try Response.json(site.summary) }
-        var publishing = manager.services.flatMap { service in
-            app.sweeps("replicating orders", at: site) { try await publish(after: $0, in: service.store) }
-        }
+        var publishing = app.sweeps("replicating orders", at: site) { try await publish(after: $0) }
         publishing.append(
             app.repeatingWhileActive("replicating the outcomes of orders", every: RowSweep.interval) {
                 try await publishEnds()
@@ -60,7 +58,7 @@ extension SiteOrders {
                 return try await waitingRoom.admit { try await take(request) }
             })
         let rpc = RPCService("shop.SiteOrders") { service in
-            for method in Self.placeMethods { service.on(method) { try await place($0) } }
+            service.on(Self.placeMethod) { try await place($0) }
             if partition != nil {
                 service.on(place.forwarded) { try await place.receive($0) }
                 service.on(repair.forwarded) { try await repair.receive($0) }
@@ -77,11 +75,11 @@ extension SiteOrders {
         app.serve(replica, running: [mending] + publishing)
     }
 
-    private func publish(after last: String, in store: OrderStore) async throws -> [String] {
-        let ids: [String] = try await store.database.query(
+    private func publish(after last: String) async throws -> [String] {
+        let ids: [String] = try await service.store.database.query(
             "SELECT id FROM orders WHERE id > \(last) ORDER BY id LIMIT \(RowSweep.pageRows)", as: String.self)
         let published = try await copies.stages(of: ids)
-        try await publish(ids.filter { published[$0] == nil }, in: store)
+        try await publish(ids.filter { published[$0] == nil })
         return ids
     }
 
@@ -90,22 +88,21 @@ extension SiteOrders {
         if let partition { ended = ended.filter { partition.serves($0.value) } }
         // An open order can end at any time, without a request.
         if !ended.isEmpty { site.activity.record() }
-        for service in manager.services where !ended.isEmpty {
+        if !ended.isEmpty {
             for id in try await service.store.openIDs(upTo: .max) { ended[id] = nil }
         }
         try await withWaitGroup(atMost: RowSweep.pageRows) { group in
-            for (id, user) in ended.sorted(by: <) {
-                try await group.go { try await publish([id], in: manager.service(of: user).store) }
-            }
+            for id in ended.keys.sorted() { try await group.go { try await publish([id]) } }
         }
     }
 
     /// Publishes copies without a partition pass. A moving row may be stale, but never replaces a later stage.
-    private func publish(_ ids: [String], in store: OrderStore) async throws {
+    private func publish(_ ids: [String]) async throws {
         try await withThrowingDiscardingTaskGroup { group in
             for id in ids {
                 group.addTask {
-                    guard let (order, key) = try await store.database.read({ try OrderStore.find(id, in: $0) }) else {
+                    guard let (order, key) = try await service.store.database.read({ try OrderStore.find(id, in: $0) })
+                    else {
                         return
                     }
                     try await copies.publish(OrderCopy(order, key: key, home: site.name))
@@ -127,14 +124,14 @@ extension SiteOrders {
     private func check(_ copy: OrderCopy) async throws {
         let id = copy.order.id
         // A transaction reads from the primary, because a replica might not have the order yet.
-        let own = try await manager.service(of: copy.order.userID).store.database.transaction {
+        let own = try await service.store.database.transaction {
             try OrderStore.find(id, in: $0)?.order
         }
         let stage = own.map { OrderCopy.Stage($0.status, reason: $0.reason) }
         if stage == .pending, copy.stage != .pending {
             // A restored saga runs again, but its customer may have seen the cancellation and placed a new order.
             guard let reason = copy.order.reason, copy.order.status == .cancelled else { return }
-            return try await manager.service(of: copy.order.userID).store.recordRejection(reason, of: id)
+            return try await service.store.recordRejection(reason, of: id)
         }
         if let own, let stage, stage > copy.stage {
             return try await copies.publish(OrderCopy(own, key: copy.key, home: site.name))
@@ -158,11 +155,11 @@ extension SiteOrders {
     private func refund(_ order: Order, reason: String?, restock: Bool? = nil) async throws {
         let request = Refund.Request(order: order, reason: reason, requestedBy: "site \(site.name)", restock: restock)
         do {
-            guard try await manager.refund(request) else { return }
+            guard try await service.refund(request) else { return }
             logger.notice("refunding an order to agree with the other sites", metadata: ["order": "\(order.id)"])
         } catch let problem as Problem where problem.slug == "order-cancelled" {
-            // An earlier release has refunded it, and stopped before it published that.
-            try await publish([order.id], in: manager.service(of: order.userID).store)
+            // The order is cancelled here, and its copy does not show that yet.
+            try await publish([order.id])
         }
     }
 }

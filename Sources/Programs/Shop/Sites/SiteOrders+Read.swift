@@ -5,7 +5,6 @@ import ApusSites
 extension SiteOrders {
     /// Like `OrderService.orders`, but includes the orders of all sites.
     func orders(of user: String, limit: Int, after cursor: String?) async throws -> OrderService.Page {
-        let service = try manager.service(of: user)
         var last: String?
         if let id = cursor.flatMap(Identifiers.recordID) { last = try await copy(id, of: user)?.order.id }
         if last == nil { last = try await service.last(of: cursor, user) }
@@ -18,7 +17,7 @@ extension SiteOrders {
     /// As `OrderService.order`. A copy has no steps and no address.
     @inline(never)
     func order(_ id: String, of user: String, waiting wait: Duration) async throws -> OrderAPI.OrderResponse {
-        let (service, time) = (try manager.service(of: user), TimeSource.continuous)
+        let time: TimeSource = .continuous
         let limit = time.now() + wait
         if try await service.store.order(id, of: user) == nil, try await copy(id, of: user) == nil {
             await replica.catchUp()

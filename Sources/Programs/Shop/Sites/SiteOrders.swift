@@ -29,18 +29,13 @@ struct SiteOrders: SharedOrders {
         /// By product, the units of this site's orders that only other sites still had.
         var pieces = AuditExcerpt.Quantities()
         /// Orders that are pending in a backup but confirmed elsewhere. Each will reserve again, or add to `pieces`.
-        var reruns: [String]?
+        var reruns: [String] = []
     }
 
     static let placeMethod = RPCMethod<Request, Reply>("shop.SiteOrders.Place")
-    /// The method for requests with a condition, so that an older site rejects them instead of ignoring the condition.
-    static let placeIfMethod = RPCMethod<Request, Reply>("shop.SiteOrders.PlaceIf")
-    /// The method for requests with an address, which an older site must not ignore either.
-    static let placeToMethod: RPCMethod<Request, Reply> = RPCMethod("shop.SiteOrders.PlaceTo")
-    static let placeMethods: [RPCMethod<Request, Reply>] = [placeMethod, placeIfMethod, placeToMethod]
     static let lostMethod = RPCMethod<NoContent, Losses>("shop.SiteOrders.Lost", .idempotent)
 
-    let manager: OrderManager
+    let service: OrderService
     let copies: OrderCopies
     let replica: SiteReplica
     let logger: Logger
@@ -53,13 +48,13 @@ struct SiteOrders: SharedOrders {
 
     var site: LocalSite { replica.site }
 
-    init(_ app: ComponentContext, at site: LocalSite, manager: OrderManager) {
-        (self.manager, client, logger) = (manager, app.client, app.logger)
+    init(_ app: ComponentContext, at site: LocalSite, service: OrderService) {
+        (self.service, client, logger) = (service, app.client, app.logger)
         (carts, users) = (app.optionalPeer(Carts.self), app.optionalPeer(Users.self))
         partition = app.partition
         copies = OrderCopies(app, at: site)
         replica = SiteReplica(
-            copies.store, id: app.part.replicaID, at: site, logger: logger, load: { try await manager.load() }
+            copies.store, id: app.part.replicaID, at: site, logger: logger, load: { try await service.load() }
         ) {
             [stock = app.optionalPeer(Inventory.self), copies, stockIsKnown] in
             // Until it is ready, the inventory may count units that were sold after a backup.
@@ -93,9 +88,7 @@ struct SiteOrders: SharedOrders {
         PartitionPass.current?.end()
         let reply: Reply
         do {
-            reply = try await site.network.call(
-                address != nil ? Self.placeToMethod : condition == nil ? Self.placeMethod : Self.placeIfMethod, request,
-                at: other)
+            reply = try await site.network.call(Self.placeMethod, request, at: other)
         } catch let problem as Problem where problem.status < 500 || problem.extensions["policy"]?.isOfOrders == true {
             throw problem
         } catch {
@@ -119,7 +112,6 @@ struct SiteOrders: SharedOrders {
         guard Identifiers.isRecordID(request.user), card != nil || request.card.isEmpty, key?.text == request.key else {
             throw Problem.badRequest("The user, the card or the key is malformed.")
         }
-        let service = try manager.service(of: request.user)
         if let key, let copy = try await attempt(of: request.user, key: key).copy {
             return Reply(copy: copy, isNew: false, place: nil)
         }
@@ -158,7 +150,7 @@ struct SiteOrders: SharedOrders {
 
     /// Finds the order with this key, here or else as `copy`. Of several, one that was not cancelled is preferred.
     private func attempt(of user: String, key: IdempotencyKey) async throws -> (isHere: Bool, copy: OrderCopy?) {
-        let own = try await manager.service(of: user).store.order(of: user, key: key)?.order
+        let own = try await service.store.order(of: user, key: key)?.order
         if let own, own.status != .cancelled { return (true, nil) }
         let found = try await copies.foreign(
             of: user, where: "idempotency_key = \(key.text)", limit: site.others.count + 1)

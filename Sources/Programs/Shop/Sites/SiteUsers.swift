@@ -14,7 +14,7 @@ struct SiteUsers: Sendable {
         let email: String
         let passwordHash: String
         let createdAt: Int64
-        /// Nil in the record of an earlier release.
+        /// Nil stands for an account that has never changed.
         let state: Account.State?
 
         func account(_ id: String) -> Account {
@@ -30,8 +30,8 @@ struct SiteUsers: Sendable {
         "homes", group: "shop-site", statements: ["CREATE TABLE user_homes (id TEXT PRIMARY KEY, site TEXT NOT NULL)"])
 
     let replica: SiteReplica
+    let database: any SQLDatabase
     private let store: SiteRecords
-    private let database: any SQLDatabase
 
     init(_ app: ComponentContext, at site: LocalSite) {
         database = app.database
@@ -51,15 +51,8 @@ struct SiteUsers: Sendable {
 
     func serve(in app: ComponentContext) {
         let copying = app.sweeps("replicating users", at: replica.site) { try await publish(after: $0) }
-        let cursor: Locked<String?> = Locked("")
-        let upgrade: any Service = app.repeatingWhileActive("checking replicated users", every: .seconds(5)) {
-            while let last = cursor.withLock({ $0 }) {
-                let next: String? = try await applyIgnoredChanges(after: last)
-                cursor.withLock { $0 = next }
-            }
-        }
         app.serve(RPCService("shop.SiteUsers") { $0.on(Self.homeMethod) { try await home(of: $0) } })
-        app.serve(replica, running: [upgrade] + copying)
+        app.serve(replica, running: [applyingIgnoredChanges(in: app)] + copying)
     }
 
     private func home(of id: String) async throws -> String {
@@ -101,20 +94,12 @@ struct SiteUsers: Sendable {
         }
     }
 
-    /// Applies the changes that arrived while this site ran an earlier release, which stored but ignored them.
-    ///
-    /// - Returns: the last ID of the page, or nil after the last page.
-    private func applyIgnoredChanges(after last: String) async throws -> String? {
-        let ids: [String] = try await database.query(
-            "SELECT id FROM user_homes WHERE id > \(last) ORDER BY id LIMIT \(RowSweep.pageRows)", as: String.self)
-        for id in ids {
-            let isBehind: Bool = try await store.view(id, .eventual) { value, connection in
-                guard let account = try UserStore.accounts(ids: [id], on: connection).first else { return false }
-                return try Self.merging(Self.records(in: value), into: account).state != account.state
-            }.value
-            if isBehind { try await publish(id) }
-        }
-        return ids.last
+    /// Returns whether the replicated records of an account have a change that its row lacks.
+    func isBehindRecords(_ id: String) async throws -> Bool {
+        try await store.view(id, .eventual) { value, connection in
+            guard let account = try UserStore.accounts(ids: [id], on: connection).first else { return false }
+            return try Self.merging(Self.records(in: value), into: account).state != account.state
+        }.value
     }
 
     private static func records(in value: MVRegister<Bytes>) throws -> [Record] {

@@ -20,8 +20,8 @@ final class StockShares: SharedSupply {
         let site: String
         /// By product.
         let shelves: [String: Shelf]
-        /// The products that the reply must cover. Earlier releases send none.
-        var products: [String]?
+        /// The products that the reply must cover.
+        let products: [String]
     }
 
     struct Reply: Codable, Sendable {
@@ -180,12 +180,7 @@ final class StockShares: SharedSupply {
     private func handle(_ request: Request) async throws -> Reply {
         guard site.others.contains(request.site) else { throw FieldErrors.fail("site", "must be another site") }
         guard isSettled.withLock({ $0 }) else { return Reply() }
-        var ids = request.products ?? []
-        if ids.isEmpty {
-            ids = try await database.query(InventoryStore.activeProducts).map { try $0.decode(at: 0) }
-            ids += request.shelves.keys
-        }
-        let (rows, ledgers) = try await stock.read(ids)
+        let (rows, ledgers) = try await stock.read(request.products)
         let isLeaving = site.isDraining
         let gift: @Sendable (StockLedger, CatalogRow) -> Int64 = { [giver = site.name] ledger, row in
             // A pending change refers to the units that the site had when the merchant made it.
@@ -237,7 +232,7 @@ final class StockShares: SharedSupply {
         guard losses.areKnown else { throw site.notCaughtUp }
         try await stock.writeOff(losses.pieces)
         if !admits(nil) { try await stock.enterExistingStock() }
-        let open = Set(losses.reruns ?? [])
+        let open = Set(losses.reruns)
         reruns.withLock { $0 = open }
         guard open.isEmpty else { return }
         isSettled.withLock { $0 = true }

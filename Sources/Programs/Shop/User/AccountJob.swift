@@ -17,7 +17,7 @@ struct AccountJob: Sendable, Decodable {
     let kind: Kind
     let id: String
     let requestedAt: Int64
-    /// The hash of the deleted address, by which `erase` finds the mails of earlier releases.
+    /// The hash of the deleted address, by which `erase` finds the mails that have no user ID.
     let addressDigest: String?
 
     /// Returns the statement that adds a job. A running one gets a new ID, so that it runs again with the new state.

@@ -5,8 +5,6 @@ enum UserRPC {
     static let logIn: RPCMethod<UserAPI.VerifyRequest, CredentialVersion> = RPCMethod("shop.Users.LogIn", .idempotent)
     /// Takes a normalized e-mail address, and returns the version of its password, which is 0 for an unknown address.
     static let passwordVersion: RPCMethod<String, Int64> = RPCMethod("shop.Users.PasswordVersion", .safe)
-    /// The `logIn` of earlier releases, which returns only the user's ID.
-    static let verify = RPCMethod<UserAPI.VerifyRequest, String>("shop.Users.Verify", .idempotent)
     /// Takes the user's ID.
     static let find = RPCMethod<String, Found>("shop.Users.Find", .safe)
     /// Takes an e-mail address as somebody has typed it.
@@ -20,7 +18,7 @@ enum UserRPC {
     static let maxIDs: Int = 100
 
     struct Found: Codable, Sendable {
-        /// Nil rather than a 404, which could also mean that the instance lacks the method.
+        /// Nil for an unknown user.
         let user: UserAPI.UserResponse?
     }
 }

@@ -40,12 +40,6 @@ struct UserRoutes: Sendable {
         router.post("/users/password-resets/confirm") { request, context in
             try await respond(to: service.reset(request.decodeStrictly(context: context)))
         }
-        app.internalRoutes { router in
-            router.post("/internal/credentials/verify") { request, context -> Response in
-                let userID = try await service.verify(try await request.decodeStrictly(context: context))
-                return try Response.json(["user_id": userID])
-            }
-        }
     }
 
     /// Returns the caller, who must have logged in to the account in the path.

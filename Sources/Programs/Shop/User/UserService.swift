@@ -51,8 +51,6 @@ struct UserService: Sendable {
         return version
     }
 
-    func verify(_ request: UserAPI.VerifyRequest) async throws -> String { try await logIn(request).userID }
-
     /// Checks a password within the login limits, and returns nil if it is wrong.
     func check(_ password: String, of account: Account?, email: String) async throws -> CredentialVersion? {
         guard password.utf8.count <= Self.maxBytes else { return nil }

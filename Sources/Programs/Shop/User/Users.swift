@@ -33,7 +33,6 @@ struct Users: Component {
             return UserRPC.Found(
                 user: try await service.store.account(email: email.text).map(UserAPI.UserResponse.init))
         }
-        app.serve(UserRPC.verify) { try await service.verify($0) }
         app.serve(UserRPC.find) {
             UserRPC.Found(user: try await service.store.user(id: $0).map(UserAPI.UserResponse.init))
         }

@@ -27,7 +27,7 @@ struct AppExtensionTests {
         }
 
         func configure(_ layout: inout DataLayout) { layout.terms.dataSetting = "KIOSK_HOME" }
-        func configure(_ data: inout DataSettings, from variables: AppVariables) { data.upgradesData = true }
+        func configure(_ data: inout DataSettings, from variables: AppVariables) { data.maxConnections = 17 }
         func configure(_ plan: inout RunPlan) { plan.port.port = 9_000 }
         func attach(to process: inout ProcessContext) { process.provide(Till.currency, "EUR") }
     }
@@ -42,7 +42,7 @@ struct AppExtensionTests {
         }
         #expect(plan.variables["APUS_DATA"] == directory.file("kiosk"))
         #expect(plan.layout.terms.dataSetting == "KIOSK_HOME")
-        #expect(plan.runtime.data.upgradesData)
+        #expect(plan.runtime.data.maxConnections == 17)
         #expect(plan.port.port == 9_000)
 
         try await Kiosk.runAssembled(in: directory) { app in

@@ -96,7 +96,7 @@ struct AccountChangeTests {
         for _ in 0..<12 { statuses.insert(await status { try await service.delete(id, password: "wrong horse") }) }
         #expect(statuses == [403, 429])
         #expect(await reset(token) == 200)
-        #expect(try await service.verify(.init(email: Self.email, password: "another horse")) == id)
+        #expect(try await service.logIn(.init(email: Self.email, password: "another horse")).userID == id)
     }
 
     @Test func `a change ends links, and other sessions when auth is back`() async throws {

@@ -21,9 +21,8 @@ struct AuditPagingTests {
         let directory = try TemporaryDirectory()
         defer { withExtendedLifetime(directory) {} }
         var settings = ShopStart(data: directory.url.appending(path: "data"))
-        settings.orderShards = 2
         if onServer { settings.database = try await PostgresAddress(PostgresServer.shared.newDatabase()) }
-        try await settings.migrate()
+        try await settings.createShards(2)
         try await DataLayout.shop.withStoredDatabases(settings.dataSettings) { all, _ in
             for stored in all { try await stored.database.transaction { try Self.fill(stored, $0) } }
         }

@@ -24,7 +24,7 @@ struct LiveAuditorTests {
             .on(PaymentRPC.ledger) { try await AuditExcerpt.ledger(of: $0, in: database) }
             .peer
         auditor = LiveAuditor(
-            stores: [OrderStore(database: database)], inventory: peer, payments: peer, clock: clock.clock,
+            store: OrderStore(database: database), inventory: peer, payments: peer, clock: clock.clock,
             logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
     }
 

@@ -16,7 +16,7 @@ extension ReleasedShopTests {
         let list: String = try await shop.command(["orders", "list", "--status", "confirmed"]).output
         let id = String(try #require(list.firstMatch(of: /[0-9A-Z]{26}/), "\(list)").output)
         let refund = try await shop.command(["orders", "refund", id, "--no-restock"])
-        #expect(refund.status == 1 && refund.output.contains("earlier release"), "\(refund)")
+        #expect(refund.status == 1 && refund.output.contains("has not been migrated"), "\(refund)")
         try await shop.start()
         let contents = try await Format3Shop(at: shop)
         try await contents.checkBuyersAndProducts(at: shop)

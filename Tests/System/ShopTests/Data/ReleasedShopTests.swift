@@ -9,17 +9,29 @@ import Testing
     init() throws { sample = try SampleDirectory() }
 
     @Test(
-        arguments: ([
-            ("format-1/shop-data", nil, false), ("format-2/shop-data", 14, false), ("format-2/shop-shards", 38, false),
-            ("format-2/shop-backup", nil, false), ("format-2/shop-shards", 38, true),
-        ] as [(String, Int?, Bool)]).prefix(Search.count(4, of: 5)))
-    func `a released shop opens whole`(name: String, mails: Int?, upgrading: Bool) async throws {
-        try await check(name, mails: mails, arguments: upgrading ? ["--upgrade-data"] : [])
+        arguments: [
+            ("format-1/shop-data", nil), ("format-2/shop-data", 14), ("format-2/shop-shards", 38),
+            ("format-2/shop-backup", nil),
+        ] as [(String, Int?)])
+    func `a released shop opens whole`(name: String, mails: Int?) async throws {
+        try await check(name, mails: mails)
     }
 
-    @Test(.tags(.system), arguments: [true, false].prefix(Search.count(1, of: 2)))
-    func `a released shop on PostgreSQL opens whole`(upgrading: Bool) async throws {
-        try await check("format-2/shop-postgres", mails: 14, arguments: upgrading ? ["--upgrade-data"] : [])
+    @Test(.tags(.system)) func `a released shop on PostgreSQL opens whole`() async throws {
+        try await check("format-2/shop-postgres", mails: 14)
+    }
+
+    @Test(.tags(.system)) func `a released shop with shards is moved to PostgreSQL, and merged there`() async throws {
+        let server = try await PostgresServer.shared
+        let url = try await server.newDatabase()
+        try await check(
+            "format-2/shop-shards", mails: 38,
+            beforeStart: { shop in
+                let result = try await shop.command(["move", "--from", shop.data, "--to", url])
+                try #require(result.status == 0, "\(result.output)")
+                #expect(try await server.sql("SELECT shards FROM shop_order.order_shards", at: url) == "3")
+            })
+        #expect(try await server.sql("SELECT shards FROM shop_order.order_shards", at: url) == "1")
     }
 
     @Test(
@@ -42,10 +54,12 @@ import Testing
 
     /// Checks a sample of format 1 or 2.
     private func check(
-        _ name: String, mails: Int?, arguments: [String], afterStart: (LiveShop) async throws -> Void = { _ in }
+        _ name: String, mails: Int?, arguments: [String] = [], beforeStart: (LiveShop) async throws -> Void = { _ in },
+        afterStart: (LiveShop) async throws -> Void = { _ in }
     ) async throws {
         let isFirst = name.hasPrefix("format-1")
         let shop = try await open(name, arguments: arguments)
+        try await beforeStart(shop)
         try await shop.start()
         try await afterStart(shop)
         let common = (isFirst ? ["23580 confirmed", "11790 cancelled"] : ["2495 cancelled"]) + ["11790 confirmed"]

@@ -10,7 +10,7 @@ final class LiveShop: Sendable {
     }
 
     /// The variables of each way to keep the data.
-    static let variants: [[String: String]] = [[:], ["SHOP_ORDER_SHARDS": "3", "SHOP_CARTS": "crdt"]]
+    static let variants: [[String: String]] = [[:], ["SHOP_CARTS": "crdt"]]
     /// The variants for tests that run all of them only in `make prove`.
     static let provedVariants = Array(variants.prefix(Search.count(1, of: variants.count)))
 

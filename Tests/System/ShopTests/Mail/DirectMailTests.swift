@@ -38,7 +38,7 @@ struct DirectMailTests {
             time: .continuous, logger: Logger(label: "") { [log] _ in LogRecorder(log) })
         return MailService(
             spools: nil, direct: direct, sender: try MailSettings(smtp: nil, from: nil).sender,
-            users: PeerStub().on(UserRPC.find) { _ in UserRPC.Found(user: Self.ada) }.peer)
+            users: PeerStub().on(UserRPC.findAll) { _ in [Self.ada] }.peer)
     }
 
     private func event(_ order: String) -> OrderEvent {
@@ -132,8 +132,8 @@ struct DirectMailTests {
 
     @Test func `a test of the shop gets its mails through a fake`() async throws {
         let fakes = [
-            DirectMail.transport.faked(transport), UserRPC.find.returning(UserRPC.Found(user: Self.ada)),
-            OrderRPC.contents.failing(Problem(status: 501)),
+            DirectMail.transport.faked(transport), UserRPC.findAll.returning([Self.ada]),
+            OrderRPC.contents.returning([OrderContents(key: event("A1").orderKey)]),
         ]
         try await Shop.test(faking: fakes) { app in
             try app.publish(OrderEvent.event, event("A1"))

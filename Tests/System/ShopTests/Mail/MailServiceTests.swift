@@ -23,11 +23,13 @@ struct MailServiceTests {
     private func service(_ instance: String = "mail-1", name: String = "Ada") throws -> MailService {
         let addresses = ["ada": "ada@example.com", "eve": "eve@example.com\r\nBcc: all"]
         let users = PeerStub()
-            .on(UserRPC.find) { [lookups] id in
-                lookups.withLock { $0.append(id) }
-                guard let email = addresses[id] else { return UserRPC.Found(user: nil) }
-                let account = Account(id: id, name: name, email: email, encodedHash: "", createdAt: 0)
-                return UserRPC.Found(user: UserAPI.UserResponse(account))
+            .on(UserRPC.findAll) { [lookups] ids in
+                lookups.withLock { $0 += ids }
+                return ids.compactMap { id in
+                    addresses[id].map {
+                        UserAPI.UserResponse(Account(id: id, name: name, email: $0, encodedHash: "", createdAt: 0))
+                    }
+                }
             }
             .on(UserRPC.deleted) { ids in ids.filter { $0 == "gone" } }
         return try MailService(

@@ -22,9 +22,7 @@ struct ShopStart: Sendable {
 
     var data: URL
     var database: PostgresAddress?
-    var orderShards: Int?
     var isPartitioned = false
-    var upgradesData = false
     var variables: [String: String] = ["SHOP_PORT": "0"]
     var clock = WallClock.system
 
@@ -56,10 +54,34 @@ struct ShopStart: Sendable {
     func migrate() async throws -> Bool {
         let process = try await plan()
         let opened = try await AppData(
-            process.layout, settings: process.runtime.data, opening: process.parts, logger: Logger(label: "test")
-        ) { _ = try await OrderShards($1, logger: Logger(label: "test")) }
+            process.layout, settings: process.runtime.data, opening: process.parts, logger: Logger(label: "test"))
         await opened.close()
         return opened.isPartitioned
+    }
+
+    /// Creates a shop without orders, with the databases that `--order-shards` of 0.3.0 has left.
+    func createShards(_ count: Int) async throws {
+        try await migrate()
+        let first = try await StoredDatabase(ShopPart.order.schema, of: .shop, at: location)
+        defer { first.close() }
+        try await first.migrate(adding: OrderShards.migrations)
+        for number in 2...count {
+            let shard = try await first.openShard(number, creates: true)
+            defer { shard.close() }
+            try await shard.migrate(adding: OrderShards.migrations + first.schema.formatMigrations)
+        }
+        try await first.database.execute("INSERT INTO order_shards VALUES (\(count), '', 1)")
+        try await first.database.execute(
+            "ALTER TABLE orders ADD COLUMN fence BIGINT CHECK (slot <> 0 OR user_id <= '')")
+        try await recordDatabases()
+    }
+
+    /// Makes all existing copies of the databases older ones, as a running shop does.
+    func recordDatabases() async throws {
+        let databases = try await DatabaseSet(.shop, startingAt: location)
+        defer { databases.close() }
+        try await DataRecord(.shop, of: dataSettings)
+            .advance(databases.all.map { ComponentDatabase($0, logger: Logger(label: "test")) })
     }
 
     /// Builds the process. The caller runs its services, and closes its `runtime`.
@@ -69,9 +91,7 @@ struct ShopStart: Sendable {
         var all = variables
         all["SHOP_DATA"] = data.path
         all["SHOP_DATABASE"] = database?.secretURL
-        all["SHOP_ORDER_SHARDS"] = orderShards.map(String.init)
         all["SHOP_PARTITIONED"] = "\(isPartitioned)"
-        all["SHOP_UPGRADE_DATA"] = "\(upgradesData)"
         var plan = try await Self.plan([], all)
         plan.runtime.clock = clock
         return plan
@@ -87,5 +107,4 @@ extension RunningProcess {
 
 extension ShopPart {
     var migrations: [SQLMigration] { schema.migrations }
-    var formatMigrations: [SQLMigration] { schema.formatMigrations }
 }

@@ -40,7 +40,7 @@ extension LiveTests {
     @Suite(.tags(.system)) struct OrderAdminTests {
         @Test(
             .timeLimit(.minutes(3)),
-            arguments: [["--partitioned"], ["--order-shards", "3"], []].prefix(Search.count(1, of: 3)))
+            arguments: [["--partitioned"], []].prefix(Search.count(1, of: 2)))
         func `a merchant finds, exports and refunds orders, also while the shop is down`(flags: [String]) async throws {
             let shop: LiveShop = try await LiveShop(arguments: flags)
             func command(_ arguments: String..., says words: String = "", status: Int32 = 0) async throws {

@@ -67,13 +67,6 @@ extension LiveTests {
             let excerpt: AuditExcerpt = try await AuditExcerpt(at: settings.location)
             #expect(excerpt.discrepancies() == [])
             #expect(excerpt.orders.count == buyers.count)
-
-            settings.isPartitioned = false
-            settings.orderShards = 2
-            let error: AppError? = await #expect(throws: AppError.self) {
-                try await settings.migrate()
-            }
-            #expect(error?.description.hasPrefix("--order-shards") == true)
         }
 
         @Test(.timeLimit(.minutes(3)))
@@ -100,9 +93,7 @@ extension LiveTests {
             #expect(try await server.sql(lacking, at: url) == "")
         }
 
-        @Test(arguments: [
-            ["--only", "order"], ["--instances", "2"], ["--order-shards", "2"],
-        ])
+        @Test(arguments: [["--only", "order"], ["--instances", "2"]])
         func `a flag that conflicts with partitions is named`(flags: [String]) async throws {
             _ = try await ShopStart.plan(flags)
             let error = await #expect(throws: AppError.self) { try await ShopStart.plan(flags + ["--partitioned"]) }

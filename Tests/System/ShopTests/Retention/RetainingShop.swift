@@ -73,7 +73,7 @@ struct RetainingShop: Sendable {
             .peer
         clock.advance(seconds: seconds)
         try await OrderRetention(
-            period: .seconds(60), stores: [orders], carts: peer, inventory: peer, payments: peer, clock: clock.clock
+            period: .seconds(60), store: orders, carts: peer, inventory: peer, payments: peer, clock: clock.clock
         ).pass()
     }
 

@@ -15,10 +15,10 @@ extension LiveTests {
         private static let print = "first-light-print"
 
         @Test(.timeLimit(.minutes(5)))
-        func `a released shop, one on PostgreSQL and one with shards in the mesh are one shop`() async throws {
+        func `a released shop, one on PostgreSQL and one in the mesh are one shop`() async throws {
             let url = try await PostgresServer.shared.newDatabase()
             let sites = try await LiveSites(environments: [
-                "b": ["SHOP_DATABASE": url], "c": ["SHOP_ORDER_SHARDS": "3", "SHOP_MESH": "1"],
+                "b": ["SHOP_DATABASE": url], "c": ["SHOP_MESH": "1"],
             ])
             try await LiveShop.unpackFirstRelease(to: sites.a.data)
             let file = sites.directory.file("sites.yaml")

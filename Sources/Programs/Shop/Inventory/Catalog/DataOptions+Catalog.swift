@@ -31,7 +31,7 @@ extension DataOptions {
         }
         let stored: StoredDatabase = try await Self.openInventory(settings)
         defer { stored.close() }
-        // Earlier releases ignore this group, so they still run on the data.
+        // The command may run before a start has migrated the data.
         try await stored.database.migrate([ProductTable.migration])
         return try await body(
             CatalogEditor(

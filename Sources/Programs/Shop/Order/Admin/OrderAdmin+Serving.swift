@@ -19,7 +19,7 @@ extension OrderAdmin {
     }
 
     /// Serves searches, refunds and the deletion of accounts, each at the buyer's partition.
-    static func serving(_ manager: OrderManager, shared: (any SharedOrders)?, payments: Peer, in app: ComponentContext)
+    static func serving(_ service: OrderService, shared: (any SharedOrders)?, payments: Peer, in app: ComponentContext)
         -> OrderAdmin
     {
         func serve<Input, Output>(
@@ -31,20 +31,19 @@ extension OrderAdmin {
             app.serve(method) { try await keyed.receive($0) }
             return keyed
         }
-        let refund = serve(OrderRPC.refund, key: { $0.order.userID }, manager.refund)
-        let refundWithoutRestock = serve(OrderRPC.refundWithoutRestock, key: { $0.order.userID }, manager.refund)
+        let refund = serve(OrderRPC.refund, key: { $0.order.userID }, service.refund)
         _ = serve(OrderRPC.forget, key: { $0 }) { user in
-            try await OrderEraser(manager: manager, shared: shared, payments: payments).forget(user)
+            try await OrderEraser(store: service.store, shared: shared, payments: payments).forget(user)
             return NoContent()
         }
-        app.serve(OrderRPC.search, manager.search)
+        app.serve(OrderRPC.search, service.search)
         let (orders, isPartitioned) = (app.optionalPeer(Orders.self), app.partition != nil)
         return OrderAdmin(
             users: app.optionalPeer(Users.self),
             search: { filter in
-                guard isPartitioned else { return [try await manager.search(filter)] }
+                guard isPartitioned else { return [try await service.search(filter)] }
                 return try await orders.callEach(OrderRPC.search, filter, timeout: partitionTimeout).responses
-            }, beginRefund: { try await ($0.restock == false ? refundWithoutRestock : refund)($0) },
+            }, beginRefund: { try await refund($0) },
             whyMissing: { try await shared?.whyMissing($0) })
     }
 }

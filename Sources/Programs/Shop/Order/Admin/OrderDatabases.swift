@@ -8,7 +8,7 @@ struct OrderDatabases: Sendable {
     private let map: PartitionMap
     private let location: DataLocation
     private var whyMissing: OrderAdmin.Explanation = { _ in nil }
-    /// The file names of the databases that this release has migrated.
+    /// The file names of the databases that have the tables for refunds and addresses.
     private var migrated: Set<String> = []
 
     init(_ all: [StoredDatabase], map: PartitionMap, at location: DataLocation) async throws {
@@ -49,7 +49,7 @@ struct OrderDatabases: Sendable {
         }
     }
 
-    /// Unlike `UserStore`, this also reads the data of earlier releases. A deleted account has no e-mail address.
+    /// Unlike `UserStore`, this needs no migrated data. A deleted account has no e-mail address.
     private func buyers(where condition: SQLQuery) async throws -> [OrderRecord.Buyer] {
         try await users.query(
             "SELECT id, name, email FROM users WHERE \(condition) AND email LIKE '%@%'", as: OrderRecord.Buyer.self)
@@ -60,7 +60,8 @@ struct OrderDatabases: Sendable {
         var batches: [OrderBatch] = []
         for stored in orders {
             let store = OrderStore(database: stored.database)
-            batches.append(try await store.search(filter, hasDetails: migrated.contains(stored.fileName)))
+            let hasDetails: Bool = migrated.contains(stored.fileName)
+            batches.append(try await hasDetails ? store.search(filter) : store.searchWithoutDetails(filter))
         }
         guard !map.partitions.isEmpty else { return batches }
         let after: PartitionMap = try await map.reloaded()
@@ -78,19 +79,13 @@ struct OrderDatabases: Sendable {
         for stored in orders where stored.schema.partition == map.partition(of: request.order.userID) {
             let store = OrderStore(database: stored.database)
             guard try await store.order(request.order.id) != nil else { continue }
-            guard migrated.contains(stored.fileName), try await Self.canStore(request, in: stored.database) else {
-                throw AppError("this data is from an earlier release; start the shop with this release first")
+            guard try await store.canStoreRefunds() else {
+                throw AppError("this data has not been migrated yet; start the shop with this release first")
             }
             return try await store.beginRefund(
                 request, with: SagaCoordinator(database: stored.database, owner: "command"),
                 at: WallClock.system.milliseconds)
         }
         throw OrderService.unknownOrder
-    }
-
-    private static func canStore(_ request: Refund.Request, in database: any SQLDatabase) async throws -> Bool {
-        guard request.restock == false else { return true }
-        let group: String = OrderStore.restockMigration.group
-        return try await !database.query(#"SELECT 1 FROM apus_migrations WHERE "group" = \#(group)"#).isEmpty
     }
 }

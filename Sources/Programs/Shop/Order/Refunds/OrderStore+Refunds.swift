@@ -12,7 +12,6 @@ extension OrderStore {
             "CREATE INDEX refunds_open ON refunds (order_id) WHERE ended_at IS NULL",
         ])
 
-    /// Version 0.2.0 names the columns that it inserts, so its refunds get the default.
     static let restockMigration = SQLMigration(
         "restock", group: "order-restock",
         statements: ["ALTER TABLE refunds ADD COLUMN restock BIGINT NOT NULL DEFAULT 1"])
@@ -36,14 +35,12 @@ extension OrderStore {
                     "order-cancelled", status: 409, title: "Order Cancelled",
                     detail: "The order was cancelled, so there is nothing to refund.")
             }
+            let restocks: Bool = request.restock != false
             try connection.execute(
                 """
-                INSERT INTO refunds (order_id, reason, requested_by, requested_at)
-                VALUES (\(id), \(request.reason), \(request.requestedBy), \(now))
+                INSERT INTO refunds (order_id, reason, requested_by, requested_at, restock)
+                VALUES (\(id), \(request.reason), \(request.requestedBy), \(now), \(restocks ? 1 : 0))
                 """)
-            // The command also inserts into the data of 0.2.0, which lacks this column.
-            let restocks: Bool = request.restock != false
-            if !restocks { try connection.execute("UPDATE refunds SET restock = 0 WHERE order_id = \(id)") }
             try RefundSaga.enqueue(for: order, restocks: restocks, with: coordinator, in: connection)
             return true
         }

@@ -1,5 +1,3 @@
-import ApusSQL
-
 /// The return of a confirmed order's money, with or without its stock. A copy of the order does not have its details.
 struct Refund: Codable, Sendable {
     enum Status: String, Codable, Sendable, CaseIterable {
@@ -45,9 +43,6 @@ struct Refund: Codable, Sendable {
         case endedAt = "ended_at"
         case restock
     }
-
-    /// Returns false only if the row's column `restock` is 0. The data of 0.2.0 lacks that column.
-    static func restocks(_ row: SQLRow) -> Bool { row["restock"] != .integer(0) }
 
     static func orderReason(_ reason: String?) -> String {
         guard let reason else { return "\(reasonPrefix)." }

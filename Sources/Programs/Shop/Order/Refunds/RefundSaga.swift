@@ -53,7 +53,7 @@ enum RefundSaga {
         saga(restocks: restocks, repay: { _, _ in }, end: { _, _ in })
     }
 
-    /// Returns the saga's name. Version 0.2.0 does not know the second, so it cannot claim such a saga and restock.
+    /// Returns the saga's name, which is stored.
     private static func name(restocks: Bool) -> String { restocks ? "refund" : "refund-without-restock" }
 
     private static func saga(restocks: Bool, repay: @escaping Body, end: @escaping Body) -> Saga<OrderSagaState> {

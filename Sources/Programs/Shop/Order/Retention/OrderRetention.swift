@@ -10,7 +10,7 @@ struct OrderRetention: Sendable {
     private static let unpaidWindow: Int64 = 3_600_000
 
     let period: Duration
-    let stores: [OrderStore]
+    let store: OrderStore
     let carts: Peer
     let inventory: Peer
     let payments: Peer
@@ -22,10 +22,10 @@ struct OrderRetention: Sendable {
         let now: Int64 = clock.milliseconds
         let cutoff: Int64 = now - period.components.seconds * 1000
         var next: String? = ""
-        while let after = next, !stores.contains(where: \.isMoving) {
+        while let after = next, !store.isMoving {
             next = try await removePage(.init(after: after, before: Identifiers.first(at: cutoff)), cutoff: cutoff)
         }
-        for store in stores { try await store.removeUnpaid(notedBefore: min(cutoff, now - Self.unpaidWindow)) }
+        try await store.removeUnpaid(notedBefore: min(cutoff, now - Self.unpaidWindow))
     }
 
     /// Returns the ID after which the next page begins, or nil after the last one.
@@ -44,19 +44,15 @@ struct OrderRetention: Sendable {
         let ids: [String] = Set((reservations + checkouts).map(\.orderID)).sorted()
         guard !ids.isEmpty else { return next }
         let ledger: [AuditExcerpt.LedgerEntry] = try await payments.call(PaymentRPC.ledger, ids)
-        let removed: Set<String> = try await withThrowingTaskGroup(of: [String].self) { tasks in
-            for store in stores {
-                tasks.addTask {
-                    var excerpt = try await AuditExcerpt.endedOrders(of: ids, before: cutoff, in: store.database)
-                    (excerpt.reservations, excerpt.checkouts, excerpt.ledger) = (reservations, checkouts, ledger)
-                    let sound: [String] = Self.ordersWithoutFindings(in: excerpt)
-                    guard !sound.isEmpty else { return [] }
-                    return try await store.removeRecords(of: sound, refunded: Set(excerpt.refunds.keys)) ? sound : []
-                }
-            }
-            return try await tasks.reduce(into: Set<String>()) { $0.formUnion($1) }
+        var excerpt = try await AuditExcerpt.endedOrders(of: ids, before: cutoff, in: store.database)
+        excerpt.reservations = reservations
+        excerpt.checkouts = checkouts
+        excerpt.ledger = ledger
+        let sound: [String] = Self.ordersWithoutFindings(in: excerpt)
+        guard !sound.isEmpty, try await store.removeRecords(of: sound, refunded: Set(excerpt.refunds.keys)) else {
+            return next
         }
-        guard !removed.isEmpty else { return next }
+        let removed: Set<String> = Set(sound)
         async let cartCount: Int = carts.call(CartRPC.removeRecords, checkouts.filter { removed.contains($0.orderID) })
         _ = try await inventory.call(InventoryRPC.removeRecords, reservations.filter { removed.contains($0.orderID) })
         _ = try await cartCount

@@ -2,7 +2,7 @@ import ApusApp
 
 /// The statements of retention. Times are milliseconds since 1970.
 extension OrderStore {
-    /// Returns nil if this database has neither the order nor its draft. See `OrderManager.status`.
+    /// Returns nil if this database has neither the order nor its draft. See `OrderRPC.status`.
     func status(of id: String) async throws -> Order.Status? {
         // A read could go to a replica that is behind.
         try await database.transaction { connection in

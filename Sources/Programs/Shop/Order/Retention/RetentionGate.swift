@@ -37,21 +37,3 @@ extension RetentionGate {
         self.init { try await orders.call(OrderRPC.status, $0) }
     }
 }
-
-extension OrderManager {
-    /// Returns the status of an order as its steps see it: `pending` from its draft to the end of its saga, and `cancelled` if
-    /// it does not exist.
-    func status(of orderID: String) async throws -> Order.Status {
-        var failure: (any Error)?
-        for service in services {
-            do {
-                if let status = try await service.store.status(of: orderID) { return status }
-            } catch {
-                // An unavailable database must not delay the orders of the others.
-                failure = error
-            }
-        }
-        if let failure { throw failure }
-        return .cancelled
-    }
-}

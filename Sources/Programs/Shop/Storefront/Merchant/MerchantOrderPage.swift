@@ -15,8 +15,7 @@ struct MerchantOrderPage: Sendable {
             guard let restock = Bool(request["restock"]) else {
                 throw Problem(status: 422, detail: "Choose whether the units go on sale again.")
             }
-            // An order service of 0.2.0 rejects the field, so it is sent only where it matters.
-            let body = Refund.Body(reason: request["reason"], restock: restock ? nil : false)
+            let body = Refund.Body(reason: request["reason"], restock: restock)
             try await request.api.send("POST", .order, "/admin/orders/\(id)/refund", body)
             return .redirect(Self.path(of: id))
         }

@@ -31,7 +31,7 @@ extension StoredDatabase {
         if !acceptsMerged, try await stored.isMerged() {
             stored.close()
             throw AppError(
-                "the merge of the shards of \(schema.name) is incomplete; repeat the start that partitions the data")
+                "the merge of the shards of \(schema.name) is incomplete; start \(layout.application) to complete it")
         }
         return stored
     }

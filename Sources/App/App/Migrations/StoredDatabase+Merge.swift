@@ -4,8 +4,8 @@ import Foundation
 extension StoredDatabase {
     private static let sagaClock: String = "apus_saga_clock"
 
-    /// Copies the rows of all further shards into this database, and applies the schema's `formatMigrations`. Without shards it
-    /// does nothing. After an interruption, the data cannot be used until another call has completed the merge.
+    /// Copies the rows of all further shards into this database. Without shards it does nothing.
+    /// After an interruption, the data cannot be used until another call has completed the merge.
     ///
     /// The further shards are first put out of use for good, so a process that still runs on them loses no write. They may be
     /// deleted afterwards.
@@ -24,8 +24,11 @@ extension StoredDatabase {
         for number in stride(from: 2, through: state.count, by: 1) {
             others.append(try await first.openShard(number, creates: !state.isComplete, acceptsMerged: true))
         }
-        for stored in [first] + others {
-            try await stored.migrate(adding: sharding.migrations + schema.formatMigrations)
+        for stored in [first] + others where try await !stored.isMerged() {
+            do { try await stored.migrate(adding: sharding.migrations + schema.formatMigrations) } catch {
+                // Another process may have migrated and retired it since the check.
+                guard try await stored.isMerged() else { throw error }
+            }
         }
         for shard in others { try await shard.database.transaction { try shard.retire($0) } }
         try await SQLMigration.whileOthersMigrate {
@@ -57,11 +60,13 @@ extension StoredDatabase {
         let targets = try await transaction.read { try StoredTable.all(in: self, $0) }
         for var source in try await snapshot.read({ try StoredTable.all(in: shard, $0) }) {
             let name = String(source.name.trimmingPrefix(Self.parked))
-            guard name != mark.table, isCopied(name), let target = targets.first(where: { $0.name == name }) else {
+            guard name != mark.table, isCopied(name), var target = targets.first(where: { $0.name == name }) else {
                 continue
             }
+            // A shard that an earlier version has retired lacks the columns that were added since.
+            target.columns.removeAll { column in !source.columns.contains { $0.name == column.name } }
             source.columns = target.columns
-            try await source.scan(in: snapshot) { rows in
+            try await source.scan(in: snapshot) { [target] rows in
                 try await transaction.transaction { connection in
                     guard name == Self.sagaClock else { return try target.insert(rows, connection) }
                     // The clock that is furthest ahead wins, as it does among the processes of one database.
