@@ -362,7 +362,7 @@ house.platform(
 house.enter("Sources/ControlPlane")
 house.core("Raft", on: ["Primitives"], using: [.deque])
 house.core("Agreement", on: ["Primitives"])
-house.core("Bcrypt", on: ["Primitives"])
+house.platform("Bcrypt", on: ["Primitives"])
 house.platform("Bolt", on: ["Primitives"])
 house.platform(
     "Node", on: ["Primitives", "Channels", "Raft", "Storage", "Net", "HTTP", "PSK", "Resilience", "Observability"],
@@ -432,7 +432,7 @@ house.platform(
     "Identity",
     on: [
         "Primitives", "Channels", "Resilience", "KV", "Security", "GRPC", "Storage", "Coordination", "Net", "Runtime",
-        "Observability",
+        "Observability", "Text",
     ], using: [.crypto, .lifecycle, .logging, .metrics, .nioCore, .nioPosix, .nioSSL, .swiftASN1, .x509])
 house.platform(
     "Gateway",
@@ -454,7 +454,7 @@ house.platform(
     "Mesh",
     on: [
         "Primitives", "Resilience", "KV", "Patterns", "Authorization", "Security", "Coordination", "HTTP", "RPC",
-        "Hosting", "Identity", "Documents", "Runtime", "Observability", "GRPC", "Net",
+        "Hosting", "Identity", "Documents", "Runtime", "Observability", "GRPC", "Net", "Text",
     ],
     using: [.asyncHTTPClient, .httpTypes, .hummingbird, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioPosix])
 house.platform(
@@ -612,7 +612,7 @@ house.tests("Primitives", on: ["Primitives"])
 house.tests("Channels", on: ["Primitives", "Channels"], support: ["TestSupport"])
 house.tests("ChannelsExamples", on: ["channels", "Primitives", "Channels"], support: ["TestSupport"])
 house.tests("Resilience", on: ["Primitives", "Resilience"], support: ["TestSupport"])
-house.tests("Text", on: ["Text"])
+house.tests("Text", on: ["Text", "Primitives"])
 house.tests("CSV", on: ["CSV"])
 house.tests("Placement", on: ["Primitives", "Resilience", "Placement"], support: ["TestSupport"])
 house.tests(
@@ -626,13 +626,14 @@ house.tests("Mail", on: ["Mail"], support: ["TestSupport", "TestTiers"])
 house.tests(
     "Net", on: ["Net", "Primitives"], support: ["TestSupport"], using: [.asyncHTTPClient, .nioCore, .nioPosix, .nioSSL])
 house.tests(
-    "GRPC", on: ["greeter", "Primitives", "Resilience", "Placement", "Observability", "GRPC", "Text"],
+    "GRPC", on: ["greeter", "Primitives", "Resilience", "Placement", "Observability", "GRPC"],
     support: ["TestSupport", "TestTiers"],
     using: [.lifecycle, .logging, .nioCore, .nioHTTP1, .nioPosix, .nioSSL, .protobuf])
 house.tests(
     "HTTP", on: ["Primitives", "HTTP"], support: ["TestSupport", "TestTiers"], using: [.nioCore])
 house.tests(
-    "Security", on: ["Primitives", "Resilience", "Security"], support: ["TestSupport", "TestTiers"], using: [.crypto])
+    "Security", on: ["Primitives", "Resilience", "Security", "Text"], support: ["TestSupport", "TestTiers"],
+    using: [.crypto])
 
 house.enter("Tests/Coordination")
 house.tests("KV", on: ["Primitives", "KV"], support: ["TestSupport", "TestTiers"])
@@ -779,14 +780,14 @@ house.tests(
     "GatewayConfig",
     on: [
         "Primitives", "Resilience", "Traffic", "Coordination", "Gateway", "GatewayConfig", "Observability", "Security",
-        "RPC", "Hosting", "Documents", "Config", "GRPC", "HTTP", "Runtime", "Mesh",
+        "RPC", "Hosting", "Documents", "Config", "GRPC", "HTTP", "Runtime", "Mesh", "Text",
     ], support: ["TestSupport", "TestTiers"],
     using: [.crypto, .hummingbird, .lifecycle, .logging, .nioCore, .nioHTTP1, .nioPosix, .nioSSL])
 house.tests(
     "Mesh",
     on: [
         "Primitives", "Resilience", "KV", "Authorization", "Security", "Coordination", "Mesh", "Etcd", "Observability",
-        "RPC", "Hosting", "Identity", "Documents", "Runtime", "GRPC",
+        "RPC", "Hosting", "Identity", "Documents", "Runtime", "GRPC", "Text",
     ], support: ["TestSupport", "TestTiers"],
     using: [.crypto, .httpTypes, .hummingbird, .lifecycle, .logging, .nioCore],
     except: ["Examples.txt"])
@@ -810,7 +811,7 @@ house.tests(
     on: [
         "App", "Config", "Coordination", "Messaging", "Postgres", "Primitives", "RPC", "Runtime", "SQL", "Security",
         "Testing", "Channels", "KV", "Placement", "Console", "TelemetryStore", "Etcd", "PostgresStore",
-        "PostgresBroker", "Observability", "GRPC", "HTTP",
+        "PostgresBroker", "Observability", "GRPC", "HTTP", "Text",
     ], support: ["SQLConformance", "TestSupport", "TestTiers"],
     using: [.argumentParser, .crypto, .cryptoExtras, .httpTypes, .lifecycle, .logging, .nioCore])
 house.tests("Example", on: ["bank", "courses", "Testing"], support: ["TestSupport", "TestTiers"])
@@ -839,7 +840,7 @@ house.tests(
         "shop", "apus", "Primitives", "Channels", "Resilience", "KV", "Observability", "SQL", "Coordination", "RPC",
         "Hosting", "Gateway", "Transactions", "Messaging", "Security", "Console", "Deployment", "Consistency", "Sites",
         "Storage", "Postgres", "Runtime", "App", "Cluster", "Etcd", "Placement", "Mail", "Testing", "ShopLoad", "HTTP",
-        "CSV",
+        "CSV", "Text",
     ], support: ["TestSupport", "TestTiers"],
     using: [
         .argumentParser, .asyncHTTPClient, .crypto, .httpTypes, .jwtKit, .lifecycle, .logging, .nioCore, .nioHTTP1,

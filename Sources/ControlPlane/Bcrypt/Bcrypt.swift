@@ -1,4 +1,5 @@
 package import ApusPrimitives
+import Foundation
 
 /// Hashes passwords in etcd's format, so that snapshots with users can be restored on either server.
 ///
@@ -13,6 +14,7 @@ package enum Bcrypt {
     private static let maximumPasswordBytes = 72
     private static let hashBytes = 23
     private static let alphabet = Array("./ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789".utf8)
+    private static let standardAlphabet: [UInt8] = alphabet.dropFirst(2) + Array("+/".utf8)
 
     /// Returns the hash in text form, with a new salt. A cost outside `costs` is replaced by the default.
     ///
@@ -70,34 +72,14 @@ package enum Bcrypt {
 
     /// Encodes in bcrypt's variant of Base64, which has its own alphabet and no padding.
     private static func encode(_ bytes: some Collection<UInt8>) -> [UInt8] {
-        var text: [UInt8] = []
-        var bits: UInt32 = 0
-        var count: UInt32 = 0
-        for byte in bytes {
-            bits = bits << 8 | UInt32(byte)
-            count += 8
-            while count >= 6 {
-                count -= 6
-                text.append(alphabet[Int(bits >> count & 63)])
-            }
-        }
-        if count > 0 { text.append(alphabet[Int(bits << (6 - count) & 63)]) }
-        return text
+        Data(bytes).base64EncodedData().compactMap { standardAlphabet.firstIndex(of: $0) }.map { alphabet[$0] }
     }
 
     private static func decode(_ text: ArraySlice<UInt8>, count: Int) -> [UInt8]? {
-        var bytes: [UInt8] = []
-        var bits: UInt32 = 0
-        var pending: UInt32 = 0
-        for character in text {
-            guard let value = alphabet.firstIndex(of: character) else { return nil }
-            bits = bits << 6 | UInt32(value)
-            pending += 6
-            if pending >= 8 {
-                pending -= 8
-                bytes.append(UInt8(truncatingIfNeeded: bits >> pending))
-            }
-        }
-        return bytes.count >= count ? Array(bytes.prefix(count)) : nil
+        let letters: [UInt8] = text.compactMap { alphabet.firstIndex(of: $0) }.map { standardAlphabet[$0] }
+        // Zero bits complete the last group instead of padding, because some programs leave stray bits in a salt.
+        let filled = Data(letters + repeatElement(standardAlphabet[0], count: -letters.count & 3))
+        guard letters.count == text.count, let bytes = Data(base64Encoded: filled) else { return nil }
+        return Array(bytes.prefix(count))
     }
 }

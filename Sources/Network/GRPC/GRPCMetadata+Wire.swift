@@ -1,4 +1,5 @@
 import ApusText
+import Foundation
 
 extension GRPCMetadata {
     /// The overhead per header field, in bytes, that counts towards the header size limit (RFC 9113, 6.5.2).
@@ -57,8 +58,8 @@ extension GRPCMetadata {
             return true
         }
         for part in value.utf8.split(separator: UInt8(ascii: ","), omittingEmptySubsequences: false) {
-            guard let bytes = Base64.standard.decode(allowingPadding: ArraySlice(part)) else { return false }
-            entries.append(Entry(name: name, value: .binary(bytes)))
+            guard let bytes = Data(strictBase64: part) else { return false }
+            entries.append(Entry(name: name, value: .binary(Array(bytes))))
         }
         return true
     }

@@ -1,5 +1,6 @@
 import ApusPrimitives
 import ApusText
+import Foundation
 import SwiftProtobuf
 
 extension HTTP2Headers {
@@ -9,7 +10,7 @@ extension HTTP2Headers {
             // A peer rejects a header value that starts or ends with a space (RFC 9113, 8.2.1), so trim it.
             case .text(let text): append(name: entry.name, value: String(text[...].trimmingBlanks()))
             case .binary(let bytes):
-                append(name: entry.name, value: Base64.standard.encode(bytes))
+                append(name: entry.name, value: Data(bytes).unpaddedBase64)
             }
         }
     }
@@ -30,7 +31,7 @@ extension HTTP2Headers {
             $0.details = error.details
         }
         guard let bytes: [UInt8] = try? status.serializedBytes() else { return }
-        append(.grpcStatusDetails, Base64.standard.encode(bytes), indexing: .literal)
+        append(.grpcStatusDetails, Data(bytes).unpaddedBase64, indexing: .literal)
     }
 
     /// Returns the error that these fields report, or nil if `grpc-status` is OK. A missing status yields `.unknown`.
@@ -43,8 +44,7 @@ extension HTTP2Headers {
             // A negative or non-numeric delay means "do not retry" (gRPC proposal A6).
             error.retryPushback = .milliseconds(Int64(text) ?? -1)
         }
-        if let bytes = withValue(of: .grpcStatusDetails, { Base64.standard.decode(allowingPadding: ArraySlice($0)) })
-            ?? nil,
+        if let bytes = withValue(of: .grpcStatusDetails, { Data(strictBase64: $0).map(Array.init) }) ?? nil,
             let status = try? Google_Rpc_Status(serializedBytes: bytes)
         {
             error.details = status.details

@@ -1,3 +1,4 @@
+import ApusText
 import Crypto
 
 /// Random secrets, and the one-way form in which they are stored.

@@ -1,4 +1,5 @@
 import ApusSecurity
+import ApusText
 
 /// `apus1.SECRET.PIN[.PIN]`: a single-use secret, and the pins of the roots by which its bearer verifies the authority.
 struct JoinToken: Sendable {

@@ -3,6 +3,7 @@ import ApusPostgres
 import ApusPrimitives
 import ApusRuntime
 import ApusSecurity
+import ApusText
 import Crypto
 import Foundation
 import TestSupport

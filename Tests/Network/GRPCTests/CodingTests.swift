@@ -1,5 +1,4 @@
 import ApusPrimitives
-import ApusText
 import NIOCore
 import SwiftProtobuf
 import Testing
@@ -54,20 +53,6 @@ import Testing
     @Test func `a message that is too long is truncated between characters`() {
         #expect(PercentCoding.encode("aa☺", limit: 4) == Array("aa".utf8))
         #expect(PercentCoding.encode("aa☺", limit: 5).count == 2 + 9)
-    }
-
-    @Test func `base64 round-trips, padded or not`() {
-        var random = SeededRandom(seed: 11)
-        for count in 0..<100 {
-            let bytes = (0..<count).map { _ in UInt8.random(in: 0...255, using: &random) }
-            let text = Array(Base64.standard.encode(bytes).utf8)
-            #expect(Base64.standard.decode(allowingPadding: text[...]) == bytes)
-            let padded = text + [UInt8](repeating: UInt8(ascii: "="), count: (4 - text.count % 4) % 4)
-            #expect(Base64.standard.decode(allowingPadding: padded[...]) == bytes)
-        }
-        for wrong in ["A", "AB=", "AAAAA", "A!==", "====", "AB\n=", "AR=="] {
-            #expect(Base64.standard.decode(allowingPadding: Array(wrong.utf8)[...]) == nil, "\(wrong)")
-        }
     }
 
     @Test func `metadata that may not be sent is rejected`() {

@@ -1,4 +1,5 @@
 import ApusPrimitives
+import ApusText
 import Crypto
 import Foundation
 import TestSupport

@@ -1,4 +1,5 @@
 import ApusDocuments
+import ApusText
 
 #if DEBUG
     import ApusCSV

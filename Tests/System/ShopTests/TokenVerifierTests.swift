@@ -5,6 +5,7 @@ import ApusPrimitives
 import ApusRPC
 import ApusResilience
 import ApusSecurity
+import ApusText
 import Crypto
 import Foundation
 import Logging

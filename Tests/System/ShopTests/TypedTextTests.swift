@@ -1,5 +1,6 @@
 import ApusApp
 import ApusRPC
+import ApusText
 import Testing
 
 @testable import ApusSecurity

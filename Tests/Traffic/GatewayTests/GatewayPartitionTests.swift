@@ -38,7 +38,7 @@ import Testing
                 (#"{"iss":"sub","sub":"ann"}"#, "one"), (#"{"sub":"bob"}"#, "two"), (#"{ "sub": "ann" }"#, "one"),
                 (#"{"act":{"sub":"bob"},"sub":"\u0061nn"}"#, "one"), (#"{"sub":""#, "two"), ("", "two"),
             ] {
-                let header = "Authorization: Bearer e30.\(Base64.url.encode(Array(claims.utf8))).x\r\n"
+                let header = "Authorization: Bearer e30.\(Base64URL.encode(Array(claims.utf8))).x\r\n"
                 #expect(try await harness.get("/token", headers: header).bodyText == owner, "\(claims)")
             }
             #expect(try await harness.get("/header", headers: "x-user: ann\r\n").bodyText == "one")

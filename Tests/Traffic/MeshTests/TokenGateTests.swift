@@ -2,6 +2,7 @@ import ApusAuthorization
 import ApusMesh
 import ApusPrimitives
 import ApusSecurity
+import ApusText
 import Foundation
 import TestSupport
 import Testing

@@ -1,5 +1,6 @@
 import ApusSecurity
 import ApusStorage
+import ApusText
 import Foundation
 
 /// A component's key, from a variable or a file. It stays outside the database, so that a copy of that reveals no secrets.

@@ -85,11 +85,10 @@ extension EtcdError {
 }
 
 extension Data {
-    fileprivate var base64URL: String { Base64.url.encode(Array(self)) }
+    fileprivate var base64URL: String { Base64URL.encode(self) }
 
     fileprivate init?(base64URL text: Substring) {
-        let letters = text.replacing("-", with: "+").replacing("_", with: "/")
-        guard let bytes = Base64.standard.decode(allowingPadding: ArraySlice(letters.utf8)) else { return nil }
+        guard let bytes = Base64URL.decode(text.utf8) else { return nil }
         self.init(bytes)
     }
 }

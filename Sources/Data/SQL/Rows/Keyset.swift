@@ -29,7 +29,7 @@ struct Keyset: Sendable {
             sorting = "\(sorting)\(raw: key.column) \(raw: key.ascends ? "ASC" : "DESC")\(nulls)"
         }
         guard !cursor.isEmpty else { return }
-        var reader = ByteReader(Base64.url.decode(ArraySlice(cursor.utf8)) ?? [])
+        var reader = ByteReader(Base64URL.decode(cursor.utf8) ?? [])
         position = order.compactMap { _ in (try? reader.readBytes().array).flatMap(Self.value) }
         guard position.count == order.count, self.cursor(at: position) == cursor else {
             throw SQLError(.invalidCursor, "the cursor is not from a page of this query")
@@ -85,7 +85,7 @@ struct Keyset: Sendable {
         let sql: String = query.sql.replacing(SQLQuery.emptyList, with: "") + sorting.sql
         let statement: [UInt8] = sql.utf8.filter { !"?, \n".utf8.contains($0) }
         writer.write(CRC32C.checksum(statement + writer.bytes))
-        return Base64.url.encode(writer.bytes)
+        return Base64URL.encode(writer.bytes)
     }
 
     private static func sortValue(of row: SQLRow, in column: String) throws -> SQLValue {

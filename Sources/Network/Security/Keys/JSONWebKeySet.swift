@@ -1,3 +1,4 @@
+import ApusText
 public import Crypto
 
 /// The public keys of an issuer, as RFC 7517 publishes them.

@@ -1,3 +1,4 @@
+import ApusText
 import Crypto
 import CryptoExtras
 import Foundation

@@ -1,3 +1,4 @@
+import ApusText
 import Foundation
 
 /// A valid request for a user's consent (RFC 6749, 4.1.1, with PKCE).

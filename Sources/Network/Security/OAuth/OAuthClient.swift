@@ -1,3 +1,4 @@
+import ApusText
 import Foundation
 
 /// An application that is registered with an authorization server. Its `Codable` form is stable, for storage.

@@ -1,3 +1,4 @@
+import ApusText
 import Foundation
 
 /// A stored password: the scrypt key (RFC 7914), with the salt and the cost that it was derived with.
@@ -45,7 +46,7 @@ public struct PasswordHash: Hashable, Sendable {
     var isStandard: Bool { encoded == Self.encode(cost, salt, key) }
 
     private static func encode(_ cost: Cost, _ salt: [UInt8], _ key: [UInt8]) -> String {
-        let texts = [salt, key].map { Data($0).base64EncodedString().replacing("=", with: "") }
+        let texts = [salt, key].map { Data($0).unpaddedBase64 }
         return "$scrypt$ln=\(cost.log2N),r=\(cost.r),p=\(cost.p)$\(texts[0])$\(texts[1])"
     }
 
@@ -69,6 +70,6 @@ public struct PasswordHash: Hashable, Sendable {
     }
 
     private static func decode(_ text: Substring) -> [UInt8]? {
-        Base64URL.decode(text.replacing("+", with: "-").replacing("/", with: "_").utf8)
+        Data(strictBase64: text.utf8).map(Array.init) ?? Base64URL.decode(text.utf8)
     }
 }

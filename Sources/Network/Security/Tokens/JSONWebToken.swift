@@ -1,3 +1,4 @@
+import ApusText
 import Foundation
 
 /// A signed token (RFC 7515, 7.1) that has been parsed but not verified.

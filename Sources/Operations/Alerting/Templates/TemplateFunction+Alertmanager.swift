@@ -13,7 +13,7 @@ extension TemplateFunction {
         },
         "base64encode": text { $0.base64.replacing("+", with: "-").replacing("/", with: "_") },
         "base64decode": plain(1...1) {
-            let bytes: [UInt8]? = Base64.url.decode(allowingPadding: Array($0[0].text.utf8)[...])
+            let bytes: [UInt8]? = Base64URL.decode($0[0].text.replacing(/={1,2}$/, with: "").utf8)
             return .string(String(decoding: try valid(bytes, "base64", $0[0]), as: UTF8.self))
         },
         "toJson": plain(1...1) {

@@ -1,6 +1,7 @@
 import ApusJSON
 import ApusPrimitives
 import ApusText
+import Foundation
 
 /// An OTLP message in either encoding. Fields are looked up by number or JSON name; an absent one is nil or empty.
 enum OTLPMessage {
@@ -94,7 +95,7 @@ enum OTLPMessage {
     /// Reads `bytes` as Base64, which is how JSON has them.
     func base64(_ field: Field) throws -> String? {
         guard case .block(let bytes) = try last(field) else { return try string(field) }
-        return Base64.standard.encode(Array(bytes)) + String(repeating: "=", count: (3 - bytes.count % 3) % 3)
+        return Data(bytes).base64EncodedString()
     }
 
     /// Reads an ID as `count` 64-bit words; JSON has it as hexadecimal digits. Returns nil for any other length.

@@ -82,7 +82,7 @@ extension ZoneEntryReader {
     }
 
     static func bytes(base64 text: String) -> [UInt8]? {
-        text.utf8.count.isMultiple(of: 4) ? Base64.standard.decode(allowingPadding: ArraySlice(text.utf8)) : nil
+        text.utf8.count.isMultiple(of: 4) ? Data(strictBase64: text.utf8).map(Array.init) : nil
     }
 
     private mutating func joinedRest(_ what: String) throws(PolicyError) -> String {

@@ -1,5 +1,6 @@
 import ApusJSON
 import ApusSecurity
+import ApusText
 import Crypto
 import Foundation
 

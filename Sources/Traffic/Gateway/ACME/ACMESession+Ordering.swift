@@ -1,6 +1,7 @@
 import ApusNet
 import ApusResilience
 import ApusSecurity
+import ApusText
 import Crypto
 import Foundation
 import SwiftASN1

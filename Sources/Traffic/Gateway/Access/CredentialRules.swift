@@ -1,5 +1,6 @@
 import ApusHTTP
 public import ApusSecurity
+import ApusText
 
 /// Requires a token from one of `issuers`, or one of `apiKeys`. If both lists are empty, all requests are rejected.
 public struct CredentialRules: Hashable, Sendable {

@@ -35,7 +35,7 @@ public struct PartitionKeySource: Sendable, Hashable, CustomStringConvertible {
 
     private static func subject(of field: String) -> String? {
         let parts: [ArraySlice<UInt8>] = Array(field.utf8).split(separator: UInt8(ascii: "."), maxSplits: 2)
-        guard parts.count == 3, let claims = Base64.url.decode(parts[1]) else { return nil }
+        guard parts.count == 3, let claims = Base64URL.decode(parts[1]) else { return nil }
         // Fast path: find the token's `sub` claim by searching for `"sub":"`, without parsing the JSON. The search is
         // reliable only if the JSON has no escapes, and no nested object that could have its own `sub` key.
         if !claims.dropFirst().contains(where: { $0 == UInt8(ascii: "\\") || $0 == UInt8(ascii: "{") }),

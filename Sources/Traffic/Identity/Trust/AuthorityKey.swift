@@ -1,5 +1,6 @@
 import ApusSecurity
 import ApusStorage
+import ApusText
 import Crypto
 import Foundation
 import X509

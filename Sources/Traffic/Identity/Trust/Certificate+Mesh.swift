@@ -1,4 +1,5 @@
 import ApusSecurity
+import ApusText
 import Crypto
 import Foundation
 import SwiftASN1

@@ -2,6 +2,7 @@ import ApusAuthorization
 import ApusPrimitives
 import ApusResilience
 import ApusSecurity
+import ApusText
 import Foundation
 import Logging
 

@@ -1,5 +1,6 @@
 import ApusSecurity
 import ApusTesting
+import ApusText
 import Crypto
 import Foundation
 import TestSupport

@@ -2,6 +2,7 @@ import ApusCoordination
 import ApusPrimitives
 import ApusSecurity
 import ApusTesting
+import ApusText
 import CryptoExtras
 import Foundation
 import TestSupport

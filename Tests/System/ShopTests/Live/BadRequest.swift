@@ -1,5 +1,6 @@
 import ApusPrimitives
 import ApusSecurity
+import ApusText
 import Crypto
 import Foundation
 import TestSupport

@@ -1,5 +1,6 @@
 import ApusPrimitives
 import ApusSecurity
+import ApusText
 import AsyncHTTPClient
 import Foundation
 import TestSupport

@@ -1,4 +1,5 @@
 import ApusSecurity
+import ApusText
 import Testing
 
 @testable import shop

@@ -1,6 +1,7 @@
 import ApusGateway
 import ApusPrimitives
 import ApusSecurity
+import ApusText
 import Crypto
 import Foundation
 import NIOCore

@@ -1,6 +1,7 @@
 import ApusApp
 import ApusConsole
 import ApusSecurity
+import ApusText
 import HTTPTypes
 import NIOCore
 

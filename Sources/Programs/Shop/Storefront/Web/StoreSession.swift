@@ -1,5 +1,6 @@
 import ApusApp
 import ApusSecurity
+import ApusText
 
 /// The tokens of a logged-in browser. They are stored only in its cookie, so every instance can serve it.
 struct StoreSession: Equatable, Sendable {
