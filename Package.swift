@@ -279,7 +279,7 @@ house.platform(
     "Hosting",
     on: [
         "Primitives", "Channels", "Resilience", "Observability", "HTTP", "GRPC", "Coordination", "RPC", "OTLP", "Net",
-        "Runtime", "Placement",
+        "Runtime", "Placement", "Text",
     ],
     using: [
         .configuration, .httpTypes, .hummingbird, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1,

@@ -51,11 +51,10 @@ package enum MetricsToken {
 
     /// Returns whether the value of an `Authorization` header has `token`. A nil or empty token matches nothing.
     package static func matches(_ token: String?, authorization: String?) -> Bool {
-        let scheme: String = "bearer "
-        guard let token, !token.isEmpty, let field = authorization?.utf8,
-            String(decoding: field.prefix(scheme.count), as: UTF8.self).lowercased() == scheme
-        else { return false }
-        let given: [UInt8] = Array(field.dropFirst(scheme.count))
+        guard let token, !token.isEmpty, let bearer = authorization.flatMap(AuthorizationHeader.bearerToken) else {
+            return false
+        }
+        let given: [UInt8] = Array(bearer.utf8)
         let expected: [UInt8] = Array(token.utf8)
         // The hashes have a random key, so comparing them first keeps the timing independent of a common prefix.
         return given.hashValue == expected.hashValue && given == expected

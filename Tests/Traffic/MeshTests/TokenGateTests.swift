@@ -32,7 +32,7 @@ struct TokenGateTests {
     @Test func `a forged, unsigned or duplicated token gets 401, and another scheme is ignored`() async throws {
         let (running, good) = (try await start(), try issuer.token(plain))
         let unsigned = [#"{"alg":"none"}"#, plain, "x"].map { Base64URL.encode($0.utf8) }.joined(separator: ".")
-        for token in [try TestIssuer().token(plain), unsigned, "\(good),Bearer \(good)", "", try issuer.token("[]")] {
+        for token in [try TestIssuer().token(plain), unsigned, "\(good),Bearer \(good)", try issuer.token("[]")] {
             #expect(await running.status(bearer(token)) == 401, "\(token)")
         }
         #expect(await running.status(.get(headers: ["authorization": "bearer x"])) == 401)

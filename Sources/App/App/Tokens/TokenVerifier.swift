@@ -1,4 +1,5 @@
 public import ApusSecurity
+import ApusText
 import HTTPTypes
 public import ServiceLifecycle
 

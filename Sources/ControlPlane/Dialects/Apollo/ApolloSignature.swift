@@ -1,4 +1,5 @@
 import ApusJSON
+import ApusText
 import Crypto
 import Foundation
 import HTTPTypes
@@ -16,7 +17,9 @@ struct ApolloSignature {
     ///
     /// - Throws: `Problem` 401 for a signature that is malformed or too old.
     init?(of request: Request) throws {
-        guard let credentials = request.credentials(scheme: "Apollo") else { return nil }
+        guard let field = request.headers[.authorization],
+            let credentials = AuthorizationHeader.credentials(in: field, scheme: "apollo")
+        else { return nil }
         guard let code = credentials.split(separator: ":").last.flatMap({ Data(base64Encoded: String($0)) }) else {
             throw Self.rejection("The signature is not Base64.")
         }

@@ -45,11 +45,6 @@ extension Request {
         HTTPField.Name(name).flatMap { headers[$0] }?.unlessEmpty
     }
 
-    func credentials(scheme: String) -> String? {
-        let words = headers[.authorization]?.split(separator: " ", maxSplits: 1) ?? []
-        return words.count == 2 && words[0].lowercased() == scheme.lowercased() ? String(words[1]) : nil
-    }
-
     fileprivate var configToken: String? { field("X-Config-Token") ?? registryToken }
 }
 

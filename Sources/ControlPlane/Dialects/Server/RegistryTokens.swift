@@ -73,12 +73,7 @@ public struct RegistryTokens: Sendable {
 
 extension Request {
     /// The bearer token, or the password of Basic authentication.
-    var registryToken: String? {
-        guard let pair = credentials(scheme: "Basic").flatMap({ Data(base64Encoded: $0) }) else {
-            return credentials(scheme: "Bearer")
-        }
-        return String(decoding: pair.drop { $0 != UInt8(ascii: ":") }.dropFirst(), as: UTF8.self)
-    }
+    var registryToken: String? { headers[.authorization].flatMap(AuthorizationHeader.tokenOrPassword) }
 
     /// Prevents CSRF: any web page can make an operator's browser send a request to a loopback port.
     func rejectWebPages() throws {

@@ -66,11 +66,11 @@ public struct AuthorizationServer: Sendable {
     func authenticate(_ form: OAuthForm, _ authorization: [String]) async throws -> OAuthClient {
         let failure = OAuthError(.invalidClient, "The client is unknown, or its secret is wrong.")
         var (id, secret) = (try form.value("client_id"), try form.value("client_secret"))
-        let basics = authorization.compactMap { AuthorizationHeader.credentials(in: $0, scheme: "basic") }
+        let basics: [String] = authorization.filter { AuthorizationHeader.credentials(in: $0, scheme: "basic") != nil }
         if let basic = basics.first {
-            let parts = Data(base64Encoded: basic)?
-                .split(separator: UInt8(ascii: ":"), maxSplits: 1, omittingEmptySubsequences: false)
-                .compactMap { URLCoding.decodeField(Array($0)) }
+            let parts: [String]? = AuthorizationHeader.basicCredentials(in: basic).map { pair in
+                [pair.user, pair.password].compactMap { URLCoding.decodeField($0) }
+            }
             guard let parts, parts.count == 2 else { throw failure }
             guard basics.count == 1, secret == nil, id ?? parts[0] == parts[0] else {
                 throw OAuthError(.invalidRequest, "The client authenticates in more than one way.")

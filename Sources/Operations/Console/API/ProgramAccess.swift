@@ -1,5 +1,6 @@
 import ApusHosting
 import ApusJSON
+import ApusText
 import Crypto
 import Foundation
 import HTTPTypes
@@ -22,7 +23,7 @@ struct ProgramAccess: Sendable {
 
     /// - Throws: `Problem` 429.
     func admits(authorization: String?, from address: SocketAddress?, toSend: Bool) throws -> Bool {
-        let token: String? = Self.token(in: authorization)
+        let token: String? = authorization.flatMap(AuthorizationHeader.tokenOrPassword)
         let principal = gate.principal(token: token, at: address?.ipAddress)
         try principal.checkLockout()
         if toSend, let token, SHA256.hash(data: Array(token.utf8)) == senderDigest { return true }
@@ -31,20 +32,7 @@ struct ProgramAccess: Sendable {
 
     /// Returns whether the caller may change the console, which the ingest token does not allow.
     func mayChange(_ request: Request, _ context: ServiceContext) -> Bool {
-        let token: String? = Self.token(in: request.headers[.authorization])
+        let token: String? = request.headers[.authorization].flatMap(AuthorizationHeader.tokenOrPassword)
         return gate.principal(token: token, at: context.remoteAddress?.ipAddress).mayChange
-    }
-
-    /// Returns the bearer token, or the password of Basic authentication, for tools that take only a URL.
-    private static func token(in authorization: String?) -> String? {
-        guard let words = authorization?.split(separator: " "), words.count == 2 else { return nil }
-        switch words[0].lowercased() {
-        case "bearer": return String(words[1])
-        case "basic":
-            return Data(base64Encoded: String(words[1])).map {
-                String(decoding: $0.drop { $0 != UInt8(ascii: ":") }.dropFirst(), as: UTF8.self)
-            }
-        default: return nil
-        }
     }
 }

@@ -1,6 +1,7 @@
 import ApusConfig
 import ApusHosting
 import ApusJSON
+import ApusText
 import Crypto
 import Foundation
 import HTTPTypes
@@ -50,11 +51,9 @@ struct Gate: Sendable {
         let cookie = principal(token: parts.first, name: parts.dropFirst().first ?? "", at: address)
         // Prefer a valid cookie, or a proxy's own bearer token would count as a wrong guess.
         if cookie.holder != nil, parts.first.map(Self.digest) == tokenDigest { return cookie }
-        if let words = request.headers[.authorization]?.split(separator: " ", maxSplits: 1), words.count == 2,
-            words[0].lowercased() == "bearer"
-        {
+        if let token = request.headers[.authorization].flatMap(AuthorizationHeader.bearerToken) {
             // A proxy in front may have a bearer token of its own.
-            let bearer = principal(token: String(words[1]), at: address)
+            let bearer = principal(token: token, at: address)
             if bearer.holder != nil || bearer.retryAfter != nil { return bearer }
         }
         return cookie

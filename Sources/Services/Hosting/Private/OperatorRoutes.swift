@@ -2,6 +2,7 @@ import ApusHTTP
 import ApusObservability
 import ApusPrimitives
 import ApusRPC
+import ApusText
 import Foundation
 import HTTPTypes
 import Hummingbird
@@ -76,7 +77,7 @@ final class OperatorRoutes: Sendable {
         var head: HTTPRequest = request.head
         var secret: String? = head.headerFields[Self.secretField]
         if secret == nil {
-            secret = Self.password(of: request)
+            secret = request.headers[.authorization].flatMap(AuthorizationHeader.tokenOrPassword)
             // An instance would take the secret for the token of a user.
             head.headerFields[.authorization] = nil
         }
@@ -131,16 +132,5 @@ final class OperatorRoutes: Sendable {
     private static func isLocal(_ channel: any Channel) -> Bool {
         guard let remote = channel.remoteAddress else { return false }
         return remote.isLoopback || remote.ipAddress == channel.localAddress?.ipAddress
-    }
-
-    /// Returns a bearer token, or the password of basic authentication.
-    private static func password(of request: Request) -> String? {
-        guard let words = request.headers[.authorization]?.split(separator: " "), words.count == 2 else { return nil }
-        guard words[0].lowercased() == "basic" else { return String(words[1]) }
-        guard let pair = Data(base64Encoded: String(words[1])), let colon = pair.firstIndex(of: UInt8(ascii: ":"))
-        else {
-            return nil
-        }
-        return String(decoding: pair[colon...].dropFirst(), as: UTF8.self)
     }
 }

@@ -1,5 +1,6 @@
 import ApusJSON
 import ApusSecurity
+import ApusText
 
 /// Authenticates the caller. Its rejections follow the error format of RFC 6750, section 3.
 struct CredentialCheck: Sendable {

@@ -2,6 +2,7 @@ import ApusAuthorization
 import ApusPatterns
 import ApusResilience
 import ApusSecurity
+import ApusText
 import Foundation
 import Logging
 
@@ -84,8 +85,7 @@ struct TokenGate: Sendable {
             let readings = source.readers.compactMap { location, issuer -> (text: String?, issuer: TokenIssuer)? in
                 switch location {
                 case .bearer:
-                    let isBearer = String(decoding: value.utf8.prefix(7), as: UTF8.self).lowercased() == "bearer "
-                    return isBearer ? (String(value.dropFirst(7).drop { $0 == " " }), issuer) : nil
+                    return AuthorizationHeader.bearerToken(in: value).map { ($0, issuer) }
                 case .header(_, let prefix):
                     return (
                         value.hasPrefix(prefix) ? String(value.dropFirst(prefix.count).drop { $0 == " " }) : nil, issuer

@@ -1,4 +1,4 @@
-import ApusSecurity
+import ApusText
 import Testing
 
 struct AuthorizationHeaderTests {
@@ -12,5 +12,15 @@ struct AuthorizationHeaderTests {
         for value in ["", " ", "Bear", "Bearer", "Bearer ", "Bearera.b", "Bearers a.b", "Bearer\ta.b", "Basic a.b"] {
             #expect(AuthorizationHeader.bearerToken(in: value) == nil)
         }
+    }
+
+    @Test(
+        arguments: [
+            ("Bearer a:b", "a:b"), ("basic dTpwOnE=", "p:q"), ("Basic OnA=", "p"), ("Basic dTo=", ""),
+            ("Basic dQ==", nil),
+            ("Basic !", nil), ("Digest dTpw", nil),
+        ] as [(String, String?)])
+    func `a password is what follows the first colon of Basic credentials`(value: String, expected: String?) {
+        #expect(AuthorizationHeader.tokenOrPassword(in: value) == expected)
     }
 }
