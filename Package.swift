@@ -239,7 +239,7 @@ house.platform(
     "HTTP", on: ["Primitives", "Resilience", "CZlib", "Text", "Net", "PSK", "Storage"],
     using: [.logging, .nioCore, .nioPosix, .nioSSL, .nioTLS])
 house.platform(
-    "Security", on: ["Primitives", "Resilience", "Text", "Runtime"],
+    "Security", on: ["Primitives", "Resilience", "Text", "Runtime", "JSON"],
     using: [.asyncHTTPClient, .crypto, .cryptoExtras, .nioCore, .nioHTTP1, .nioPosix])
 house.platform(
     "GRPC", on: ["Primitives", "Resilience", "Placement", "Observability", "HTTP", "CZlib", "Text", "Net"],
@@ -371,7 +371,7 @@ house.platform(
     "ControlPlane",
     on: [
         "Primitives", "Channels", "Resilience", "KV", "Raft", "Bcrypt", "Observability", "GRPC", "EtcdAPI", "Storage",
-        "Bolt", "Node", "HTTP", "Text", "Runtime", "Net",
+        "Bolt", "Node", "HTTP", "Text", "Runtime", "Net", "JSON", "Security",
     ],
     using: [
         .crypto, .cryptoExtras, .deque, .heap, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioPosix, .nioSSL,
@@ -454,7 +454,7 @@ house.platform(
     "Mesh",
     on: [
         "Primitives", "Resilience", "KV", "Patterns", "Authorization", "Security", "Coordination", "HTTP", "RPC",
-        "Hosting", "Identity", "Documents", "Runtime", "Observability", "GRPC", "Net", "Text",
+        "Hosting", "Identity", "Documents", "Runtime", "Observability", "GRPC", "Net", "Text", "JSON",
     ],
     using: [.asyncHTTPClient, .httpTypes, .hummingbird, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioPosix])
 house.platform(

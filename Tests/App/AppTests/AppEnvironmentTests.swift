@@ -214,8 +214,7 @@ struct AppEnvironmentTests {
         let machine: Caller = try await verify(#""aud":"theater","sub":"job","client_id":"job","scp":["a b"]"#)
         #expect(machine.scopes == ["a", "b"] && !machine.isMachine)
         for claims in [#""sub":7"#, #""sub":["ada"]"#, #""sub":"ada","nbf":"8000000000""#] {
-            let caller: Caller = try await verify(#""aud":"theater","# + claims)
-            #expect(caller == .anonymous, "\(claims)")
+            await expectProblem(401) { _ = try await verify(#""aud":"theater","# + claims) }
         }
         await expectProblem(401) { _ = try await verify(#""sub":"ada","client_id":"theater""#) }
     }

@@ -61,6 +61,37 @@ struct JWTVerifierTests {
         #expect(["a", "b", "c", "d", "e"].map { claims[$0] } == ["7", "true", "x,y", nil, nil])
     }
 
+    @Test(arguments: [#""scope":7"#, #""scope":null,"scp":"a""#, #""scp":["a",1]"#])
+    func `scopes of a wrong type grant nothing`(claim: String) async throws {
+        #expect(try await verifier { set }.verify(token(#""exp":4e9,\#(claim)"#)).scopes == [])
+    }
+
+    @Test(arguments: [#""exp":null"#, #""exp":"4e9""#, #""exp":4e9,"nbf":"1""#, #""exp":4e9,"sub":7"#])
+    func `a subject or a lifetime of a wrong type is rejected`(claims: String) async throws {
+        await #expect(throws: TokenError.malformed) { try await verifier { set }.verify(token(claims)) }
+    }
+
+    @Test(arguments: [#""client_id":7"#, #""client_id":["a"]"#, #""iat":"1""#])
+    func `a client or a time of issue of a wrong type needs relaxed rules`(claim: String) async throws {
+        let strict = verifier { set }
+        let token = try token(#""exp":4e9,\#(claim)"#)
+        await #expect(throws: TokenError.malformed) { try await strict.verify(token) }
+        var rules = strict.rules
+        rules.requiresStandardTypes = false
+        #expect(try await JWTVerifier(rules, keys: strict.keys, clock: .system).verify(token).issuer == "issuer")
+    }
+
+    @Test func `a published key is never the secret of an HMAC`() async throws {
+        let content = try token(header: #"{"alg":"HS256","kid":"k"}"#).split(separator: ".").prefix(2).joined(
+            separator: ".")
+        let secret = SymmetricKey(data: key.publicKey.rawRepresentation)
+        let code = HMAC<SHA256>.authenticationCode(for: Array(content.utf8), using: secret)
+        let forged = content + "." + Base64URL.encode(Array(code))
+        await #expect(throws: TokenError.self) { try await verifier { set }.verify(forged) }
+        #expect(!SignatureKey.p256(key.publicKey).hasSigned(try JSONWebToken(forged)))
+        #expect(SignatureKey.hmac(secret).hasSigned(try JSONWebToken(forged)))
+    }
+
     @Test func `a token needs an expiry and a bounded length, but no key ID`() async throws {
         let verifier = verifier { set }
         #expect(try await verifier.verify(token(header: #"{"alg":"ES256"}"#)).issuer == "issuer")

@@ -110,7 +110,7 @@ struct AppEnvironment: Sendable {
             let listed: [String] = whole.split(separator: ",").map { $0.trimmingCharacters(in: .whitespaces) }
             let audiences: [String] = listed == [whole] ? listed : listed + [whole]
             var provider: LoginProvider = .oidc(issuer: issuer, audiences: audiences, keys: variables["APUS_JWKS"])
-            provider.issuer?.usesTokenVerifier = true
+            provider.issuer?.isFromVariable = true
             return [provider]
         }
     }

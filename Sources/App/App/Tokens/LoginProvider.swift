@@ -14,8 +14,8 @@ public struct LoginProvider: Sendable {
         let audiences: [String]
         var scopeClaims: [String] = ["scope", "scp"]
         var allowsAnonymousUsers: Bool = false
-        /// True for `APUS_JWT_ISSUER`, whose tokens keep the checks, claims and scopes that version 0.2.0 gave them.
-        var usesTokenVerifier: Bool = false
+        /// True for `APUS_JWT_ISSUER`, whose tokens need `aud`, have no nested claims, and never name a machine.
+        var isFromVariable: Bool = false
         /// The component that issues the tokens, if they belong to the application's own sessions.
         var component: (any Component.Type)?
         let loadKeys: @Sendable (ComponentEnvironment) async throws -> JSONWebKeySet

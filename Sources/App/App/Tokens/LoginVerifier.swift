@@ -5,10 +5,9 @@ import ServiceLifecycle
 /// Turns the bearer tokens of an application's `LoginProvider`s into callers, on all ports of a process.
 package final class LoginVerifier: Sendable {
     private typealias Issuer = (
-        rules: LoginProvider.Issuer, keys: PublishedKeys, revocations: Revocations?, users: UserNamespace
+        rules: LoginProvider.Issuer, tokens: JWTVerifier, revocations: Revocations?, users: UserNamespace
     )
-    /// A token with a valid signature and audience.
-    private typealias Checked = (issuer: Int, key: JSONWebKeySet.Key, claims: VerifiedClaims, caller: Caller)
+    private typealias Checked = (issuer: Int, token: JWTVerifier.Verified, caller: Caller)
 
     /// Anybody can cause a warning, so each kind is logged once in this interval, with a limited part of the token.
     private static let warningInterval: Duration = .seconds(10)
@@ -36,9 +35,12 @@ package final class LoginVerifier: Sendable {
                     throw error
                 }
             }
+            var claimRules = JWTRules(issuers: rules.names, audiences: rules.audiences)
+            claimRules.acceptsClientAsAudience = !rules.isFromVariable
+            claimRules.requiresStandardTypes = rules.isFromVariable
             let prefix: Bytes? = rules.component.map { SessionSettings(of: $0.name).revocationPrefix }
             return (
-                rules, keys,
+                rules, JWTVerifier(claimRules, keys: keys, clock: environment.clock),
                 prefix.map { Revocations(store: environment.store, prefix: $0, logger: environment.logger) },
                 UserNamespace(of: provider, among: providers)
             )
@@ -54,12 +56,14 @@ package final class LoginVerifier: Sendable {
     /// - Throws: `Problem` 401 for a rejected token, and 503 while keys or revocations are unavailable; a verifier's error.
     package func caller(for text: String) async throws -> Caller {
         do {
-            if let known = checked[text], issuers[known.issuer].keys.holds(known.key) { return try await admit(known) }
+            if let known = checked[text], try issuers[known.issuer].tokens.recheck(known.token) {
+                return try await admit(known)
+            }
             let parsed: Result<JSONWebToken, any Error> = Result { try JSONWebToken(text) }
             let token: JSONWebToken? = try? parsed.get()
             let name: String = token?.claimedIssuer ?? ""
             if let token, let index = issuers.firstIndex(where: { $0.rules.names.contains(name) }) {
-                let known: Checked = try await check(token, text: text, of: index)
+                let known: Checked = try await check(token, of: index)
                 checked.remember(text, known)
                 return try await admit(known)
             }
@@ -80,35 +84,37 @@ package final class LoginVerifier: Sendable {
         }
     }
 
-    private func check(_ token: JSONWebToken, text: String, of index: Int) async throws -> Checked {
-        let rules: LoginProvider.Issuer = issuers[index].rules
-        let key: JSONWebKeySet.Key = try await issuers[index].keys.signer(of: token)
-        let claims: VerifiedClaims = try VerifiedClaims(token.payload)
-        guard claims.audiences.contains(where: rules.audiences.contains) else {
+    private func check(_ token: JSONWebToken, of index: Int) async throws -> Checked {
+        let issuer: Issuer = issuers[index]
+        do {
+            let (verified, members) = try await issuer.tokens.verify(token)
+            return (index, verified, try caller(of: verified.claims, members, from: issuer))
+        } catch let error as TokenError where error == .audience {
+            let found: [String] = issuer.tokens.rules.audiences(of: try JWTClaims(token.payload))
             warn(
-                "a token of \(rules.names[0]) has another audience", found: claims.audiences, expected: rules.audiences)
-            throw TokenError.audience
+                "a token of \(issuer.rules.names[0]) has another audience", found: found,
+                expected: issuer.rules.audiences)
+            throw error
         }
+    }
+
+    private func caller(of claims: JWTClaims, _ members: [String: JSONValue], from issuer: Issuer) throws -> Caller {
+        let rules: LoginProvider.Issuer = issuer.rules
         if claims.isAnonymousSignIn, !rules.allowsAnonymousUsers {
             warn("an anonymous sign-in counts as no token", found: rules.names, expected: ["allowsAnonymousUsers"])
-            return (index, key, claims, .anonymous)
+            return .anonymous
         }
-        let users: UserNamespace = issuers[index].users
-        if rules.usesTokenVerifier {
-            let tokens: JWTVerifier = JWTVerifier(
-                issuer: rules.names[0], audiences: rules.audiences, keys: issuers[index].keys, clock: environment.clock)
-            return try await (index, key, claims, place(TokenVerifier(tokens).caller(for: text), in: users))
+        guard let user = claims.subject, !user.isEmpty else { return .anonymous }
+        if rules.isFromVariable {
+            return try place(Caller(user: user, scopes: claims.scopes, claims: claims.texts), in: issuer.users)
         }
-        guard claims.hasValidTypes else { throw TokenError.malformed }
-        var texts: [String: String] = claims.texts
-        texts[Caller.machineClaim] = claims.isMachine ? "true" : nil
+        let nested = LoginClaims(members)
+        var texts: [String: String] = nested.texts
+        texts[Caller.machineClaim] = nested.isMachine ? "true" : nil
         texts[SessionSettings.componentClaim] = rules.component?.name
-        guard let user = texts["sub"], !user.isEmpty else { return (index, key, claims, .anonymous) }
-        let caller = Caller(user: user, scopes: claims.scopes(in: rules.scopeClaims), claims: texts)
+        let caller = Caller(user: user, scopes: nested.scopes(in: rules.scopeClaims), claims: texts)
         // The ID of a session is checked when it begins, because another source's user may exchange a token for one.
-        return try (
-            index, key, claims, rules.component == nil ? place(caller, in: users) : users.addingPrefix(to: caller)
-        )
+        return try rules.component == nil ? place(caller, in: issuer.users) : issuer.users.addingPrefix(to: caller)
     }
 
     private func place(_ caller: Caller, in users: UserNamespace) throws -> Caller {
@@ -119,18 +125,17 @@ package final class LoginVerifier: Sendable {
         return users.addingPrefix(to: caller)
     }
 
-    private func admit(_ token: Checked) async throws -> Caller {
-        try token.claims.checkLifetime(atSeconds: environment.clock.seconds)
-        guard let revocations = issuers[token.issuer].revocations else { return token.caller }
-        guard let id = token.caller.sessionID, try await !revocations.contains(sessionID: id) else {
+    private func admit(_ known: Checked) async throws -> Caller {
+        guard let revocations = issuers[known.issuer].revocations else { return known.caller }
+        guard let id = known.caller.sessionID, try await !revocations.contains(sessionID: id) else {
             throw TokenError.revoked
         }
-        if token.caller.isMachine, let client = token.claims.texts["client_id"],
+        if known.caller.isMachine, let client = known.token.claims.clientID,
             try await revocations.contains(sessionID: client)
         {
             throw TokenError.revoked
         }
-        return token.caller
+        return known.caller
     }
 
     private func warn(_ message: String, found: [String], expected: [String]) {

@@ -50,6 +50,6 @@ extension LoginProvider {
     fileprivate var title: String {
         guard let issuer else { return "a `.verifier`" }
         if let component = issuer.component { return "`.sessions(of: \(component).self)`" }
-        return issuer.usesTokenVerifier ? "APUS_JWT_ISSUER" : issuer.names[0]
+        return issuer.isFromVariable ? "APUS_JWT_ISSUER" : issuer.names[0]
     }
 }

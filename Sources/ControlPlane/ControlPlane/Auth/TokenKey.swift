@@ -1,3 +1,4 @@
+import ApusSecurity
 import Crypto
 import CryptoExtras
 import Foundation
@@ -15,7 +16,7 @@ struct TokenKey: Sendable {
 
     /// The function that signs the given bytes; nil if only a public key was configured.
     let sign: Sign?
-    let isSigned: @Sendable (_ content: Data, _ signature: Data) -> Bool
+    let verifying: SignatureKey
 
     /// - Throws: `KeyError`, or the library's error for an invalid key.
     init(_ method: SignedTokens.Method, privateKey: Data?, publicKey: Data?) throws {
@@ -41,9 +42,9 @@ struct TokenKey: Sendable {
             }
     }
 
-    private init(sign: Sign?, isSigned: @escaping @Sendable (Data, Data) throws -> Bool) {
+    private init(sign: Sign?, verifying: SignatureKey) {
         self.sign = sign
-        self.isSigned = { (try? isSigned($0, $1)) ?? false }
+        self.verifying = verifying
     }
 }
 
@@ -101,11 +102,7 @@ extension TokenKey {
             sign: own.map { key -> Sign in
                 { try key.signature(for: Hash.hash(data: $0), padding: padding).rawRepresentation }
             },
-            isSigned: { content, signature in
-                known.isValidSignature(
-                    _RSA.Signing.RSASignature(rawRepresentation: signature), for: Hash.hash(data: content),
-                    padding: padding)
-            })
+            verifying: .rsa(known))
     }
 
     private static func p256(_ keys: Keys) throws -> TokenKey {
@@ -114,7 +111,7 @@ extension TokenKey {
             { try P256.Signing.PublicKey(derRepresentation: $0) }, \.publicKey, \.rawRepresentation)
         return TokenKey(
             sign: own.map { key -> Sign in { try key.signature(for: $0).rawRepresentation } },
-            isSigned: { try known.isValidSignature(P256.Signing.ECDSASignature(rawRepresentation: $1), for: $0) })
+            verifying: .p256(known))
     }
 
     private static func p384(_ keys: Keys) throws -> TokenKey {
@@ -123,7 +120,7 @@ extension TokenKey {
             { try P384.Signing.PublicKey(derRepresentation: $0) }, \.publicKey, \.rawRepresentation)
         return TokenKey(
             sign: own.map { key -> Sign in { try key.signature(for: $0).rawRepresentation } },
-            isSigned: { try known.isValidSignature(P384.Signing.ECDSASignature(rawRepresentation: $1), for: $0) })
+            verifying: .p384(known))
     }
 
     private static func p521(_ keys: Keys) throws -> TokenKey {
@@ -132,7 +129,7 @@ extension TokenKey {
             { try P521.Signing.PublicKey(derRepresentation: $0) }, \.publicKey, \.rawRepresentation)
         return TokenKey(
             sign: own.map { key -> Sign in { try key.signature(for: $0).rawRepresentation } },
-            isSigned: { try known.isValidSignature(P521.Signing.ECDSASignature(rawRepresentation: $1), for: $0) })
+            verifying: .p521(known))
     }
 
     private static func ed25519(_ keys: Keys) throws -> TokenKey {
@@ -141,7 +138,7 @@ extension TokenKey {
             { try Curve25519.Signing.PublicKey(derRepresentation: $0) }, \.publicKey, \.rawRepresentation)
         return TokenKey(
             sign: own.map { key -> Sign in { try key.signature(for: $0) } },
-            isSigned: { content, signature in known.isValidSignature(signature, for: content) })
+            verifying: .ed25519(known))
     }
 
     private static func hmac<Hash: HashFunction>(_: Hash.Type, _ secret: Data?) throws -> TokenKey {
@@ -149,8 +146,6 @@ extension TokenKey {
         let key = SymmetricKey(data: secret)
         return TokenKey(
             sign: { Data(HMAC<Hash>.authenticationCode(for: $0, using: key)) },
-            isSigned: { content, signature in
-                HMAC<Hash>.isValidAuthenticationCode(signature, authenticating: content, using: key)
-            })
+            verifying: .hmac(key))
     }
 }

@@ -1,24 +1,27 @@
 import ApusEtcdAPI
 import ApusGRPC
+import ApusJSON
 import ApusPrimitives
+import ApusSecurity
 import ApusText
 import Foundation
 
 /// Issues and verifies JWTs with etcd's claims: `username`, `revision` (the auth revision at login) and `exp`.
 struct TokenSigner: Sendable {
-    private struct Header: Codable {
-        var alg: String
-        var typ: String?
+    private struct Claims: Encodable {
+        var username: String
+        var revision: UInt64
+        var exp: Int64
     }
 
-    /// A JWT's payload. The numbers are `Double`s, because other software that signs tokens may write fractions.
-    private struct Claims: Codable {
-        var username: String
-        var revision: Double
-        var exp: Double?
-        var nbf: Double?
-        var iat: Double?
-    }
+    /// Like etcd, they allow no clock skew, need no expiry, and accept a token in the second of its expiry.
+    private static let rules: JWTRules = {
+        var rules = JWTRules(issuers: nil, audiences: nil)
+        rules.requiresExpiry = false
+        rules.secondsBeforeStart = 0
+        rules.secondsAfterExpiry = 1
+        return rules
+    }()
 
     private let method: SignedTokens.Method
     private let key: TokenKey
@@ -45,15 +48,16 @@ struct TokenSigner: Sendable {
     func token(for caller: Caller) throws(EtcdError) -> String {
         guard let sign = key.sign else { throw .verifyOnly }
         let claims = Claims(
-            username: caller.user, revision: Double(caller.authRevision),
-            exp: (now().timeIntervalSince1970 + ttlSeconds).rounded(.down))
+            username: caller.user, revision: caller.authRevision,
+            exp: Int64(now().timeIntervalSince1970 + ttlSeconds))
         do {
             let encoder = JSONEncoder()
             encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
-            let content =
-                try encoder.encode(Header(alg: method.rawValue, typ: "JWT")).base64URL + "."
-                + encoder.encode(claims).base64URL
-            return content + "." + (try sign(Data(content.utf8)).base64URL)
+            let parts: [Data] = [
+                try encoder.encode(["alg": method.rawValue, "typ": "JWT"]), try encoder.encode(claims),
+            ]
+            let content: String = parts.map { Base64URL.encode($0) }.joined(separator: ".")
+            return content + "." + Base64URL.encode(try sign(Data(content.utf8)))
         } catch {
             throw EtcdError(.unknown, "auth: cannot sign a token: \(error)")
         }
@@ -61,34 +65,27 @@ struct TokenSigner: Sendable {
 
     /// Verifies a token and returns its user. Throws `.invalidAuthToken` if the token is invalid or has expired.
     func caller(of token: String) throws(EtcdError) -> Caller {
-        let parts = token.split(separator: ".", omittingEmptySubsequences: false)
-        guard parts.count == 3, let signature = Data(base64URL: parts[2]),
-            let header: Header = Self.decode(parts[0]), header.alg == method.rawValue,
-            key.isSigned(Data("\(parts[0]).\(parts[1])".utf8), signature),
-            let claims: Claims = Self.decode(parts[1]), let revision = UInt64(exactly: claims.revision.rounded(.down))
+        let now = Int64(now().timeIntervalSince1970)
+        guard
+            let (claims, members) = try? JWTVerifier.verify(
+                token, key: key.verifying, algorithm: method.rawValue, rules: Self.rules, atSeconds: now),
+            claims.issuedAt ?? now <= now, let user = members["username"]?.stringValue,
+            let revision = Self.revision(in: members["revision"])
         else { throw .invalidAuthToken }
-        let now = now().timeIntervalSince1970.rounded(.down)
-        guard now <= claims.exp ?? now, now >= claims.nbf ?? now, now >= claims.iat ?? now else {
-            throw .invalidAuthToken
-        }
-        return Caller(user: claims.username, authRevision: revision)
+        return Caller(user: user, authRevision: revision)
     }
 
-    private static func decode<Part: Decodable>(_ text: Substring) -> Part? {
-        Data(base64URL: text).flatMap { try? JSONDecoder().decode(Part.self, from: $0) }
+    /// Other software that signs tokens may write a fraction.
+    private static func revision(in claim: JSONValue?) -> UInt64? {
+        switch claim {
+        case .integer(let number)?: UInt64(exactly: number)
+        case .number(let number)?: UInt64(exactly: number.rounded(.down))
+        default: nil
+        }
     }
 }
 
 extension EtcdError {
     /// The status is `.unknown` because etcd gives this error no specific gRPC code.
     static let verifyOnly = EtcdError(.unknown, "auth: token signing attempted with verify-only key")
-}
-
-extension Data {
-    fileprivate var base64URL: String { Base64URL.encode(self) }
-
-    fileprivate init?(base64URL text: Substring) {
-        guard let bytes = Base64URL.decode(text.utf8) else { return nil }
-        self.init(bytes)
-    }
 }

@@ -47,23 +47,19 @@ public final class PublishedKeys: Sendable {
         (limits, self.time, self.ask) = (Limits(timeout: timeout), time, ask)
     }
 
-    /// Returns the published key that signed the token, without checking the claims.
+    /// Returns the published key that signed the token, without checking its header or claims.
     ///
     /// - Throws: `TokenError`, `Unavailable`.
-    package func signer(of token: JSONWebToken) async throws -> JSONWebKeySet.Key {
-        guard let algorithm = SignatureAlgorithm(rawValue: token.header.algorithm) else {
-            throw TokenError.algorithm(notAmong: SignatureAlgorithm.allCases)
-        }
-        guard token.header.critical == nil else { throw TokenError.type }
+    func signer(of token: JSONWebToken) async throws -> JSONWebKeySet.Key {
         let candidates = try await keys(token.header.keyID).prefix(JWTVerifier.maxCandidates)
-        guard let key = candidates.first(where: { $0.verifies(token, by: algorithm) }) else {
+        guard let key = candidates.first(where: { $0.hasSigned(token) }) else {
             throw candidates.isEmpty ? TokenError.unknownKey : .signature
         }
         return key.published
     }
 
     /// Returns whether the key is cached and can be used without waiting for a fetch.
-    package func holds(_ key: JSONWebKeySet.Key) -> Bool { atHand(nil).contains { $0.published == key } }
+    func holds(_ key: JSONWebKeySet.Key) -> Bool { atHand(nil).contains { $0.published == key } }
 
     /// Returns the keys with this ID, or all keys for nil. The result is empty if the issuer publishes none.
     ///

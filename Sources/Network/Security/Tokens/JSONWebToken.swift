@@ -1,3 +1,4 @@
+import ApusJSON
 import ApusText
 import Foundation
 
@@ -49,6 +50,6 @@ package struct JSONWebToken {
         struct Payload: Decodable {
             let iss: String
         }
-        return try? JSONDecoder().decode(Payload.self, from: Data(payload)).iss
+        return try? JSONCoding.decode(Payload.self, from: payload).iss
     }
 }

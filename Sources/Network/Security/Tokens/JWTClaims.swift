@@ -1,3 +1,4 @@
+package import ApusJSON
 import Foundation
 
 /// The claims of a verified token (RFC 7519, 4).
@@ -16,78 +17,83 @@ public struct JWTClaims: Sendable {
     public let texts: [String: String]
     /// Whether the token is of an anonymous sign-in at Supabase or Firebase, which anybody can get without an account.
     public let isAnonymousSignIn: Bool
+    /// If it is false, which only relaxed `JWTRules` allow, `expiresAt` is the largest number.
+    let hasExpiry: Bool
+    /// Whether `client_id` is a text and `iat` a number, if they are present. Only relaxed `JWTRules` allow other types.
+    let hasStandardTypes: Bool
 
     /// A top-level claim that is a text, an integer, a Boolean or a list of texts (joined by commas).
     public subscript(name: String) -> String? { texts[name] }
 
-    init(_ payload: [UInt8]) throws(TokenError) {
-        guard let members = try? JSONDecoder().decode([String: Value].self, from: Data(payload)) else {
-            throw .malformed
-        }
-        guard let issuer = try members["iss"]?.text() else { throw .issuer }
-        guard let expiresAt = try members["exp"]?.seconds() else { throw .noExpiry }
-        (self.issuer, self.expiresAt) = (issuer, expiresAt)
+    /// Reads the claims of a payload, without checking their values.
+    package init(_ payload: [UInt8]) throws(TokenError) {
+        try self.init(members: Self.members(in: payload))
+    }
+
+    /// - Throws: `.malformed` if the issuer, the subject, the audience or a limit of the lifetime has a wrong type.
+    init(members: [String: JSONValue]) throws(TokenError) {
+        texts = members.compactMapValues(\.claimText)
+        issuer = try members["iss"]?.text() ?? ""
         subject = try members["sub"]?.text()
         audiences = try members["aud"]?.list() ?? []
-        clientID = try members["client_id"]?.text()
-        scopes = try (members["scope"] ?? members["scp"])?.list().flatMap { $0.split(separator: " ").map(String.init) }
+        hasExpiry = members.keys.contains("exp")
+        expiresAt = try members["exp"]?.seconds() ?? .max
         notBefore = try members["nbf"]?.seconds()
-        issuedAt = try members["iat"]?.seconds()
-        texts = members.compactMapValues(\.printed)
+        issuedAt = try? members["iat"]?.seconds()
+        clientID = texts["client_id"]
+        let isClientValid: Bool = members["client_id"].map { $0.stringValue != nil } ?? true
+        hasStandardTypes = isClientValid && members.keys.contains("iat") == (issuedAt != nil)
+        // Scopes of a wrong type are empty and not nil, which may mean all of them.
+        let granted: JSONValue? = members.keys.contains("scope") ? members["scope"] : members["scp"]
+        scopes = granted.map { ((try? $0.list()) ?? []).flatMap { $0.split(separator: " ").map(String.init) } }
         var signInProvider: String?
-        if case .object(let firebase)? = members["firebase"] { signInProvider = firebase["sign_in_provider"]?.printed }
-        isAnonymousSignIn = Self.isAnonymousSignIn(supabase: texts["is_anonymous"], firebase: signInProvider)
+        if case .object(let firebase)? = members["firebase"] {
+            signInProvider = firebase["sign_in_provider"]?.claimText
+        }
+        isAnonymousSignIn = texts["is_anonymous"] == "true" || signInProvider == "anonymous"
     }
 
-    /// Decides by Supabase's claim `is_anonymous`, and Firebase's `firebase.sign_in_provider`.
-    package static func isAnonymousSignIn(supabase: String?, firebase: String?) -> Bool {
-        supabase == "true" || firebase == "anonymous"
+    static func members(in payload: [UInt8]) throws(TokenError) -> [String: JSONValue] {
+        guard let members = try? JSONCoding.decode([String: JSONValue].self, from: payload) else { throw .malformed }
+        return members
+    }
+}
+
+extension JSONValue {
+    /// The text of a claim that is a text, an integer, a Boolean or a list of texts, which are joined by commas.
+    package var claimText: String? {
+        switch self {
+        case .string(let text): text
+        case .integer(let number): String(number)
+        case .bool(let value): String(value)
+        case .array: claimList?.joined(separator: ",")
+        case .number, .object, .null: nil
+        }
     }
 
-    private enum Value: Decodable {
-        case string(String)
-        case strings([String])
-        case integer(Int64)
-        case fraction(Double)
-        case bool(Bool)
-        case object([String: Value])
-        case other
+    /// The texts of a claim that is a list of texts.
+    package var claimList: [String]? {
+        guard case .array(let values) = self else { return nil }
+        let texts: [String] = values.compactMap(\.stringValue)
+        return texts.count == values.count ? texts : nil
+    }
 
-        init(from decoder: any Decoder) {
-            func read<T: Decodable>(_ make: (T) -> Value) -> Value? { (try? T(from: decoder)).map(make) }
-            let textual = read(Value.string) ?? read(Value.strings)
-            let plain: Value? = textual ?? read(Value.integer) ?? read(Value.fraction) ?? read(Value.bool)
-            // No other object is read, so that the depth of a token costs neither time nor stack.
-            let isFirebase: Bool = plain == nil && decoder.codingPath.map(\.stringValue) == ["firebase"]
-            self = plain ?? (isFirebase ? read(Value.object) : nil) ?? .other
-        }
+    fileprivate func text() throws(TokenError) -> String {
+        guard let stringValue else { throw .malformed }
+        return stringValue
+    }
 
-        var printed: String? {
-            switch self {
-            case .string(let text): text
-            case .strings(let texts): texts.joined(separator: ",")
-            case .integer(let number): String(number)
-            case .bool(let value): String(value)
-            case .fraction, .object, .other: nil
-            }
-        }
+    fileprivate func list() throws(TokenError) -> [String] {
+        if let claimList { return claimList }
+        return [try text()]
+    }
 
-        func text() throws(TokenError) -> String {
-            guard case .string(let text) = self else { throw .malformed }
-            return text
-        }
-
-        func list() throws(TokenError) -> [String] {
-            if case .strings(let texts) = self { texts } else { [try text()] }
-        }
-
-        /// Rounds up, which gives the same result as the exact time when compared with a clock of whole seconds.
-        func seconds() throws(TokenError) -> Int64 {
-            switch self {
-            case .integer(let number): number
-            case .fraction(let number): Int64(exactly: number.rounded(.up)) ?? (number < 0 ? .min : .max)
-            default: throw .malformed
-            }
+    /// Rounds up, which gives the same result as the exact time when compared with a clock of whole seconds.
+    fileprivate func seconds() throws(TokenError) -> Int64 {
+        switch self {
+        case .integer(let number): number
+        case .number(let number): Int64(exactly: number.rounded(.up)) ?? (number < 0 ? .min : .max)
+        default: throw .malformed
         }
     }
 }

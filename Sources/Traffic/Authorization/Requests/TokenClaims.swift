@@ -36,14 +36,7 @@ public struct TokenClaims: Hashable, Sendable {
     package mutating func split(_ path: [String]) { root = root.splitting(path[...]) }
 }
 
-extension TokenClaims.Value: Decodable {
-    public init(from decoder: any Decoder) throws {
-        let container = try decoder.singleValueContainer()
-        func read<T: Decodable>(_ make: (T) -> Self) -> Self? { (try? container.decode(T.self)).map(make) }
-        let scalar = read(Self.text) ?? read(Self.bool) ?? read(Self.number)
-        self = scalar ?? read(Self.list) ?? read(Self.object) ?? .null
-    }
-
+extension TokenClaims.Value {
     fileprivate func splitting(_ path: ArraySlice<String>) -> Self {
         switch (self, path.first) {
         case (.text(let text), nil):

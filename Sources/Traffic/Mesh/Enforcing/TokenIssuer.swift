@@ -1,4 +1,5 @@
 import ApusAuthorization
+import ApusJSON
 import ApusPrimitives
 import ApusResilience
 import ApusSecurity
@@ -6,38 +7,37 @@ import ApusText
 import Foundation
 import Logging
 
-/// Verifies tokens by one of the `jwtRules`. Like Istio and unlike `JWTVerifier`, it requires no expiry or audience.
+/// Verifies tokens by one of the `jwtRules`. Like Istio, it requires no expiry or audience.
 final class TokenIssuer: Sendable {
     /// The claims and headers that a valid token adds to its request.
     struct Verified: Sendable {
         let claims: TokenClaims
         let headers: [MeshVerdict.Admission.Header]
-        fileprivate let key: JSONWebKeySet.Key
-        fileprivate let validity: (from: Double, until: Double)
+        fileprivate let token: JWTVerifier.Verified
     }
 
     /// The token is valid, but anybody can get one like it without an account.
     struct AnonymousSignInError: Error {}
 
     /// The same tolerance as in Envoy.
-    static let clockSkewSeconds = 60.0
+    static let clockSkewSeconds: Int64 = 60
     static let maxCheckedBytes = 256 << 10
 
     let rule: TokenRule
     let policy: String
-    private let keys: PublishedKeys
+    private let tokens: JWTVerifier
     private let checked = CheckedTokens<Verified>(maxBytes: maxCheckedBytes)
-    private let clock: WallClock
 
     /// - Parameter previous: earlier verifiers. Keys from the same source are reused, since the issuer may be down now.
     init(
         _ rule: TokenRule, policy: String, after previous: [TokenIssuer], time: TimeSource, clock: WallClock,
         logger: Logger
     ) {
-        (self.rule, self.policy, self.clock) = (rule, policy, clock)
+        self.rule = rule
+        self.policy = policy
         let lastWarning = Locked(String?.none)
-        keys =
-            previous.first { $0.rule.keys == rule.keys && $0.rule.timeout == rule.timeout }?.keys
+        let keys: PublishedKeys =
+            previous.first { $0.rule.keys == rule.keys && $0.rule.timeout == rule.timeout }?.tokens.keys
             ?? PublishedKeys(timeout: rule.timeout, time: time) {
                 do {
                     let set = try await rule.keys.load()
@@ -49,49 +49,33 @@ final class TokenIssuer: Sendable {
                     throw error
                 }
             }
+        var rules = JWTRules(
+            issuers: rule.issuer.map { [$0] }, audiences: rule.audiences.isEmpty ? nil : rule.audiences)
+        rules.requiresExpiry = false
+        rules.requiresStandardTypes = false
+        rules.secondsBeforeStart = Self.clockSkewSeconds
+        // Envoy accepts a token in the last second of its tolerance too.
+        rules.secondsAfterExpiry = Self.clockSkewSeconds + 1
+        tokens = JWTVerifier(rules, keys: keys, clock: clock)
     }
 
     /// Returns a token from the cache; nil unless its signature has been checked and it is still valid.
     func remembered(_ text: String) -> Verified? {
-        checked[text].flatMap { keys.holds($0.key) && rejection(of: $0) == nil ? $0 : nil }
+        checked[text].flatMap { (try? tokens.recheck($0.token)) == true ? $0 : nil }
     }
 
     /// - Throws: `TokenError`, `AnonymousSignInError`, `PublishedKeys.Unavailable`.
     func verify(_ text: String) async throws -> Verified {
         if let known = remembered(text) { return known }
-        let token = try JSONWebToken(text)
-        guard rule.issuer == nil || rule.issuer == token.claimedIssuer else { throw TokenError.issuer }
-        let key = try await keys.signer(of: token)
-        guard let members = try? JSONDecoder().decode([String: TokenClaims.Value].self, from: Data(token.payload))
-        else {
-            throw TokenError.malformed
-        }
-        func seconds(_ name: String) throws -> Double? {
-            guard let value = members[name] else { return nil }
-            guard case .number(let number) = value else { throw TokenError.malformed }
-            return number
-        }
-        let audiences = if case .list(let list) = members["aud"] { list } else { [members["aud"] ?? .null] }
-        guard rule.audiences.isEmpty || rule.audiences.contains(where: { audiences.contains(.text($0)) }) else {
-            throw TokenError.audience
-        }
-        var claims = TokenClaims(members)
-        let isGuest: Bool = JWTClaims.isAnonymousSignIn(
-            supabase: claims[["is_anonymous"]]?.printed, firebase: claims[["firebase", "sign_in_provider"]]?.printed)
-        if isGuest, !rule.allowsAnonymousUsers { throw AnonymousSignInError() }
-        let headers = headers(for: claims, payload: token.payload)
+        let parsed = try JSONWebToken(text)
+        let (token, members) = try await tokens.verify(parsed)
+        if token.claims.isAnonymousSignIn, !rule.allowsAnonymousUsers { throw AnonymousSignInError() }
+        var claims = TokenClaims(members.mapValues { TokenClaims.Value($0) })
+        let headers = headers(for: claims, payload: parsed.payload)
         for name in rule.spaceDelimitedClaims { claims.split(Self.path(of: name, in: claims)) }
-        let validity = (try seconds("nbf") ?? -.infinity, try seconds("exp") ?? .infinity)
-        let verified = Verified(claims: claims, headers: headers, key: key, validity: validity)
-        if let error = rejection(of: verified) { throw error }
+        let verified = Verified(claims: claims, headers: headers, token: token)
         checked.remember(text, verified)
         return verified
-    }
-
-    private func rejection(of token: Verified) -> TokenError? {
-        let now = Double(clock.seconds)
-        if now > token.validity.until + Self.clockSkewSeconds { return .expired }
-        return now < token.validity.from - Self.clockSkewSeconds ? .notYetValid : nil
     }
 
     private func headers(for claims: TokenClaims, payload: [UInt8]) -> [MeshVerdict.Admission.Header] {
@@ -107,6 +91,19 @@ final class TokenIssuer: Sendable {
 }
 
 extension TokenClaims.Value {
+    fileprivate init(_ json: JSONValue) {
+        self =
+            switch json {
+            case .string(let text): .text(text)
+            case .integer(let number): .number(Double(number))
+            case .number(let number): .number(number)
+            case .bool(let value): .bool(value)
+            case .array(let values): .list(values.map { Self($0) })
+            case .object(let members): .object(members.mapValues { Self($0) })
+            case .null: .null
+            }
+    }
+
     /// The value as a header can carry it; nil unless it is a printable text, an integer or a Boolean.
     fileprivate var printed: String? {
         switch self {
