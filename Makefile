@@ -21,16 +21,8 @@ export APUS_EXPLORE_MINUTES ?= 45
 ATTACK_SECONDS ?= 300
 SEED ?= 1
 
-# The seeds of the lab of three sites; each has all faults.
-HEALING_SEEDS ?= $(SEED)
-SITE_SEEDS ?= 1 2 3
-
 # How long the control plane and etcd are soaked, each.
 SOAK_SECONDS ?= 240
-
-# How many edge nodes are simulated, and for how long.
-EDGE_NODES ?= 5000
-EDGE_SECONDS ?= 600
 
 # How long the thread sanitizer watches. Its first seed is random unless SEED is given.
 TSAN_SECONDS ?= 20
@@ -38,10 +30,10 @@ TSAN_SECONDS ?= 20
 # Tests and benchmarks use the Python packages and programs that scripts/prepare installs.
 export PATH := $(shell scripts/prepare --path)
 
-# The package that benchmarks measure.
-UNPACKED = $(or $(PACKAGE),.build/unpacked)
+# The benchmarks to run. Only the command line sets it, because some systems have a NAME in the environment.
+NAME =
 
-.PHONY: unpacked help install run run-cluster flash-sale profile-orders package check release-check test test-system prove prove-shop prove-package attack simulate resilience-figures tsan bench bench-anomaly bench-bookings bench-cache bench-channels bench-dns bench-edge bench-gateway bench-growth bench-grpc bench-healing bench-kv bench-log bench-mesh bench-messages bench-orders bench-raft bench-resilience bench-rpc bench-scale bench-sql bench-shards bench-sites bench-telemetry bench-transactions smoke soak format reference docs lint tidy clean
+.PHONY: help install run run-cluster flash-sale profile-orders package check release-check test test-system prove prove-shop prove-package attack simulate resilience-figures tsan bench smoke soak format reference docs lint tidy clean
 
 help:
 	@echo 'Run:'
@@ -70,14 +62,15 @@ help:
 	@echo '  prove-package       the shards that test the package, its units, the image, Apus as a dependency, and three sites, as root'
 	@echo '  attack              inject faults into three members of the control plane, as root;  ATTACK_SECONDS=300 SEED=1'
 	@echo 'Measure:'
-	@echo '  bench               compare with the peers on this machine; bench-NAME runs one of bookings, cache, channels, dns, gateway,'
-	@echo '                      grpc, kv, log, mesh, messages, orders, raft, resilience, rpc, shards, sql, telemetry and transactions;  PACKAGE=DIRECTORY'
-	@echo '  bench-anomaly       score the anomaly detector on synthetic series, noise and public data;  NAB=DIRECTORY CLOUD=DIRECTORY'
-	@echo '  bench-edge          take a fleet through updates and failures;  EDGE_NODES=5000 EDGE_SECONDS=600 CONFIGURATION=debug'
-	@echo '  bench-growth        memory, start time, audit and disk of the shop at 50,000 and 500,000 orders;  PACKAGE=DIRECTORY'
-	@echo '  bench-healing       faults, bad deploys, overload and a busy core under the healer;  HEALING_SEEDS="1 2 3" FAULT=deploy'
-	@echo '  bench-scale         the shop on 1, 2 and 4 partitions under equal CPU caps, and a resharding;  PROGRAMS=DIRECTORY'
-	@echo '  bench-sites         order rate and failover times of three sites, as root;  SITE_SEEDS="1 2 3"'
+	@echo '  bench               compare with the peers on this machine;  PACKAGE=DIRECTORY'
+	@echo '                      NAME=… runs one of bookings, cache, channels, dns, gateway, grpc, kv, log, mesh, messages, orders,'
+	@echo '                      raft, resilience, rpc, shards, sql, telemetry and transactions, or one of these:'
+	@echo '    NAME=anomaly      score the anomaly detector on synthetic series, noise and public data;  NAB=DIRECTORY CLOUD=DIRECTORY'
+	@echo '    NAME=edge         take a fleet through updates and failures;  EDGE_NODES=5000 EDGE_SECONDS=600 CONFIGURATION=debug'
+	@echo '    NAME=growth       memory, start time, audit and disk of the shop at 50,000 and 500,000 orders'
+	@echo '    NAME=healing      faults, bad deploys, overload and a busy core under the healer;  HEALING_SEEDS="1 2 3" FAULT=deploy'
+	@echo '    NAME=scale        the shop on 1, 2 and 4 partitions under equal CPU caps, and a resharding;  PROGRAMS=DIRECTORY'
+	@echo '    NAME=sites        order rate and failover times of three sites, as root;  SITE_SEEDS="1 2 3"'
 	@echo '  profile-orders      profile an order, as root'
 	@echo '  resilience-figures  simulate overload and faults with and without the policies'
 	@echo '  soak                put a long, steady load on the control plane, then on etcd;  SOAK_SECONDS=240'
@@ -170,144 +163,12 @@ tsan:
 	fi; \
 	timeout 300 "$$stress" $(TSAN_SECONDS) $(if $(filter file,$(origin SEED)),,$(SEED))
 
-bench: bench-cache bench-channels bench-dns bench-gateway bench-grpc bench-kv bench-log bench-mesh bench-messages bench-orders bench-raft bench-resilience bench-rpc bench-sql \
-	bench-shards bench-telemetry bench-transactions bench-bookings
-
-# NAB names a clone of numenta/NAB, or a directory with its data/, windows.json and profiles.json. CLOUD names a clone
-# of microsoft/cloud-monitoring-dataset. Both are optional. Only the cores are built.
-bench-anomaly:
-	@[[ -z "$(NAB)" || -d "$(NAB)/data" ]] || { echo 'NAB must name a clone of numenta/NAB, with its data/' >&2; exit 1; }
-	@[[ -z "$(CLOUD)" || -d "$(CLOUD)/data" ]] || { echo 'CLOUD must name a clone of microsoft/cloud-monitoring-dataset, with its data/' >&2; exit 1; }
-	@scripts/prepare
-	swift build --configuration release --product anomaly-benchmark
-	@"$$(swift build --configuration release --show-bin-path)/anomaly-benchmark" $(if $(NAB),"$(NAB)") $(if $(CLOUD),--cloud "$(CLOUD)")
-
-# Fails if a target is missed, so `make bench` runs it last.
-bench-bookings:
-	@scripts/prepare bench
-	Benchmarks/Programs/bookings/run.py
-
-# TRACES names a clone of Caffeine, whose simulator has public traces. The last table is a simulated day with each defence.
-bench-cache:
-	@scripts/prepare bench
-	Benchmarks/Data/cache/run.py $(if $(TRACES),--traces "$(TRACES)")
-	@APUS_PROVE=1 swift test --filter 'CacheTests\.SimulatedDayTests' --no-parallel 2>&1 | grep -aE '^\||✘|error:'; test $${PIPESTATUS[0]} -eq 0
-
-bench-channels:
-	@scripts/prepare bench
-	Benchmarks/Base/channels/run.py
-
-# `apus dns` beside NSD.
-bench-dns:
-	@scripts/prepare bench
-	Benchmarks/Sites/dns/run.py
-
-# Needs three open files for each node.
-bench-edge:
-	@scripts/prepare
-	scripts/build --configuration $(CONFIGURATION) --product apus
-	scripts/build --configuration $(CONFIGURATION) --product edge-fleet
-	@"$$(swift build --configuration $(CONFIGURATION) --show-bin-path)/edge-fleet" --nodes $(EDGE_NODES) --seconds $(EDGE_SECONDS) --seed $(SEED)
-
-# PACKAGE names an unpacked package, which is otherwise built.
-unpacked: $(if $(PACKAGE),,package)
-	$(if $(PACKAGE),,mkdir -p $(UNPACKED) && tar -xf dist/apus_*.tar.gz --strip-components=1 -C $(UNPACKED))
-
-bench-gateway: unpacked
-	@scripts/prepare bench
-	Benchmarks/Traffic/gateway/run.py --apus "$(UNPACKED)/bin/apus"
-
-# The console's ingestion, beside Prometheus.
-bench-telemetry: unpacked
-	@scripts/prepare bench
-	Benchmarks/Operations/telemetry/run.py --apus "$(UNPACKED)/bin/apus"
-
-# Fails if a figure grows with the orders.
-bench-growth: unpacked
-	Benchmarks/Programs/growth/run.py "$(UNPACKED)"
-
-bench-grpc:
-	@scripts/prepare bench
-	Benchmarks/Network/grpc/run.py
-
-# FAULT, a regular expression, runs only those faults. Fails if a goal in the header of the script is missed.
-HEALING = Benchmarks/Operations/healing/run.py --programs "$(UNPACKED)/bin"
-bench-healing: unpacked
-ifdef FAULT
-	$(HEALING) matrix --only '$(FAULT)' --seeds $(HEALING_SEEDS)
-else
-	@scripts/prepare
-	swift run --configuration release quiet-day 101
-	status=0; for case in connections shed busy matrix; do $(HEALING) $$case --seeds $(HEALING_SEEDS) || status=1; done; exit $$status
-endif
-
-# The control plane beside etcd 3.5.1, both with fsync, directly and under kube-apiserver; takes a quarter of an hour.
-bench-kv: unpacked
-	@scripts/prepare bench
-	Benchmarks/ControlPlane/kv/run.py --apus "$(UNPACKED)/bin/apus"
-
-# Compares the Raft log's appends with the disk's own rate. BENCH_DISK is a directory on the disk to measure.
-bench-log:
-	swift build --configuration release --package-path Benchmarks --product raftlog
-	Benchmarks/ControlPlane/raftlog/run.py --folder "$${BENCH_DISK:-/tmp}"
-
-# Beside a prototype in Go, and beside an earlier commit, which is built once.
-bench-orders:
-	@scripts/prepare bench
-	Benchmarks/Programs/orders/orderspeers.py
-	Benchmarks/Programs/orders/run.py
+bench:
+	@scripts/bench $(NAME)
 
 profile-orders:
 	@scripts/prepare profile
 	Benchmarks/Programs/orders/ordersprofile.py
-
-bench-mesh: unpacked
-	@scripts/prepare bench
-	Benchmarks/Traffic/mesh/run.py --apus "$(UNPACKED)/bin/apus"
-
-bench-messages:
-	@scripts/prepare bench
-	Benchmarks/Transactions/messages/run.py
-
-bench-rpc:
-	@scripts/prepare bench
-	Benchmarks/Services/rpc/run.py
-
-# Fails if a target is missed. PROGRAMS names a directory with shop and apus, which are otherwise built.
-bench-scale:
-	@scripts/prepare bench
-	Benchmarks/Programs/scale/run.py $(if $(PROGRAMS),--programs "$(PROGRAMS)")
-
-# What the shard layer adds to a read, and one PostgreSQL server beside four.
-bench-shards:
-	@scripts/prepare bench
-	Benchmarks/Data/shards/run.py
-
-# The order rate of three sites, the pause when a shop becomes a site, and the failover times, on the packaged programs.
-bench-sites: unpacked
-	@scripts/prepare test
-	Tests/System/SiteLab/rate.py --bin "$(UNPACKED)/bin"
-	Tests/System/SiteLab/lab.py --bin "$(UNPACKED)/bin" --walk restart
-	Tests/System/SiteLab/lab.py --bin "$(UNPACKED)/bin" --walk rolling
-	Tests/System/SiteLab/lab.py --bin "$(UNPACKED)/bin" --seeds $(SITE_SEEDS)
-
-# PostgreSQL beside pgbench, and the shop on both engines.
-bench-sql:
-	@scripts/prepare bench
-	Benchmarks/Data/sql/run.py
-
-# Sagas, TCC and two-phase commit over two databases; the sagas also on DBOS and Temporal.
-bench-transactions:
-	@scripts/prepare bench
-	Benchmarks/Transactions/transactions/run.py
-
-bench-raft:
-	@scripts/prepare bench
-	Benchmarks/ControlPlane/raft/run.py
-
-bench-resilience:
-	@scripts/prepare bench
-	Benchmarks/Base/resilience/run.py --into Benchmarks/Base/resilience/RESULTS.md
 
 # 10,000 leases, 10,000 watchers and 1,000,000 keys, on the control plane and on etcd 3.5.1.
 soak:

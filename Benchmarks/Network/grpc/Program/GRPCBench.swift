@@ -3,7 +3,7 @@ import ApusPrimitives
 import NIOCore
 import NIOPosix
 
-/// The Swift side of `make bench-grpc`: an echo server, and a closed loop of callers.
+/// The Swift side of `make bench NAME=grpc`: an echo server, and a closed loop of callers.
 ///
 ///     grpc-bench server PORT THREADS
 ///     grpc-bench unary PORT CALLERS CONNECTIONS BYTES SECONDS RUNS [PATH [loop]]

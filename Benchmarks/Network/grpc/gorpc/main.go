@@ -1,4 +1,4 @@
-// The Go side of `make bench-grpc`: what GRPCBench.swift does, with grpc-go and raw bytes.
+// The Go side of `make bench NAME=grpc`: what GRPCBench.swift does, with grpc-go and raw bytes.
 //
 //	gorpc server PORT
 //	gorpc unary PORT CALLERS CONNECTIONS BYTES SECONDS RUNS [PATH]

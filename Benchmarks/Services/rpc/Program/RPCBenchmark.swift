@@ -9,7 +9,7 @@ import NIOCore
 import NIOPosix
 import SwiftProtobuf
 
-/// The Swift side of `make bench-rpc`.
+/// The Swift side of `make bench NAME=rpc`.
 ///
 ///     rpc-benchmark server PORT net-rpc|json-rpc|grpc|generated|frames|bare|host [loop]
 ///     rpc-benchmark call PORT frames|bare|local Echo|Record CALLERS SECONDS

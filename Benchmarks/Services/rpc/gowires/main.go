@@ -1,4 +1,4 @@
-// The Go side of `make bench-rpc`: net/rpc's servers, and one client for each wire.
+// The Go side of `make bench NAME=rpc`: net/rpc's servers, and one client for each wire.
 //
 //	gowires server PORT gob|json
 //	gowires call PORT gob|json|json-rpc|grpc|frames Echo|Record CALLERS SECONDS

@@ -16,8 +16,8 @@ extension LiveTests {
     /// Orders are fast because they share commits and round trips; alone, an order takes ten commits.
     ///
     /// The size of a batch depends on how many callers arrive during a commit, and a debug build on a busy machine is
-    /// many times slower than a release. So the disk and the scheduler's times are slowed down too. `make bench-orders` prints
-    /// the counts of the release build on the real disk.
+    /// many times slower than a release. So the disk and the scheduler's times are slowed down too.
+    /// `make bench NAME=orders` prints the counts of the release build on the real disk.
     @Suite(.tags(.prove, .alone)) struct OrderCountsTests {
         private static let buyers = 512
         private static let mailsPerOrder = 2
