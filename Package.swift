@@ -6,6 +6,8 @@ import PackageDescription
 
 enum Layer: Int { case cores, platform, adapters, apps }
 
+let includesBenchmarks: Bool = Context.environment["APUS_BENCHMARKS"] == "1"
+
 let settings: [SwiftSetting] = [
     .swiftLanguageMode(.v6),
     .enableUpcomingFeature("ExistentialAny"),
@@ -39,6 +41,7 @@ struct Library {
     }
 
     static let argumentParser = Library("ArgumentParser", "swift-argument-parser")
+    static let asyncAlgorithms = Library("AsyncAlgorithms", "swift-async-algorithms")
     static let asyncHTTPClient = Library("AsyncHTTPClient", "async-http-client")
     static let deque = Library("DequeModule", "swift-collections")
     static let heap = Library("HeapModule", "swift-collections")
@@ -607,6 +610,41 @@ house.program("AnomalyBenchmark", product: "anomaly-benchmark", on: ["Primitives
 house.enter("Benchmarks/Operations/healing")
 house.program("QuietDay", product: "quiet-day", on: ["HealingModel"])
 
+// These compare Apus with its peers. Only `make bench` asks for them.
+if includesBenchmarks {
+    house.enter("Benchmarks/Support")
+    house.clang("Allocations")
+    house.enter("Benchmarks/Base/channels")
+    house.program("Program", product: "channel-benchmark", on: ["Allocations", "Channels"], using: [.asyncAlgorithms])
+    house.enter("Benchmarks/Base/resilience")
+    house.program("Program", product: "resilience-benchmark", on: ["Allocations", "Primitives", "Resilience"])
+    house.enter("Benchmarks/Network/grpc")
+    house.program("Program", product: "grpc-benchmark", on: ["GRPC", "Primitives"], using: [.nioCore, .nioPosix])
+    house.enter("Benchmarks/Services/rpc")
+    house.program(
+        "Program", product: "rpc-benchmark", on: ["Coordination", "GRPC", "Hosting", "Observability", "RPC"],
+        using: [.logging, .nioCore, .nioPosix, .protobuf])
+    house.enter("Benchmarks/Data/cache")
+    house.program(
+        "Program", product: "cache-benchmark", on: ["Cache", "Primitives", "Redis"], using: [.nioCore, .nioPosix])
+    house.enter("Benchmarks/Data/sql")
+    house.program("Program", product: "sql-benchmark", on: ["Postgres", "SQL"])
+    house.enter("Benchmarks/Transactions/messages")
+    house.program("Program", product: "message-benchmark", on: ["Messaging", "RabbitMQ"])
+    house.enter("Benchmarks/Transactions/transactions")
+    house.program(
+        "Program", product: "transaction-benchmark", on: ["Channels", "Postgres", "Primitives", "SQL", "Transactions"],
+        using: [.logging])
+    house.enter("Benchmarks/ControlPlane/raft")
+    house.program(
+        "Program", product: "raft-benchmark", on: ["Node", "Primitives", "Raft"],
+        using: [.logging, .nioCore, .nioPosix])
+    house.enter("Benchmarks/ControlPlane/raftlog")
+    house.program("Program", product: "raftlog", on: ["Node", "Primitives", "Raft"])
+    house.enter("Benchmarks/Traffic/gateway")
+    house.program("Program", product: "hello-benchmark", on: ["HTTP", "Hosting"], using: [.hummingbird])
+}
+
 house.enter("Tests/Base")
 house.tests("Primitives", on: ["Primitives"])
 house.tests("Channels", on: ["Primitives", "Channels"], support: ["TestSupport"])
@@ -940,3 +978,7 @@ let package = Package(
     ],
     targets: house.targets
 )
+
+if includesBenchmarks {
+    package.dependencies.append(.package(url: "https://github.com/apple/swift-async-algorithms", from: "1.1.4"))
+}

@@ -12,6 +12,7 @@ import sys
 import time
 
 HERE = os.path.abspath(os.path.join(os.path.dirname(__file__), ".."))
+ROOT = os.path.dirname(HERE)
 CACHE = os.path.join(os.environ.get("XDG_CACHE_HOME", os.path.expanduser("~/.cache")), "apus")
 TICK = os.sysconf("SC_CLK_TCK")
 
@@ -23,10 +24,10 @@ def build_go(name):
     return program
 
 
-def build_swift(product, package=HERE, flags=()):
+def build_swift(product, package=ROOT, flags=()):
     options = ["--configuration", "release", "--product", product, *flags]
-    build = os.path.join(os.path.dirname(HERE), "scripts", "build")
-    subprocess.run([build, *options], env=dict(os.environ, APUS_PACKAGE=package), check=True, stdout=sys.stderr)
+    build = os.path.join(ROOT, "scripts", "build")
+    subprocess.run([build, *options], env=dict(os.environ, APUS_PACKAGE=package, APUS_BENCHMARKS="1"), check=True, stdout=sys.stderr)
     return os.path.join(subprocess.check_output(["swift", "build", *options, "--show-bin-path"], cwd=package, text=True).strip(), product)
 
 

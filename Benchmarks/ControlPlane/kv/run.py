@@ -32,7 +32,7 @@ HERE = os.path.abspath(os.path.join(os.path.dirname(__file__), "../.."))
 sys.dont_write_bytecode = True
 sys.path += [os.path.join(HERE, part) for part in ("ControlPlane/kv", "Support", "../Tests/System/Kubernetes")]
 import apiserver  # noqa: E402
-from programs import CACHE, resident_kib  # noqa: E402
+from programs import CACHE, build_swift, resident_kib  # noqa: E402
 from servers import Kubernetes, Members  # noqa: E402
 
 ROWS = [
@@ -67,10 +67,7 @@ def build_load():
 
 
 def build_apus():
-    command = ["swift", "build", "--configuration", "release", "--package-path", os.path.dirname(HERE), "--product", "apus"]
-    subprocess.run(command, check=True, stdout=sys.stderr)
-    shown = subprocess.run(command + ["--show-bin-path"], check=True, capture_output=True, text=True).stdout.strip()
-    return os.path.join(shown, "apus")
+    return build_swift("apus")
 
 
 class Cluster(Members):

@@ -26,7 +26,7 @@ import urllib.request
 from typing import Any
 
 sys.path.append(os.path.join(os.path.dirname(__file__), "../.."))
-from Support.programs import HERE, build_go, build_swift, cpu_seconds, free_port, median, resident_kib, run, serving
+from Support.programs import build_go, build_swift, cpu_seconds, free_port, median, resident_kib, run, serving
 
 DEFAULT_MAX_SERIES: int = 50_000
 TOKEN: str = secrets.token_hex(16)
@@ -104,7 +104,7 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--apus")
     arguments = parser.parse_args()
-    bench = Bench(arguments.apus or build_swift("apus", os.path.dirname(HERE)), arguments.rounds)
+    bench = Bench(arguments.apus or build_swift("apus"), arguments.rounds)
     bench.samples(arguments.series, arguments.steps)
     bench.spans(arguments.spans)
 

@@ -56,7 +56,7 @@ def build_commit(commit):
 
 
 def build_now(product="shop"):
-    return build_swift(product, os.path.dirname(HERE), STATIC)
+    return build_swift(product, flags=STATIC)
 
 
 def change(shop, setting, value):

@@ -28,7 +28,7 @@ import time
 
 sys.path.append(os.path.join(os.path.dirname(__file__), "../.."))
 from Support import proxies
-from Support.programs import HERE, Server, build_go, build_swift, free_port, median
+from Support.programs import Server, build_go, build_swift, free_port, median
 
 CONNECTIONS = 64
 # The gateway keeps two descriptors for each connection.
@@ -93,7 +93,7 @@ class Bench:
         self.folder, self.upstream, self.arguments = folder, upstream, arguments
         self.names, self.limits = arguments.servers.split(","), ""
         self.go = build_go("Traffic/gateway/gohttp") if "Go" in self.names else None
-        self.apus = arguments.apus or (build_swift("apus", os.path.dirname(HERE)) if "Apus" in self.names else None)
+        self.apus = arguments.apus or (build_swift("apus") if "Apus" in self.names else None)
         request = ("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=bench -days 90 "
                    "-addext subjectAltName=IP:127.0.0.1 -keyout -")
         self.pem = proxies.write(folder, "tls.pem", subprocess.check_output(request.split(), text=True, stderr=subprocess.DEVNULL))

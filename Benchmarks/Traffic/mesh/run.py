@@ -27,7 +27,7 @@ import time
 sys.path.append(os.path.join(os.path.dirname(__file__), "../.."))
 from Support import proxies
 from Traffic.gateway.run import WebServer, wrk
-from Support.programs import HERE, build_swift, cpu_seconds, free_port, median
+from Support.programs import build_swift, cpu_seconds, free_port, median
 
 PACED_CONNECTIONS = 16
 POLICY = """
@@ -140,7 +140,7 @@ def main():
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--rate", type=int, default=1000)
     arguments = parser.parse_args()
-    program = arguments.apus or build_swift("apus", os.path.dirname(HERE))
+    program = arguments.apus or build_swift("apus")
     with contextlib.ExitStack() as stack:
         bench = Bench(stack)
         bench.certificates()
