@@ -5,7 +5,7 @@ import Testing
 @testable import apus
 @testable import shop
 
-/// Runs ArgumentParser's checks of declarations, which scripts/tuned-frontend removes from the start of each program.
+/// Checks the declarations of all commands. A debug build of ArgumentParser checks only the one that it runs.
 struct CommandDeclarationTests {
     private struct Empty: App {
         static let components: [any Component.Type] = []
@@ -31,8 +31,29 @@ struct CommandDeclarationTests {
         #expect(throws: (any Error).self) { try validate(Parent.self) }
     }
 
+    /// Each level of nesting multiplies the time of those checks by four, and the tests start hundreds of shops.
+    @Test(arguments: ["run", "cluster"])
+    func `the option groups of a shop's process are not nested`(name: String) throws {
+        let commands = RootCommand<Shop>.configuration.subcommands
+        let command = try #require(commands.first { $0.configuration.commandName == name })
+        #expect(groupDepth(of: command) == 1)
+    }
+
+    private func groupDepth(of type: any ParsableArguments.Type) -> Int {
+        let groups = Mirror(reflecting: type.init()).children.compactMap { $0.value as? any ArgumentGroup }
+        return groups.map { 1 + groupDepth(of: $0.argumentsType) }.max() ?? 0
+    }
+
     private func validate(_ command: any ParsableCommand.Type) throws {
         try command._validate(parent: nil)
         for subcommand in command.configuration.subcommands { try validate(subcommand) }
     }
+}
+
+private protocol ArgumentGroup {
+    var argumentsType: any ParsableArguments.Type { get }
+}
+
+extension OptionGroup: ArgumentGroup {
+    fileprivate var argumentsType: any ParsableArguments.Type { Value.self }
 }

@@ -8,28 +8,36 @@ protocol ShopFlags: ParsableArguments {
     func adjust(_ variables: inout AppVariables) throws
 }
 
-/// A command of every `App`, with flags for the variables that it reads.
-struct FlaggedCommand<Command: AsyncParsableCommand, Flags: ShopFlags>: AsyncParsableCommand {
+/// A command of every `App`, with up to three groups of flags for the variables that it reads.
+///
+/// The groups are siblings, because a debug build of ArgumentParser takes four times as long for each level of nesting.
+struct FlaggedCommand<Command: AsyncParsableCommand, First: ShopFlags, Second: ShopFlags, Third: ShopFlags>:
+    AsyncParsableCommand
+{
     static var configuration: CommandConfiguration { Command.configuration }
 
     @OptionGroup var command: Command
-    @OptionGroup var flags: Flags
+    @OptionGroup var first: First
+    @OptionGroup var second: Second
+    @OptionGroup var third: Third
 
     mutating func run() async throws {
-        let variables: AppVariables = try flags.reading { $0 }
         // Safe: nothing else uses the command while it runs.
         nonisolated(unsafe) var command: Command = command
-        do { try await variables.apply { try await command.run() } } catch { throw flags.reworded(error) }
+        try await third.apply { try await second.apply { try await first.apply { try await command.run() } } }
     }
 }
+
+/// Fills the unused groups of a `FlaggedCommand`.
+struct NoFlags: ShopFlags {}
 
 /// A command of every `App` that only has subcommands, each of which gets the flags.
 struct FlaggedGroup<Group: ParsableCommand, Flags: ShopFlags>: ParsableCommand {
     static var configuration: CommandConfiguration {
         var configuration: CommandConfiguration = Group.configuration
-        configuration.subcommands = configuration.subcommands.map { ShopVariables.adding([Flags.self], to: $0) }
+        configuration.subcommands = configuration.subcommands.map { ShopVariables.adding(Flags.self, to: $0) }
         configuration.defaultSubcommand = configuration.defaultSubcommand.map {
-            ShopVariables.adding([Flags.self], to: $0)
+            ShopVariables.adding(Flags.self, to: $0)
         }
         return configuration
     }
@@ -37,6 +45,12 @@ struct FlaggedGroup<Group: ParsableCommand, Flags: ShopFlags>: ParsableCommand {
 
 extension ShopFlags {
     func adjust(_ variables: inout AppVariables) {}
+
+    /// Runs `body` with the variables that the flags set.
+    fileprivate func apply(_ body: () async throws -> Void) async throws {
+        let variables: AppVariables = try reading { $0 }
+        do { try await variables.apply(body) } catch { throw reworded(error) }
+    }
 
     func reading<Value>(_ body: (AppVariables) throws -> Value) throws -> Value {
         var variables: AppVariables = .current

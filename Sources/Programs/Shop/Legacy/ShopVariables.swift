@@ -29,12 +29,12 @@ struct ShopVariables: AppExtension {
             """
         program.subcommands = program.subcommands.compactMap { command in
             switch command.configuration.commandName {
-            case "run": Self.adding([InstanceFlags.self, DataOptions.self, ProcessFlags.self], to: command)
-            case "cluster": Self.adding([ClusterDefaults.self, DataOptions.self, ProcessFlags.self], to: command)
+            case "run": Self.adding(InstanceFlags.self, DataOptions.self, ProcessFlags.self, to: command)
+            case "cluster": Self.adding(ClusterDefaults.self, DataOptions.self, ProcessFlags.self, to: command)
             case "backup", "restore", "move", "reshard", "partitions", "secret":
-                Self.adding([DataOptions.self], to: command)
+                Self.adding(DataOptions.self, to: command)
             case "events": Self.adding(DataOptions.self, toSubcommandsOf: command)
-            case "health": Self.adding([HealthAddress.self], to: command)
+            case "health": Self.adding(HealthAddress.self, to: command)
             case "sagas": SagasCommand<DataOptions>.self
             case "clients": ClientsCommand<DataOptions>.self
             // The shop accepts no development tokens, and its manifests are in packaging/.
@@ -147,16 +147,19 @@ struct ShopVariables: AppExtension {
         FlaggedGroup<Group, Flags>.self
     }
 
-    static func adding(_ groups: [any ShopFlags.Type], to command: any ParsableCommand.Type)
+    static func adding<Flags: ShopFlags>(_: Flags.Type, to command: any ParsableCommand.Type)
         -> any ParsableCommand.Type
     {
-        func wrap<Command: AsyncParsableCommand, Flags: ShopFlags>(_: Command.Type, _: Flags.Type)
-            -> any ParsableCommand.Type
-        {
-            FlaggedCommand<Command, Flags>.self
+        adding(Flags.self, NoFlags.self, NoFlags.self, to: command)
+    }
+
+    private static func adding<First: ShopFlags, Second: ShopFlags, Third: ShopFlags>(
+        _: First.Type, _: Second.Type, _: Third.Type, to command: any ParsableCommand.Type
+    ) -> any ParsableCommand.Type {
+        func wrap<Command: AsyncParsableCommand>(_: Command.Type) -> any ParsableCommand.Type {
+            FlaggedCommand<Command, First, Second, Third>.self
         }
-        return groups.reduce(command) { inner, flags in
-            (inner as? any AsyncParsableCommand.Type).map { wrap($0, flags) } ?? inner
-        }
+        guard let command = command as? any AsyncParsableCommand.Type else { return command }
+        return wrap(command)
     }
 }

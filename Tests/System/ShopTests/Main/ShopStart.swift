@@ -36,9 +36,7 @@ struct ShopStart: Sendable {
 
     /// Returns the plan that `shop run` derives from flags and variables.
     static func plan(_ flags: [String] = [], _ variables: [String: String] = [:]) async throws -> RunPlan {
-        typealias Run = FlaggedCommand<
-            FlaggedCommand<FlaggedCommand<Planning, InstanceFlags>, DataOptions>, ProcessFlags
-        >
+        typealias Run = FlaggedCommand<Planning, InstanceFlags, DataOptions, ProcessFlags>
         let result = Locked<RunPlan?>(nil)
         try await Planning.$result.withValue(result) {
             try await AppVariables(variables).apply {
