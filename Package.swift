@@ -26,12 +26,6 @@ let moreSettings: [String: [SwiftSetting]] = [
     "HTTP": [uncheckedAccess],
 ]
 
-/// Hosting replaces the trap after an error in `main`; see ErrorInMain.swift. Since tools version 6.2, a dependency may
-/// have such flags.
-let linkerSettings: [String: [LinkerSetting]] = [
-    "Hosting": [.unsafeFlags(["-Xlinker", "--wrap=swift_errorInMain"], .when(platforms: [.linux]))]
-]
-
 /// A product of a package that Apus uses; docs/internals/dependencies.md says why each is there.
 struct Library {
     let dependency: Target.Dependency
@@ -194,8 +188,7 @@ struct House {
         targets.append(
             .target(
                 name: "Apus\(name)", dependencies: dependencies(modules, libraries),
-                path: "\(directory)/\(name)", swiftSettings: settings + moreSettings[name, default: []],
-                linkerSettings: linkerSettings[name]))
+                path: "\(directory)/\(name)", swiftSettings: settings + moreSettings[name, default: []]))
     }
 
     private func check(_ name: String, in layer: Layer, on modules: [String]) {

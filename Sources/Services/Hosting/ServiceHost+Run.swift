@@ -106,9 +106,10 @@ extension ServiceHost {
     /// Runs the host as the only service of its process. Sets up logging, metrics and telemetry export (from the
     /// `OTEL_…` variables), then serves until SIGTERM or SIGINT. SIGHUP calls the `ReloadHandler`s, as in `runServer`.
     ///
+    /// If a service fails, the process prints one line and exits with status 1. Call `run()` to handle the error instead.
+    ///
     /// - Parameter others: services that the host depends on, such as a store. They start with it, and stop after it.
-    /// - Throws: the same errors as `run`. On Linux, if `main` rethrows the error, the process prints one line and
-    ///   exits with status 1.
+    /// - Throws: the error of a service, only if the calling task is cancelled.
     public func runService(
         beside others: [any Service] = [], gracefulShutdownSignals: [UnixSignal] = [.sigterm, .sigint]
     ) async throws {
@@ -123,8 +124,16 @@ extension ServiceHost {
         configuration.maximumGracefulShutdownDuration =
             settings.deregistrationDelay + settings.drainTimeout + .seconds(10)
         let group = ServiceGroup(configuration: configuration)
-        guard !gracefulShutdownSignals.contains(.sighup) else { return try await group.run() }
-        try await HangupSignal.handling(logger: logger) { try await group.run() }
+        do {
+            guard !gracefulShutdownSignals.contains(.sighup) else { return try await group.run() }
+            try await HangupSignal.handling(logger: logger) { try await group.run() }
+        } catch {
+            if Task.isCancelled { throw error }
+            // Swift treats an error that leaves `main` as a crash, and prints a backtrace of every thread.
+            let text: String = ErrorText.describe(error).split(whereSeparator: \.isNewline).joined(separator: " ")
+            JSONLogHandler.standardError(Array("Error: \(text)\n".utf8))
+            exit(1)
+        }
     }
 
     private func server(on share: PrivatePortShare?, metrics: PrometheusRegistry, logger: Logger) async throws
