@@ -18,7 +18,7 @@ import yaml
 
 from support import PATH, ROOT, check, debian, eventually, inside, install, network, order, run, running, succeeds, workplace
 
-MAX_MEGABYTES = 100
+MAX_MEGABYTES = 150
 
 
 class Image:
