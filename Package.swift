@@ -26,6 +26,15 @@ let moreSettings: [String: [SwiftSetting]] = [
     "HTTP": [uncheckedAccess],
 ]
 
+/// The modules that are library products. docs/reference/public-api.md lists the same ones.
+let publicModules: Set<String> = [
+    "App", "Testing", "Cluster", "Primitives", "Channels", "Resilience", "Placement", "Observability", "JSON", "HTTP",
+    "GRPC", "Security", "KV", "Coordination", "Config", "Etcd", "Hosting", "RPC", "OTLP", "SQL", "Postgres",
+    "PostgresStore", "Sharding", "Cache", "Redis", "Consistency", "CRDT", "Cassandra", "Transactions", "Participants",
+    "Messaging", "RabbitMQ", "PostgresBroker", "ConfigBus", "Sites", "Raft", "Node", "Agreement", "Dialects", "Anomaly",
+    "Deployment", "Kubernetes", "Gateway", "Mesh", "Identity", "Fleet", "Device", "Edge",
+]
+
 /// A product of a package that Apus uses; docs/internals/dependencies.md says why each is there.
 struct Library {
     let dependency: Target.Dependency
@@ -184,7 +193,7 @@ struct House {
     ) {
         check(name, in: layer, on: modules)
         layers[name] = layer
-        products.append(.library(name: "Apus\(name)", targets: ["Apus\(name)"]))
+        if publicModules.contains(name) { products.append(.library(name: "Apus\(name)", targets: ["Apus\(name)"])) }
         targets.append(
             .target(
                 name: "Apus\(name)", dependencies: dependencies(modules, libraries),

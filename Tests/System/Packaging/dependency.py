@@ -37,7 +37,7 @@ PROGRAMS = {
         }""",
     "Hosting": (ROOT / "Examples/Hello/Hello.swift").read_text(),
 }
-PRODUCTS = re.findall(r'house\.(?:core|platform|adapter)\(\s*"(\w+)"', (ROOT / "Package.swift").read_text())
+PRODUCTS = re.findall(r'"(\w+)"', re.findall(r"let publicModules\b[^\]]*", (ROOT / "Package.swift").read_text())[0])
 TLS = "CNIOBoringSSL"
 
 
