@@ -141,16 +141,17 @@ simulate:
 
 attack:
 	@scripts/prepare
-	swift build --product attack
-	swift build --product AttackClock
-	swift build --product apus
+	scripts/build --product attack
+	scripts/build --product AttackClock
+	scripts/build --product apus
 	@folder="$$(swift build --show-bin-path)"; \
 	"$$folder/attack" --program "$$folder/apus server" --seconds $(ATTACK_SECONDS) --seed $(SEED)
 
 # Simulates the policies in combination, for the table of Benchmarks/Base/resilience/RESULTS.md.
 resilience-figures:
 	@scripts/prepare
-	@APUS_PROVE=1 swift test --filter 'ResilienceTests\.SimulationTests' 2>&1 | grep -aE '^\||✘|error:'; test $${PIPESTATUS[0]} -eq 0
+	scripts/build --build-tests
+	@APUS_PROVE=1 swift test --skip-build --filter 'ResilienceTests\.SimulationTests' 2>&1 | grep -aE '^\||✘|error:'; test $${PIPESTATUS[0]} -eq 0
 
 # Only Primitives and Channels are built. A planted race must be found, to show that the sanitizer is active.
 tsan:

@@ -2,28 +2,37 @@
 // The modules of docs/concepts/architecture.md, area by area. A module may use only those that are listed before it,
 // and only those of its own layer or a lower one; `House` rejects anything else.
 
+import Foundation
 import PackageDescription
 
 enum Layer: Int { case cores, platform, adapters, apps }
 
+/// scripts/build sets this for a build of Apus itself. The build of an application never has it.
+let isDevelopment: Bool = Context.environment["APUS_DEVELOPMENT"] == "1"
 let includesBenchmarks: Bool = Context.environment["APUS_BENCHMARKS"] == "1"
 
-let settings: [SwiftSetting] = [
+let languageSettings: [SwiftSetting] = [
     .swiftLanguageMode(.v6),
     .enableUpcomingFeature("ExistentialAny"),
     .enableUpcomingFeature("InternalImportsByDefault"),
     .enableUpcomingFeature("MemberImportVisibility"),
     .enableUpcomingFeature("NonisolatedNonsendingByDefault"),
-    .treatAllWarnings(as: .error),
 ]
+let settings: [SwiftSetting] = languageSettings + (isDevelopment ? [.treatAllWarnings(as: .error)] : [])
+
+/// Nearly every test spends time in checksums, bcrypt or the SQL layer, so those are optimized. Their assertions stay.
+let optimizedForTests: [SwiftSetting] =
+    isDevelopment ? [.unsafeFlags(["-O", "-assert-config", "Debug"], .when(configuration: .debug))] : []
 
 /// The run-time checks of exclusive access take a twentieth of a proxy's time. Debug builds, and so all tests, keep them.
+/// Since tools version 6.2, a dependency may have such flags.
 let uncheckedAccess: SwiftSetting = .unsafeFlags(["-enforce-exclusivity=unchecked"], .when(configuration: .release))
 
 /// The settings of single modules. Channels needs `Builtin` for Task+Immediate.swift.
 let moreSettings: [String: [SwiftSetting]] = [
     "Channels": [.enableExperimentalFeature("BuiltinModule")], "Gateway": [uncheckedAccess],
-    "HTTP": [uncheckedAccess],
+    "HTTP": [uncheckedAccess], "Primitives": optimizedForTests, "Storage": optimizedForTests, "SQL": optimizedForTests,
+    "Bcrypt": optimizedForTests,
 ]
 
 /// The modules that are library products. docs/reference/public-api.md lists the same ones.
@@ -587,7 +596,10 @@ house.program(
 house.program(
     "LockHolder", product: "lock-holder",
     on: ["Primitives", "KV", "SQL", "Coordination", "Messaging", "Config", "Etcd", "Postgres"], using: [.logging])
-house.preloaded("AttackClock")
+// SwiftPM loads only the targets that the products of a dependency need, and scripts/install copies no tests.
+if FileManager.default.fileExists(atPath: "\(Context.packageDirectory)/Tests") {
+    house.preloaded("AttackClock")
+}
 house.program(
     "ParserFuzz", product: "parser-fuzz",
     on: [

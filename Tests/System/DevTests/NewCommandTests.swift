@@ -54,7 +54,15 @@ struct NewCommandTests {
         let sources = root.file("a prefix/share/apus")
         #expect(try text("demo/Package.swift").contains("path: \"\(sources)\""))
         #expect(try text("demo/Dockerfile").contains("--build-context 'apus-sources=\(sources)'"))
-        #expect(try !text("a prefix/share/apus/Package.swift").contains("treatAllWarnings"))
         #expect(FileManager.default.isExecutableFile(atPath: "\(sources)/scripts/build"))
+        let installed = try FileManager.default.contentsOfDirectory(atPath: sources).sorted()
+        #expect(installed == ["LICENSE", "Package.swift", "Sources", "scripts"])
+
+        let dump = ["APUS_DEVELOPMENT=", "APUS_ONLY=", "swift", "package", "--package-path", sources, "dump-package"]
+        let manifest = try await ForeignProgram(dump).run()
+        #expect(manifest.contains("ApusApp"))
+        for ownSetting in ["treatAllWarnings", "-assert-config", "Tests/Programs/AttackClock"] {
+            #expect(!manifest.replacing("\\/", with: "/").contains(ownSetting), "\(ownSetting)")
+        }
     }
 }
