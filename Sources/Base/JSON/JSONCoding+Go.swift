@@ -4,12 +4,13 @@ package protocol ZeroValues {
 }
 
 extension JSONCoding {
-    /// Decodes by the rules of Go's `encoding/json`; see `JSONReader`.
+    /// Decodes by the rules of Go's `encoding/json`: names match in any case, unknown members are skipped, and
+    /// `null` or missing ones are zero.
     ///
     /// - Throws: `JSONScanner.Malformed`, `DecodingError`, and the errors of the type itself.
     package static func decode<Value: Decodable>(_ type: Value.Type, fromGo text: [UInt8], zeros: any ZeroValues.Type)
         throws -> Value
     {
-        try JSONReader.read(type, JSONReader.Document(text, zeros: zeros), 0)
+        try JSONReader.read(type, JSONTokens(text, zeros: zeros), 0, in: nil, at: .same, isStrict: false)
     }
 }

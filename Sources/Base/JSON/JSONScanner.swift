@@ -123,8 +123,8 @@ public struct JSONScanner {
 
     private mutating func close() {
         position += 1
-        let token = open.removeLast().token
-        tokens[token].close(end: position, next: tokens.count)
+        let closed: Open = open.removeLast()
+        tokens[closed.token].close(end: position, next: tokens.count, hasHashedNames: !closed.names.isEmpty)
     }
 
     private mutating func name() throws(Malformed) {

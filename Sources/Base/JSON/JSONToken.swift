@@ -21,9 +21,11 @@ struct JSONToken {
     /// The index of the first token after this one and its contents.
     var next: Int { Int(abs(following)) }
     var isEscaped: Bool { following < 0 }
+    /// Whether an object has many members, or names that are not plain ASCII, so the scanner has hashed its names.
+    var hasHashedNames: Bool { following < 0 }
 
-    mutating func close(end: Int, next: Int) {
+    mutating func close(end: Int, next: Int, hasHashedNames: Bool) {
         behind = Int32(truncatingIfNeeded: end)
-        following = Int32(truncatingIfNeeded: next)
+        following = Int32(truncatingIfNeeded: hasHashedNames ? -next : next)
     }
 }

@@ -19,10 +19,12 @@ extension DecodingError {
     }
 
     /// Returns the error with `key` prepended to its path. Paths are built while unwinding, so success costs nothing.
-    package func within(_ key: any CodingKey) -> DecodingError {
+    package func within(_ key: any CodingKey) -> DecodingError { mappingPath { [key] + $0 } }
+
+    func mappingPath(_ transform: ([any CodingKey]) -> [any CodingKey]) -> DecodingError {
         func around(_ context: Context) -> Context {
             Context(
-                codingPath: [key] + context.codingPath, debugDescription: context.debugDescription,
+                codingPath: transform(context.codingPath), debugDescription: context.debugDescription,
                 underlyingError: context.underlyingError)
         }
         return switch self {

@@ -55,9 +55,9 @@ struct KubernetesAPI: Sendable {
     }
 
     func get<Object: Decodable>(_ path: String) async throws -> Object {
-        let (body, decoder) = (try await send(.GET, path), JSONCoding.decoder())
+        let body: Data = try await send(.GET, path)
         do {
-            return try decoder.decode(Object.self, from: body)
+            return try JSONCoding.decode(Object.self, from: body)
         } catch {
             throw DeploymentError(
                 .failed, "the response of \(access.server) to \(path) is not a Kubernetes object: \(error)")

@@ -27,11 +27,9 @@ public struct ServiceJSON: RequestDecoder, ResponseEncoder {
         _ type: Value.Type, from request: Request, limit: Int, strictly: Bool
     ) async throws -> Value {
         try checkMediaType(of: request)
-        let buffer = try await request.body.collect(upTo: limit)
-        if strictly { try request.checkQuery(besideBody: buffer.readableBytesView, of: type) }
-        return try TypeSchema.listingCases {
-            try JSONCoding.decode(type, from: buffer.readableBytesView, strictly: strictly)
-        }
+        let bytes: [UInt8] = Array(buffer: try await request.body.collect(upTo: limit))
+        if strictly { try request.checkQuery(besideBody: bytes, of: type) }
+        return try TypeSchema.listingCases { try JSONCoding.decode(type, from: bytes, strictly: strictly) }
     }
 
     /// Throws 415 unless the headers declare uncompressed UTF-8 JSON. A missing content type is taken to mean JSON.
@@ -77,16 +75,6 @@ extension Request {
         as type: Value.Type = Value.self, context: some RequestContext
     ) async throws -> Value {
         try await ServiceJSON.decode(type, from: self, limit: context.maxUploadSize, strictly: true)
-    }
-
-    /// Decodes the body like `decodeStrictly`, but several times as fast if the JSON has only strings and integers.
-    public func decodeQuickly<Value: Decodable>(as type: Value.Type, context: some RequestContext) async throws
-        -> Value
-    {
-        try ServiceJSON.checkMediaType(of: self)
-        let bytes: [UInt8] = Array(buffer: try await body.collect(upTo: context.maxUploadSize))
-        try checkQuery(besideBody: bytes, of: type)
-        return try TypeSchema.listingCases { try JSONCoding.decodeQuickly(type, from: bytes) }
     }
 
     /// Throws 422 if the query has a member of `type` that the body lacks or contradicts.

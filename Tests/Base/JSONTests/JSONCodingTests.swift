@@ -28,12 +28,16 @@ import Testing
     }
 
     @Test(arguments: [true, false])
-    func `a byte-order mark and a wide encoding are read`(strictly: Bool) throws {
+    func `a byte-order mark is skipped, and a wide encoding is rejected`(strictly: Bool) throws {
         let text = #"{"quantity":2}"#
         #expect(try decode("\u{FEFF}" + text, as: Line.self, strictly: strictly) == Line(quantity: 2))
         for encoding in [String.Encoding.utf16LittleEndian, .utf16BigEndian, .utf16] {
             let bytes = Array(try #require(text.data(using: encoding)))
-            #expect(try JSONCoding.decode(Line.self, from: bytes, strictly: strictly) == Line(quantity: 2))
+            let problem = #expect(throws: Problem.self) {
+                try JSONCoding.decode(Line.self, from: bytes, strictly: strictly)
+            }
+            #expect(problem?.status == 400)
+            #expect(problem?.detail?.hasSuffix("JSON must be sent as UTF-8.") == true)
         }
         #expect(try decode(#""é""#, as: String.self, strictly: strictly) == "é")
     }

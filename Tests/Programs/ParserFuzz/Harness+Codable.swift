@@ -41,14 +41,15 @@
     extension Harness {
         /// Our readers and our writer must agree with Foundation's.
         static let json = Harness(
-            name: "json", regressions: utf8(["{\"\u{E9}\":1,\"e\u{301}\":2}", #"{"K":1,"\u212A":2}"#])
+            name: "json", regressions: utf8(["{\"\u{E9}\":1,\"e\u{301}\":2}", #"{"K":1,"\u212A":2}"#, "[\0]\0"])
         ) {
             try Order.samples.map { try JSONCoding.encode($0) }
-                + utf8([#" [null, true, -0.5E+3, "\ud83d\ude00\u00e9\/", {"a": {}}] "#, "\u{FEFF}1", "[\0]\0"])
+                + utf8([#" [null, true, -0.5E+3, "\ud83d\ude00\u00e9\/", {"a": {}}] "#, "\u{FEFF}1"])
         } run: { input in
             _ = try? JSONCoding.decode(Order.self, fromGo: input, zeros: GobReader.self)
-            let strict: Order? = try? JSONCoding.decode(Order.self, from: input, strictly: true)
-            if let order = JSONCoding.decodeIfUsual(Order.self, from: input) { precondition(order == strict) }
+            if let order = try? JSONCoding.decode(Order.self, from: input, strictly: true) {
+                precondition(order == surely { try JSONCoding.decode(Order.self, from: input) })
+            }
             let text: [UInt8] = try JSONCoding.checked(input)
             let value: JSONValue = try JSONCoding.decode(JSONValue.self, from: input)
             precondition(value == surely { try JSONDecoder().decode(JSONValue.self, from: Data(text)) })

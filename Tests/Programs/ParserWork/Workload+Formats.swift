@@ -28,13 +28,20 @@ import ApusText
             func read(_ text: String) throws {
                 _ = try JSONCoding.decode(JSONValue.self, from: text.utf8, strictly: true)
             }
-            func readQuickly(_ text: String) throws {
-                _ = try JSONCoding.decodeQuickly([String: Int].self, from: Array(text.utf8))
+            /// Reads the members in another order than that of the text.
+            struct Backwards: Decodable {
+                init(from decoder: any Decoder) throws {
+                    let members = try decoder.container(keyedBy: PathKey.self)
+                    for key in members.allKeys.reversed() { _ = try members.decode(Int.self, forKey: key) }
+                }
+            }
+            func readBackwards(_ text: String) throws {
+                _ = try JSONCoding.decode(Backwards.self, from: text.utf8, strictly: true)
             }
             func members(_ count: Int) -> String { "{" + list(count, ",") { "\"k\($0)\":1" } + "}" }
             return [
                 Workload("JSON: members", 30, members, read),
-                Workload("JSON: members, own reader", 30, members, readQuickly),
+                Workload("JSON: members, read backwards", 30, members, readBackwards),
                 Workload("JSON: nesting", 6, scales: false, { "[" * $0 + "]" * $0 }, read),
                 Workload("JSON: excessive nesting", 100, rejected: "deeper", { "[" * $0 }, read),
                 Workload("JSON: long number", 200, { "0." + "1" * $0 }, read),

@@ -66,13 +66,13 @@ struct Carts: Component {
         }
         router.post("/cart") { request, context in
             let caller = try await verifier.caller(of: request, needing: ShopScope.cart.rawValue)
-            let body = try await request.decodeQuickly(as: CartAPI.AddRequest.self, context: context)
+            let body = try await request.decodeStrictly(as: CartAPI.AddRequest.self, context: context)
             let key: IdempotencyKey? = try request.idempotencyKey()
             return try await tagged(waitingRoom.admit { try await service.add(body, to: caller.user, key: key) })
         }
         router.put("/cart/:product_id") { request, context in
             let user: String = try await verifier.caller(of: request, needing: ShopScope.cart.rawValue).user
-            let body: CartAPI.SetRequest = try await request.decodeQuickly(
+            let body: CartAPI.SetRequest = try await request.decodeStrictly(
                 as: CartAPI.SetRequest.self, context: context)
             let id: String = try context.productID("product_id")
             return try await tagged(waitingRoom.admit { try await service.set(body.quantity, of: id, for: user) })

@@ -67,19 +67,13 @@ extension OrderEvent {
     /// - Throws: `PoisonMessage`; `UnreadableMessage` for a kind that a later version may have added.
     init(_ message: Message) throws {
         do {
-            // Only the second decoder ignores fields that were added later.
-            let usual: Self? = try? JSONCoding.decodeQuickly(Self.self, from: message.body)
-            self = try usual ?? JSONDecoder().decode(Self.self, from: Data(message.body))
-        } catch DecodingError.dataCorrupted(let context)
-            where context.codingPath.last?.stringValue == CodingKeys.kind.rawValue
-        {
-            throw UnreadableMessage("an order event of an unknown kind")
-        } catch DecodingError.keyNotFound(let key, _) {
-            throw PoisonMessage("not an order event: \(key.stringValue) is missing")
-        } catch DecodingError.dataCorrupted(let context), DecodingError.typeMismatch(_, let context),
-            DecodingError.valueNotFound(_, let context)
-        {
-            throw PoisonMessage("not an order event: invalid \(context.codingPath.last?.stringValue ?? "JSON")")
+            self = try JSONCoding.decode(from: message.body)
+        } catch let problem as Problem {
+            let members: [String: JSONValue]? = try? JSONCoding.decode([String: JSONValue].self, from: message.body)
+            if let kind = members?[CodingKeys.kind.rawValue]?.stringValue, Kind(rawValue: kind) == nil {
+                throw UnreadableMessage("an order event of an unknown kind")
+            }
+            throw PoisonMessage("not an order event: \(problem.detail ?? problem.title)")
         }
         func check(_ isValid: Bool, _ key: CodingKeys) throws {
             if !isValid { throw PoisonMessage("not an order event: invalid \(key.stringValue)") }

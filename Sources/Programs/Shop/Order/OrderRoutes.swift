@@ -28,7 +28,7 @@ struct OrderRoutes: Sendable {
     private func place(_ request: Request, _ context: ServiceContext) async throws -> Response {
         let user = try await verifier.caller(of: request, needing: ShopScope.orders.rawValue).user
         let key = try request.idempotencyKey()
-        let body = try await request.decodeQuickly(as: OrderRequest.self, context: context)
+        let body = try await request.decodeStrictly(as: OrderRequest.self, context: context)
         let card: CardNumber? = body.cardNumber.flatMap { CardNumber($0) }
         guard card != nil || body.cardNumber == nil else {
             throw FieldErrors.fail("card_number", "must be a card number with a valid check digit")

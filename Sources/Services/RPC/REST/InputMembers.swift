@@ -86,7 +86,7 @@ package struct InputMembers: Sendable {
         guard let read else { return sent.isNull }
         if sent.string ?? sent.source == read.string ?? read.source { return true }
         let values: [JSONValue] = [sent, read].compactMap {
-            try? JSONCoding.decode(JSONValue.self, fromChecked: $0.bytes, strictly: false)
+            try? JSONCoding.decode(JSONValue.self, from: $0.bytes)
         }
         return values.count == 2 && values[0] == values[1]
     }

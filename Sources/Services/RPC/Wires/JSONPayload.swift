@@ -17,11 +17,11 @@ struct JSONPayload: RPCPayload {
 
     func decode<Value: Decodable>(_ type: Value.Type) throws -> Value {
         if let omittedMember, !ignoresEmptyParameters { throw Problem.emptyParameter(omittedMember) }
-        if let value = JSONCoding.decodeIfUsual(type, from: Array(input.bytes)) { return value }
-        if let name { return try decode([String: Value].self, from: .object([(name: name, value: input)]))[name]! }
         do {
             return try decode(type, from: input)
         } catch let problem as Problem {
+            // Inside an object the value fails again, and then the error has its name.
+            if let name { return try decode([String: Value].self, from: .object([(name: name, value: input)]))[name]! }
             var rest: JSONPayload = self
             let field: String = problem.extensions["field"]?.stringValue ?? ""
             guard rest.emptyMembers.remove(field) != nil else { throw problem }
@@ -32,7 +32,7 @@ struct JSONPayload: RPCPayload {
     }
 
     private func decode<Value: Decodable>(_ type: Value.Type, from json: JSONFragment) throws -> Value {
-        try TypeSchema.listingCases { try JSONCoding.decode(type, fromChecked: json.bytes, strictly: isStrict) }
+        try TypeSchema.listingCases { try JSONCoding.decode(type, from: json.bytes, strictly: isStrict) }
     }
 
     func encode(_ value: some Encodable) throws -> ByteBuffer {

@@ -52,9 +52,6 @@ struct SentMemberTests {
             app.router.post("/strict") { request, context in
                 try await Response.json(request.decodeStrictly(as: Selection.self, context: context))
             }
-            app.router.post("/quick") { request, context in
-                try await Response.json(request.decodeQuickly(as: Selection.self, context: context))
-            }
             app.router.post("/optional") { request, context in
                 try await Response.json(request.decodeIfPresent(as: Selection.self, context: context) ?? Selection())
             }
@@ -115,7 +112,7 @@ struct SentMemberTests {
             ("DELETE /chores?filter=", ""), ("DELETE /chores?status=done", ""),
             ("DELETE /chores/5?id=6", ""), ("DELETE /chores/5", #"{"id":6}"#), ("DELETE /chores/5", "6"),
             ("DELETE /many", "[1]"), ("POST /double?value=1", "2"), ("POST /signed?tags=b", #"{"author":"a"}"#),
-            ("POST /strict?ids=1", "{}"), ("POST /quick?ids=2", ids), ("POST /optional?ids[]=1", ""),
+            ("POST /strict?ids=1", "{}"), ("POST /strict?ids=2", ids), ("POST /optional?ids[]=1", ""),
             ("GET /code?status[]=a", ""), ("GET /code", #"{"status":"a"}"#),
         ]
         try await Planner.test { app in

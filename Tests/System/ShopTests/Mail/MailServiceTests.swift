@@ -106,9 +106,10 @@ struct MailServiceTests {
     }
 
     @Test(arguments: [
-        ("A1", "../A1", "invalid order_id"), ("A1", #"A1\r\nBcc: x"#, "invalid order_id"), ("{", "", "invalid JSON"),
+        ("A1", "../A1", "invalid order_id"), ("A1", #"A1\r\nBcc: x"#, "invalid order_id"), ("{", "", "Invalid JSON"),
         ("1700000000999", "-1", "invalid time_ms"),
-        ("currency", "money", "currency is missing"), ("ada", "bob", "no user bob"), ("ada", "eve", "no valid e-mail"),
+        ("currency", "money", #""currency" is missing"#), ("ada", "bob", "no user bob"),
+        ("ada", "eve", "no valid e-mail"),
     ])
     func `an event that can have no mail is poison`(part: String, replacement: String, reason: String) async throws {
         let texts = [Self.event.replacing(part, with: replacement), Self.event.replacing("A1", with: "B2")]
