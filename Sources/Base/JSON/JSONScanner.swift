@@ -64,9 +64,25 @@ public struct JSONScanner {
         of text: UnsafeBufferPointer<UInt8>, maxDepth: Int = maxDepth
     ) throws(Malformed) -> [JSONToken] {
         var scanner = JSONScanner(text: text, maxDepth: maxDepth)
-        guard text.count <= JSONToken.maxBytes else { throw scanner.malformed("longer than 2 GiB") }
         try scanner.run()
+        scanner.skipSpace()
+        if scanner.position < text.count { throw scanner.malformed("unexpected data after the value") }
         return scanner.tokens
+    }
+
+    /// Validates the first value at or after the offset `start`, in a text that may have several.
+    ///
+    /// - Returns: its bytes, or nil if only white space remains. The text after it is not examined.
+    package static func value(in bytes: [UInt8], from start: Int = 0, maxDepth: Int) throws -> ArraySlice<UInt8>? {
+        try bytes.withUnsafeBufferPointer { (text: UnsafeBufferPointer<UInt8>) throws -> ArraySlice<UInt8>? in
+            var scanner = JSONScanner(text: text, maxDepth: maxDepth)
+            scanner.position = start
+            scanner.skipSpace()
+            let first: Int = scanner.position
+            guard first < text.count else { return nil }
+            try scanner.run()
+            return bytes[first..<scanner.position]
+        }
     }
 
     private init(text: UnsafeBufferPointer<UInt8>, maxDepth: Int) {
@@ -76,6 +92,7 @@ public struct JSONScanner {
     }
 
     private mutating func run() throws(Malformed) {
+        guard text.count <= JSONToken.maxBytes else { throw malformed("longer than 2 GiB") }
         var expected = Expectation.value
         while true {
             skipSpace()
@@ -110,8 +127,6 @@ public struct JSONScanner {
             if open.isEmpty { break }
             expected = .separator
         }
-        skipSpace()
-        if position < text.count { throw malformed("unexpected data after the value") }
     }
 
     private mutating func begin(isObject: Bool) throws(Malformed) {

@@ -1,3 +1,4 @@
+import ApusPrimitives
 import Foundation
 import NIOCore
 import TestSupport
@@ -29,12 +30,14 @@ import Testing
     @Test("Random bytes end their own connection only", arguments: Search.randomSeeds(1, of: 10))
     func randomBytes(seed: UInt64) async throws {
         try await with { port, _ in
-            var random = SeededGenerator(seed)
+            var random = SeededRandom(seed: seed)
             let preface = Array("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".utf8)
             let starts: [[UInt8]] = [[], preface, Array("POST /v3/kv/put HTTP/1.1\r\n".utf8), Array("PRI *".utf8)]
             for round in 0..<60 {
                 let connection = try await RawConnection.connect(port: port)
-                let bytes = (0..<random.next(below: 2_000)).map { _ in UInt8(random.next(below: 256)) }
+                let bytes = (0..<Int.random(in: 0..<2_000, using: &random)).map { _ in
+                    UInt8(Int.random(in: 0..<256, using: &random))
+                }
                 try? await connection.send(starts[round % starts.count] + bytes)
                 await connection.close()
             }
@@ -44,7 +47,7 @@ import Testing
     @Test("Random JSON never causes an internal error", arguments: Search.randomSeeds(1, of: 10))
     func randomJSON(seed: UInt64) async throws {
         try await with { port, _ in
-            var random = SeededGenerator(seed)
+            var random = SeededRandom(seed: seed)
             let paths = JSONGatewayRoute.byPath.keys.sorted().filter { path in
                 // Skip the routes that block or change the membership.
                 !["watch", "observe", "member", "lock", "campaign", "transfer", "auth", "snapshot", "alarm"]
@@ -55,8 +58,10 @@ import Testing
                 "true", "null", "\"success\"", "{\"request_put\":", "\u{0}", "\"", "99999999999999999999",
             ]
             for _ in 0..<150 {
-                let body = (0..<random.next(below: 12)).map { _ in pieces[random.next(below: pieces.count)] }.joined()
-                let path = paths[random.next(below: paths.count)]
+                let body = (0..<Int.random(in: 0..<12, using: &random)).map { _ in
+                    pieces[Int.random(in: 0..<pieces.count, using: &random)]
+                }.joined()
+                let path = paths[Int.random(in: 0..<paths.count, using: &random)]
                 let response = try await post(path, body, port: port)
                 let isFine =
                     [200, 400, 404, 429, 501].contains(response.status)
@@ -65,6 +70,20 @@ import Testing
                     || response.status == 500 && (path == "/v3/lease/keepalive" || path.hasPrefix("/v3/election/"))
                 #expect(isFine, "seed \(seed): \(path) \(body): \(response)")
             }
+        }
+    }
+
+    @Test func `malformed or too deep JSON gets its reason, and a stream has several values`() async throws {
+        try await with { port, _ in
+            let deep = String(repeating: "[", count: JSONGatewayRoute.maxDepth + 1)
+            for (body, reason) in [("\n{bad", "at line 2, column 2"), ("[]", "a JSON object"), (deep, "deeper")] {
+                let response = try await post("/v3/kv/range", body, port: port)
+                #expect(response.status == 400)
+                #expect(response.bodyText.contains(reason), "\(response)")
+            }
+            #expect(try await post("/v3/kv/range", #" {"key":"Zm9v"}x"#, port: port).status == 200)
+            let stream = try await post("/v3/lease/keepalive", #"{"ID":"1"} {"ID":"2"}{"ID":"3"} "#, port: port)
+            #expect(stream.bodyText.ranges(of: #""result""#).count == 3, "\(stream)")
         }
     }
 

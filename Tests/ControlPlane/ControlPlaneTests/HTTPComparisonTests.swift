@@ -63,12 +63,13 @@ import Testing
         Case(path: "/v3/kv/compaction", body: #"{"revision":"2"}"#),
         Case(path: "/v3/kv/compaction", body: #"{"revision":"2"}"#),
         Case(path: "/v3/kv/range", body: #"{"key":"Zm9v","revision":1}"#),
-        Case(path: "/v3/kv/range", body: "{bad"), Case(path: "/v3/kv/range", body: "[]"),
-        Case(path: "/v3/kv/range", body: "5"), Case(path: "/v3/kv/range", body: #"{"key":5}"#, ownWords: true),
+        Case(path: "/v3/kv/range", body: "{bad", ownWords: true),
+        Case(path: "/v3/kv/range", body: "[]", ownWords: true), Case(path: "/v3/kv/range", body: "5", ownWords: true),
+        Case(path: "/v3/kv/range", body: #"{"key":5}"#, ownWords: true),
         Case(path: "/v3/kv/range", body: #"{"key":"!!"}"#, ownWords: true),
         Case(path: "/v3/kv/range", body: #"{"limit":"x"}"#, ownWords: true),
         Case(path: "/v3/kv/range", body: #"{"sort_order":"x"}"#, ownWords: true),
-        Case(path: "/v3/kv/range?key=Zm9v", body: "x=1", headers: "Content-Type: text/plain\r\n"),
+        Case(path: "/v3/kv/range?key=Zm9v", body: "x=1", headers: "Content-Type: text/plain\r\n", ownWords: true),
     ]
 
     @Test("Pages and keys") func compare() async throws {

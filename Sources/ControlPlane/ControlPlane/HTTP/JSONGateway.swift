@@ -1,4 +1,5 @@
 import ApusGRPC
+import ApusJSON
 import ApusPrimitives
 import NIOCore
 import NIOHTTP1
@@ -27,8 +28,9 @@ struct JSONGateway: Sendable {
         }
         let reply: HTTPResponse
         do {
-            var scanner = JSONValueScanner(Array(request.body.readableBytesView))
-            let message = try route.decode(try scanner.next())
+            // As in etcd, any text after the first value is ignored.
+            let text: [UInt8] = Array(buffer: request.body)
+            let message = try route.decode(try JSONScanner.value(in: text, maxDepth: JSONGatewayRoute.maxDepth))
             guard message.readableBytes <= messageBytes else {
                 throw GRPCError(
                     .resourceExhausted,
@@ -70,9 +72,13 @@ struct JSONGateway: Sendable {
     }
 
     private static func messages(_ route: JSONGatewayRoute, _ body: ByteBuffer) throws -> [ByteBuffer] {
-        var scanner = JSONValueScanner(Array(body.readableBytesView))
+        let text: [UInt8] = Array(buffer: body)
         var messages: [ByteBuffer] = []
-        while let value = try scanner.next() { messages.append(try route.decode(value)) }
+        var offset: Int = 0
+        while let value = try JSONScanner.value(in: text, from: offset, maxDepth: JSONGatewayRoute.maxDepth) {
+            messages.append(try route.decode(value))
+            offset = value.endIndex
+        }
         // Unless the method is client-streaming, an empty body counts as one request with default values.
         if messages.isEmpty, !route.takesStream { messages.append(try route.decode(nil)) }
         return messages

@@ -1,4 +1,5 @@
 import ApusGRPC
+import ApusJSON
 import ApusObservability
 import NIOCore
 import NIOHTTP1
@@ -12,8 +13,8 @@ struct JSONGatewayError {
     /// Converts an error. As in etcd, invalid JSON is `unknown` in a stream, and `invalidArgument` in a unary call.
     init(_ error: any Error, isStream: Bool = false) {
         switch error {
-        case let error as JSONValueScanner.SyntaxError:
-            (code, message) = (isStream ? .unknown : .invalidArgument, error.message)
+        case let error as JSONScanner.Malformed:
+            (code, message) = (isStream ? .unknown : .invalidArgument, "invalid JSON: \(error)")
         case let error as GRPCError: (code, message) = (error.code, error.message)
         case is JSONDecodingError, is JSONGatewayRoute.BadValue:
             (code, message) = (isStream ? .unknown : .invalidArgument, "\(error)")

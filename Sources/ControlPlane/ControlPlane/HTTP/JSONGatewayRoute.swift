@@ -8,6 +8,9 @@ struct JSONGatewayRoute: Sendable {
         let description: String
     }
 
+    /// The maximum nesting of a request's JSON. A nested message takes an object, and an array if it is repeated.
+    static let maxDepth: Int = 2 * BinaryDecodingOptions.transaction.messageDepthLimit
+
     /// The gRPC method to call, as "package.Service/Method".
     let method: String
     /// Whether the method is client-streaming, so that a request may contain any number of messages.
@@ -36,11 +39,7 @@ struct JSONGatewayRoute: Sendable {
     /// Converts a JSON request to binary protobuf. A missing value (nil) or JSON's `null` becomes the empty message.
     func decode(_ json: ArraySlice<UInt8>?) throws -> ByteBuffer {
         guard let json, !json.elementsEqual("null".utf8) else { return ByteBuffer() }
-        guard json.first == UInt8(ascii: "{") else {
-            throw BadValue(
-                description:
-                    "json: cannot unmarshal \(Self.kind(json)) into Go value of type map[string]json.RawMessage")
-        }
+        guard json.first == UInt8(ascii: "{") else { throw BadValue(description: "a request must be a JSON object") }
         do {
             return ByteBuffer(bytes: try toWire(Array(json)))
         } catch let error as JSONDecodingError {
@@ -50,15 +49,6 @@ struct JSONGatewayRoute: Sendable {
 
     func encode(_ message: ByteBuffer) throws -> ByteBuffer {
         ByteBuffer(bytes: try toJSON(Array(message.readableBytesView)))
-    }
-
-    private static func kind(_ json: ArraySlice<UInt8>) -> String {
-        switch json.first {
-        case UInt8(ascii: "["): "array"
-        case UInt8(ascii: "\""): "string"
-        case UInt8(ascii: "t"), UInt8(ascii: "f"): "bool"
-        default: "number"
-        }
     }
 
     private static func explain(_ error: JSONDecodingError) -> String {
