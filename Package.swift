@@ -665,7 +665,7 @@ house.tests("Channels", on: ["Primitives", "Channels"], support: ["TestSupport"]
 house.tests("ChannelsExamples", on: ["channels", "Primitives", "Channels"], support: ["TestSupport"])
 house.tests("Resilience", on: ["Primitives", "Resilience"], support: ["TestSupport"])
 house.tests("Text", on: ["Text", "Primitives"])
-house.tests("CSV", on: ["CSV"])
+house.tests("CSV", on: ["CSV", "Text"])
 house.tests("Placement", on: ["Primitives", "Resilience", "Placement"], support: ["TestSupport"])
 house.tests(
     "Observability", on: ["Primitives", "Resilience", "Observability"], support: ["TestSupport"],
@@ -902,7 +902,7 @@ house.tests(
     "Config",
     on: [
         "apus", "lock-holder", "Primitives", "Resilience", "KV", "Observability", "Coordination", "Hosting", "Config",
-        "Etcd", "RabbitMQ", "ConfigBus", "Postgres", "PostgresStore",
+        "Etcd", "RabbitMQ", "ConfigBus", "Postgres", "PostgresStore", "Text",
     ],
     support: ["TestSupport", "TestTiers"], using: [.hummingbird, .lifecycle, .logging])
 house.tests(

@@ -1,3 +1,4 @@
+import ApusText
 import CYaml
 
 /// Reads YAML from libyaml's events. Yams' own composer has no bound on nesting, and its errors quote the text, which may
@@ -26,7 +27,7 @@ package struct YAMLDocuments {
         try read(text, checksPasting: false)
     }
 
-    /// Reads documents, and rejects a `PastedCharacter` that silently changes a value. Use it where no schema would.
+    /// Reads documents, and rejects characters that look like syntax but would become text. Use it where no schema would.
     package static func readCheckingPasting(_ text: String) throws(DocumentError) -> [ConfigNode] {
         try read(text, checksPasting: true)
     }
@@ -62,7 +63,7 @@ package struct YAMLDocuments {
 
     private mutating func node(_ event: Event, depth: Int, keyLine: Int? = nil) throws(DocumentError) -> ConfigNode {
         if checksPasting, event.isPlain,
-            let name = PastedCharacter.name(inPlainScalar: event.text, mayBeEntry: event.lastLine != keyLine)
+            let name = Self.falseSyntax(in: event.text, mayBeEntry: event.lastLine != keyLine)?.spelledOut
         {
             throw .invalid("\(name) would become part of the value; retype it, or quote the value", line: event.line)
         }
@@ -109,6 +110,19 @@ package struct YAMLDocuments {
         }
         var names = Set(own.map(\.name))
         return merged.filter { names.insert($0.name).inserted } + own
+    }
+
+    /// Returns the first character of an unquoted scalar that was probably meant as a space or a colon of the syntax.
+    ///
+    /// - Parameter mayBeEntry: the scalar is not on the line of its key, so `key: value` may have been meant.
+    private static func falseSyntax(in text: String, mayBeEntry: Bool) -> Unicode.Scalar? {
+        let scalars: [Unicode.Scalar] = Array(text.unicodeScalars)
+        if mayBeEntry, scalars.first != "：", scalars.first(where: { !$0.isASCII || $0 == " " }) == "：" { return "：" }
+        for (index, scalar) in scalars.enumerated() where scalar.isUnusualBlank {
+            if index == 0 || index == scalars.count - 1 || scalars[index + 1] == "#" { return scalar }
+            if mayBeEntry, scalars[index - 1] == ":" || scalars[index - 1] == "-" { return scalar }
+        }
+        return nil
     }
 
     /// Infers only nulls, true, false and numbers in JSON's syntax: `no` and `010` stay strings.
@@ -165,10 +179,8 @@ package struct YAMLDocuments {
         // The parser often reports the line after the cause.
         let near: ArraySlice<Substring> = String(decoding: bytes, as: UTF8.self).lines.prefix(line + 1).suffix(2)
         let hints: [String] = zip(near.indices, near).compactMap { index, text in
-            let names = text.unicodeScalars.lazy.compactMap {
-                $0 == "\u{FF1A}" ? "a full-width colon" : PastedCharacter.name(of: $0)
-            }
-            return names.first.map { "; line \(index + 1) has \($0)" }
+            let scalar: Unicode.Scalar? = text.unicodeScalars.first { $0 == "：" || $0.isUnusualBlank }
+            return scalar.map { "; line \(index + 1) has \($0.spelledOut)" }
         }
         return .invalid(problem + context + (hints.first ?? ""), line: line + 1)
     }

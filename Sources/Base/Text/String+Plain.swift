@@ -36,6 +36,14 @@ extension StringProtocol {
     }
 }
 
+extension Unicode.Scalar {
+    /// Whether this is a space or an invisible mark outside ASCII. Parsers take those for text.
+    package var isUnusualBlank: Bool { !isASCII && (Plain.scalar(self) ?? " ") == " " }
+
+    /// The name and code for a message, such as "the no-break space (\u{00A0})".
+    package var spelledOut: String { "the \(properties.name?.lowercased() ?? "character") (\(escaped(asASCII: true)))" }
+}
+
 private enum Plain {
     /// Returns nil for a scalar that is removed.
     static func scalar(_ scalar: Unicode.Scalar) -> Unicode.Scalar? {

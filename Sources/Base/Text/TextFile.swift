@@ -1,4 +1,4 @@
-/// Text from files and bodies, in the encodings that editors and shells write it in.
+/// Turns the bytes of files and bodies into text. It never guesses an encoding.
 public enum TextFile {
     /// The reason why bytes cannot be read as text. Lines count from 1.
     public struct Unreadable: Error, Hashable, CustomStringConvertible {
@@ -6,64 +6,59 @@ public enum TextFile {
         public let line: Int?
     }
 
-    /// The text of `bytes`: UTF-8 with or without a byte-order mark, UTF-16 and UTF-32 with one, and UTF-16 without one
-    /// where it begins with an ASCII character. The mark is not part of the text.
+    /// Decodes `bytes` as their byte-order mark says, or else as `encoding`. The mark is not part of the text.
     ///
-    /// - Throws: `Unreadable`, which says what is wrong and what to do.
-    public static func decode(_ bytes: some Collection<UInt8>) throws(Unreadable) -> String {
-        switch encoding(Array(bytes.prefix(4))) {
-        case .utf8(let mark): return try utf8(bytes.dropFirst(mark))
-        case .utf16(let isBig, let mark): return try wide(bytes.dropFirst(mark), isBig, as: UTF16.self, "UTF-16")
-        case .utf32(let isBig): return try wide(bytes.dropFirst(4), isBig, as: UTF32.self, "UTF-32")
-        }
-    }
-
-    private enum Encoding {
-        case utf8(mark: Int)
-        case utf16(isBig: Bool, mark: Int)
-        case utf32(isBig: Bool)
-    }
-
-    private static func encoding(_ start: [UInt8]) -> Encoding {
-        if start.starts(with: [0xEF, 0xBB, 0xBF]) { return .utf8(mark: 3) }
-        if start == [0xFF, 0xFE, 0, 0] { return .utf32(isBig: false) }
-        if start == [0, 0, 0xFE, 0xFF] { return .utf32(isBig: true) }
-        if start.starts(with: [0xFF, 0xFE]) { return .utf16(isBig: false, mark: 2) }
-        if start.starts(with: [0xFE, 0xFF]) { return .utf16(isBig: true, mark: 2) }
-        guard start.count >= 2 else { return .utf8(mark: 0) }
-        if start[0] != 0, start[0] < 0x80, start[1] == 0 { return .utf16(isBig: false, mark: 0) }
-        if start[0] == 0, start[1] != 0, start[1] < 0x80 { return .utf16(isBig: true, mark: 0) }
-        return .utf8(mark: 0)
-    }
-
-    private static func utf8(_ bytes: some Collection<UInt8>) throws(Unreadable) -> String {
-        let bytes = Array(bytes)
-        do {
-            return String(copying: try UTF8Span(validating: bytes.span))
-        } catch {
-            let offset = error.byteOffsets.lowerBound
-            let line = bytes[..<offset].reduce(1) { $1 == 0x0A ? $0 + 1 : $0 }
+    /// - Parameter option: the flag or parameter with which the user can name an encoding, for error messages.
+    /// - Throws: `Unreadable` with the cause and what to do, also for text with a NUL, and for UTF-8 that `encoding`
+    ///   would garble.
+    public static func decode(
+        _ bytes: some Collection<UInt8>, as encoding: TextEncoding = .utf8, option: String? = nil
+    ) throws(Unreadable) -> String {
+        let bytes: [UInt8] = Array(bytes)
+        let marked: TextEncoding? = TextEncoding.marked(in: bytes)
+        let used: TextEncoding = marked ?? encoding
+        let content: ArraySlice<UInt8> = bytes.dropFirst(marked?.mark?.count ?? 0)
+        let text: String? = used.decode(content)
+        // Nearly all bytes are valid in a legacy encoding, so one flag for many files would garble those in UTF-8.
+        if marked == nil, used != .utf8, let utf8 = try? decode(bytes), utf8 != text {
             throw Unreadable(
-                description:
-                    "line \(line) has the byte 0x\(String(bytes[offset], radix: 16, uppercase: true)), which is "
-                    + "not UTF-8; save the text as UTF-8", line: line)
+                description: "the text is UTF-8, not \(used); omit \(option ?? "the encoding"), and save any other "
+                    + "files as UTF-8 too", line: nil)
         }
+        if let text, !text.utf8.contains(0) { return text }
+        throw failure(of: Array(content), in: used, option: marked == nil ? option : nil)
     }
 
-    private static func wide<Encoding: Unicode.Encoding>(
-        _ bytes: some Collection<UInt8>, _ isBig: Bool, as encoding: Encoding.Type, _ name: String
-    ) throws(Unreadable) -> String where Encoding.CodeUnit: FixedWidthInteger {
-        let width = Encoding.CodeUnit.bitWidth / 8
-        var units: [Encoding.CodeUnit] = []
-        var rest = Array(bytes)[...]
-        while rest.count >= width {
-            let unit = isBig ? Array(rest.prefix(width)) : rest.prefix(width).reversed()
-            units.append(unit.reduce(0) { $0 << 8 | Encoding.CodeUnit($1) })
-            rest = rest.dropFirst(width)
+    /// Returns the bytes for a format that allows any bytes between its ASCII syntax. Only UTF-16 and UTF-32 with a
+    /// byte-order mark are converted, to UTF-8.
+    package static func asciiCompatible(_ bytes: [UInt8]) throws(Unreadable) -> [UInt8] {
+        guard let marked = TextEncoding.marked(in: bytes), let mark = marked.mark else { return bytes }
+        return marked == .utf8 ? Array(bytes.dropFirst(mark.count)) : Array(try decode(bytes).utf8)
+    }
+
+    private static func failure(of bytes: [UInt8], in encoding: TextEncoding, option: String?) -> Unreadable {
+        func advice(_ example: String) -> String {
+            "save the text as UTF-8" + (option.map { ", or name its encoding with \($0), such as \(example)" } ?? "")
         }
-        guard rest.isEmpty, let text = String(validating: units, as: encoding) else {
-            throw Unreadable(description: "the text is not valid \(name); save it as UTF-8", line: nil)
+        func unreadable(at offset: Int, _ problem: String) -> Unreadable {
+            let breaks: Int = (0..<offset).count { bytes[$0] == 0x0A || bytes[$0] == 0x0D && bytes[$0 + 1] != 0x0A }
+            return Unreadable(description: "line \(breaks + 1) has \(problem)", line: breaks + 1)
         }
-        return text
+        if encoding == .utf8 {
+            if let offset = bytes.firstIndex(of: 0) {
+                let cause: String = "a NUL byte, so this is binary data or UTF-16 without a byte-order mark"
+                return unreadable(at: offset, "\(cause); \(advice("utf-16le"))")
+            }
+            do {
+                _ = try UTF8Span(validating: bytes.span)
+            } catch {
+                let offset: Int = error.byteOffsets.lowerBound
+                let byte: String = String(bytes[offset], radix: 16, uppercase: true)
+                return unreadable(at: offset, "the byte 0x\(byte), which is not UTF-8; \(advice("windows-1252"))")
+            }
+        }
+        let correction: String = option.map { ", or name another encoding with \($0)" } ?? ""
+        return Unreadable(
+            description: "the bytes are not text in \(encoding); save the text as UTF-8\(correction)", line: nil)
     }
 }

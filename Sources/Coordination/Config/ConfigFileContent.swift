@@ -4,6 +4,4 @@ package struct ConfigFileContent: Sendable {
     package var text: String
     /// See `ConfigDocument.Body.original`.
     var original: Data?
-    /// Set if the encoding was guessed.
-    package var warning: String?
 }

@@ -1,4 +1,5 @@
 public import ApusCoordination
+public import ApusText
 import Foundation
 
 /// Imports a directory of settings files into a namespace. The path of a file determines its scope:
@@ -17,7 +18,7 @@ public struct ConfigImport: Sendable {
         /// The path in the config center; nil if the file was skipped.
         public var path: ConfigPath?
         public var state: State
-        /// Why the file was skipped, or what was assumed about it.
+        /// Why the file was skipped.
         public var warning: String?
     }
 
@@ -33,6 +34,8 @@ public struct ConfigImport: Sendable {
     /// The file name suffixes that denote environments, as in `order-prod.yml` but not `order-service.yml`. Spring's
     /// clients get either file both as a profile and as an application.
     public var environments = usualEnvironments
+    /// The encoding of the YAML, JSON and properties files that have no byte-order mark.
+    public var encoding: TextEncoding = .utf8
     /// Encrypts all files.
     public var isSecret = false
     /// Checks and compares, but publishes nothing.
@@ -59,7 +62,8 @@ public struct ConfigImport: Sendable {
                 if let other = sources.updateValue(file, forKey: path) {
                     throw ConfigError.invalid("\(other) is \(path) too")
                 }
-                let content: ConfigFileContent = try LocalFile.content(at: "\(folder)/\(file)", format: format)
+                let content: ConfigFileContent = try LocalFile.content(
+                    at: "\(folder)/\(file)", format: format, encoding: encoding)
                 let edit = try await access.rehearse(path, needing: isDryRun ? [.read] : [.edit, .publish])
                 let published: ConfigDocument.Body? = try edit.published()
                 if content.text.isEmpty, content.original == nil,
@@ -72,7 +76,7 @@ public struct ConfigImport: Sendable {
                     published?.text == content.text && published?.original == content.original
                     && document.isSecret == edit.release.isSecret && !edit.isLost
                 let state: Outcome.State = isSame ? .unchanged : edit.version == 0 ? .new : .changed
-                outcomes.append(Outcome(file: file, path: path, state: state, warning: content.warning))
+                outcomes.append(Outcome(file: file, path: path, state: state))
                 if !isSame { changes.append((path, content, edit.version)) }
             } catch let rejection as ConfigError where rejection.code == .invalid {
                 // The root of a repository also has files that no client needs, such as a large picture.

@@ -14,7 +14,8 @@ extension ConfigKeyring {
     /// Reads a file with one key a line; see `init(keys:)`.
     public init(file: String) throws(ConfigError) {
         do {
-            try self.init(keys: LocalFile.text(at: file, format: .text).lines.map(\.trimmed).filter { !$0.isEmpty })
+            try self.init(
+                keys: ConfigError.rethrowing(DocumentFile.text, file).lines.map(\.trimmed).filter { !$0.isEmpty })
         } catch {
             throw .invalid("key file \(file): \(error)")
         }

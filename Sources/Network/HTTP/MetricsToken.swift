@@ -37,7 +37,8 @@ package enum MetricsToken {
                 throw ReadError(description: "both \(variable) and \(variable)_FILE are set, so unset one")
             }
             do {
-                token = trimmed(try TextFile.bytes(at: path, maxBytes: lengths.upperBound).map(TextFile.decode))
+                token = trimmed(
+                    try TextFile.bytes(at: path, maxBytes: lengths.upperBound).map { try TextFile.decode($0) })
             } catch {
                 throw ReadError(description: "\(variable)_FILE: the file cannot be read: \(error)")
             }

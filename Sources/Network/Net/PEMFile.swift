@@ -29,8 +29,8 @@ package struct PEMFile {
 
     /// - Parameter path: names the origin of the bytes in errors.
     package init(_ data: [UInt8], path: String) {
-        // The text before a block may contain names in any encoding.
-        let text = (try? TextFile.decode(data)) ?? String(decoding: data, as: UTF8.self)
+        // The text before a block may contain names in any encoding. Damaged UTF-16 has no blocks.
+        let text = String(decoding: (try? TextFile.asciiCompatible(data)) ?? [], as: UTF8.self)
         let lines = text.split(whereSeparator: \.isNewline).map(\.trimmed)
         self.path = path
         bytes = Array(lines.joined(separator: "\n").utf8) + [0x0A]

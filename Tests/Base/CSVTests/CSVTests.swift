@@ -1,4 +1,5 @@
 import ApusCSV
+import ApusText
 import Testing
 
 @Suite struct CSVTests {
@@ -24,43 +25,20 @@ import Testing
         #expect(try CSVTable(CSV.line(cells)) { _ in false }.rows[0].cells.map(CSV.unescaped) == cells)
     }
 
-    @Test(
-        arguments: [
-            ([0xEF, 0xBB, 0xBF, 0xC3, 0xA9, 0xE2, 0x82, 0xAC], "UTF-8"), ([0xFF, 0xFE, 0xE9, 0, 0xAC, 0x20], "UTF-16"),
-            ([0xE9, 0x80], "Windows-1252"),
-        ] as [([UInt8], String)])
-    func `encodings are detected`(bytes: [UInt8], encoding: String) throws {
-        let file = try CSVFile(bytes)
-        #expect(file.text == "é€" && file.encoding == encoding)
+    @Test func `a file reports the encoding of its mark, or else the one that was named`() throws {
+        let marked = try CSVFile([0xFF, 0xFE, 0x59, 0x01], encoding: .named("cp1250"))
+        let named = try CSVFile([0xF8], encoding: .named("cp1250"))
+        #expect([marked.text, marked.encoding.description] == ["ř", "UTF-16LE"])
+        #expect([named.text, named.encoding.description] == ["ř", "Windows-1250"])
     }
 
     @Test(
         arguments: [
-            ([0x50, 0x4B, 3, 4], "xlsx"), ([0x61, 0x0D, 0x61, 0], "line 2 has a NUL"),
-            ([0xC3, 0xA9, 0x0A, 0xE9], "line 2 has the byte 0xE9"),
-            ([0xD7, 0xE0, 0xF8, 0xEA, 0xE0], "neither UTF-8 nor"),
-            ([0x43, 0x61, 0x66, 0x8E], "neither UTF-8 nor"),
-            ([0x54, 0x9F, 0x74, 0x65], "neither UTF-8 nor"), ([0x4C, 0x94, 0x77, 0x65], "neither UTF-8 nor"),
-        ] as [([UInt8], String)])
-    func `other files are rejected with the cause`(bytes: [UInt8], cause: String) {
-        let error = #expect(throws: CSVError.self) { try CSVFile(bytes) }
-        #expect(error?.description.contains(cause) == true)
-    }
-
-    /// Czech, Polish, Hungarian and Croatian words in Windows-1250, and a Turkish one in Windows-1254, read as Latin-1.
-    @Test(arguments: [
-        "èaj", "hrníèek", "kvìtináè", "nù\u{9E}", "talíø bílý", "pøíbor", "³y¿ka", "m¹ka", "törölközõ", "kaþýk",
-        "smeða",
-    ])
-    func `other Latin code pages are rejected`(text: String) {
-        #expect(throws: CSVError.self) { try CSVFile(text.unicodeScalars.map { UInt8($0.value) }) }
-    }
-
-    @Test(arguments: [
-        "Crème brûlée à l'ancienne, où", "Caffè, tiramisù, lunedì", "Größe: 3 m³, Ø 12 cm", "Rød trøje, blåbær",
-        "¿Jalapeño?", "Limões e maçãs", "Þurrkaður fiskur, nýr og góður", "£5",
-    ])
-    func `Western languages are read`(text: String) throws {
-        #expect(try CSVFile(text.unicodeScalars.map { UInt8($0.value) }).text == text)
+            ([0x50, 0x4B, 3, 4], "xlsx"), ([0xD0, 0xCF, 0x11, 0xE0], "(xls)"), ([0x1F, 0x8B, 8, 8], "gzip"),
+            (Array("%PDF".utf8), "PDF"),
+        ] as [([UInt8], String)], ["utf-8", "windows-1252", "utf-16"])
+    func `a binary file is rejected with its format`(file: (bytes: [UInt8], format: String), encoding: String) {
+        let error = #expect(throws: CSVError.self) { try CSVFile(file.bytes, encoding: .named(encoding)) }
+        #expect(error?.description.contains(file.format) == true)
     }
 }

@@ -29,6 +29,23 @@ import Testing
         #expect(typed.plainCode == code)
     }
 
+    /// Password hashes and IDs are made from these results, so a change would lock users out. Never update the digests.
+    @Test func `the normal forms of all characters of Unicode 15 are fixed`() {
+        let scalars = (0...0xE0FFF as ClosedRange<UInt32>).compactMap(Unicode.Scalar.init).filter {
+            ($0.properties.age?.major ?? .max) <= 15 && $0.properties.generalCategory != .privateUse
+        }
+        let texts = stride(from: 0, to: scalars.count, by: 256).map { start in
+            String(String.UnicodeScalarView(scalars[start...].prefix(256).flatMap { ["e", $0] }))
+        }
+        func digest(_ texts: [String]) -> UInt64 {
+            texts.joined().utf8.reduce(0xCBF2_9CE4_8422_2325) { ($0 ^ UInt64($1)) &* 0x100_0000_01B3 }
+        }
+        #expect(digest(texts.map(\.plain)) == 0x15E8_8D61_2622_AA61)
+        #expect(digest(texts.map(\.plainCode)) == 0xCC93_D4CE_A0AB_24FA)
+        let marks = [200, 3000].map { "a" + String(repeating: "\u{301}\u{316}", count: $0) }
+        #expect(digest(marks.map(\.plain)) == 0x244C_EE6C_8E5B_0945)
+    }
+
     @Test func whatCannotBeSeenIsTrimmedAndAnEmojiStaysWhole() {
         #expect("\u{3164} \u{200D}\n".trimmed.isEmpty)
         #expect("\t ❤️ ".trimmed.unicodeScalars.elementsEqual("❤️".unicodeScalars))
@@ -56,38 +73,5 @@ import Testing
     ])
     func noName(typed: String) {
         #expect(HostName.canonical(typed) == nil)
-    }
-}
-
-@Suite struct TextFileTests {
-    static let text = "name: Zoë 🦅\r\nsize: 3\n"
-
-    @Test func readsWhatEditorsAndShellsWrite() throws {
-        let utf8 = Array(Self.text.utf8)
-        #expect(try TextFile.decode(utf8) == Self.text)
-        #expect(try TextFile.decode([0xEF, 0xBB, 0xBF] + utf8) == Self.text)
-        let encodings: [(String.Encoding, [UInt8])] = [
-            (.utf16LittleEndian, [0xFF, 0xFE]), (.utf16BigEndian, [0xFE, 0xFF]), (.utf16LittleEndian, []),
-            (.utf16BigEndian, []), (.utf32LittleEndian, [0xFF, 0xFE, 0, 0]), (.utf32BigEndian, [0, 0, 0xFE, 0xFF]),
-        ]
-        for (encoding, mark) in encodings {
-            let bytes = mark + (try #require(Self.text.data(using: encoding)))
-            #expect(try TextFile.decode(bytes) == Self.text, "\(encoding), mark \(mark)")
-        }
-        #expect(try TextFile.decode([]) == "")
-    }
-
-    @Test func namesTheLineThatIsNotUTF8() {
-        let latin = Array("first\nZo".utf8) + [0xEB]
-        #expect {
-            try TextFile.decode(latin)
-        } throws: { error in
-            "\(error)" == "line 2 has the byte 0xEB, which is not UTF-8; save the text as UTF-8"
-        }
-    }
-
-    @Test(arguments: [[0xFF, 0xFE, 0x41], [0xFF, 0xFE, 0x00, 0xD8], [0xFF, 0xFE, 0, 0, 0x41, 0]] as [[UInt8]])
-    func damagedTextIsRejected(bytes: [UInt8]) {
-        #expect(throws: TextFile.Unreadable.self) { try TextFile.decode(bytes) }
     }
 }

@@ -50,8 +50,7 @@
         }
 
         static let csv = Harness(name: "csv") {
-            let latin: [UInt8] = Array("a\tcaf".utf8) + [0xE9, 0x0D, 0x80, 0x31]
-            return [latin, [0xFF, 0xFE, 0x61, 0, 0x2C, 0, 0x62, 0]]
+            [[0xFF, 0xFE, 0x61, 0, 0x2C, 0, 0x62, 0]]
                 + utf8([
                     "a,b\r\n" + CSV.line(["=1", "x\"y\nz", "\u{E9}"]), "sep=|\na|5\" disk| \"b\" c\n",
                     "\u{FEFF}# note\na;b\n1.234,5 ms;$-2e3\n",

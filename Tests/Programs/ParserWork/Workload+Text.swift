@@ -20,7 +20,9 @@
                 },
                 Workload("trimmed: flags and blanks", 100, { " " * $0 + "🇩🇪" * $0 + " " * $0 }) { _ = $0.trimmed },
                 Workload("host name: marks", 300, marks) { try require(HostName.canonical($0) == nil) },
-                Workload("text file: UTF-16", 50, { Array(("a\0" * $0).utf8) }) { _ = try TextFile.decode($0) },
+                Workload("text file: UTF-16", 50, { [0xFF, 0xFE] + Array(("a\0" * $0).utf8) }) {
+                    _ = try TextFile.decode($0)
+                },
                 Workload("duration", 30, { "1ms" * $0 }) { try require(GoDuration.parse($0) != nil) },
                 Workload("suggestion", 100, { "x" * $0 }) { _ = EditDistance.hint(for: $0, among: ["sum"]) },
                 Workload("regex: alternatives", 15, scales: false, { list($0, "|") { _ in "a" } }) {

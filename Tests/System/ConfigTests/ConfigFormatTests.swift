@@ -32,18 +32,18 @@ import Testing
     @Test(arguments: [
         (ConfigFormat.yaml, "a:\n  b: 1\n  b: 2", "line 3: a.b: duplicate key, first in line 2"),
         (.yaml, "a: {b: 1}\na: {c: 1}", "line 2: a: duplicate key"),
-        (.yaml, "server:\n  port:\u{A0}80", "line 2: a no-break space"),
-        (.yaml, "a: 1\nport: \u{A0}80", "line 2: a no-break space"),
-        (.yaml, "port: 80\u{200B}", "line 1: an invisible"),
-        (.yaml, "port: 80\u{3000}# http", "line 1: a typographic space"),
-        (.yaml, "a:\n  -\u{A0}x", "line 2: a no-break"),
-        (.yaml, "a:\n- port:\u{202F}80", "line 2: a no-break"),
-        (.yaml, "server:\n  port：80", "line 2: a full-width colon"),
-        (.yaml, "port\u{2009}: 80", "the key has a typographic space"),
-        (.yaml, "a: 1\nb：2\nc: 3", "line 2 has a full-width"),
-        (.properties, "a=1\nport:\u{A0}80", "line 2: a no-break space"),
-        (.properties, "port=80\u{A0} ", "line 1: a no-break"),
-        (.properties, "a=1,\\\n\u{A0}2", "line 2: a no-break"), (.properties, "port：80", "line 1: the full-width ："),
+        (.yaml, "server:\n  port:\u{A0}80", "line 2: the no-break space"),
+        (.yaml, "a: 1\nport: \u{A0}80", "line 2: the no-break space"),
+        (.yaml, "port: 80\u{200B}", "line 1: the zero width space"),
+        (.yaml, "port: 80\u{3000}# http", "line 1: the ideographic space"),
+        (.yaml, "a:\n  -\u{A0}x", "line 2: the no-break"),
+        (.yaml, "a:\n- port:\u{202F}80", "line 2: the narrow no-break"),
+        (.yaml, "server:\n  port：80", "line 2: the fullwidth colon"),
+        (.yaml, "port\u{2009}: 80", "the key has the thin space"),
+        (.yaml, "a: 1\nb：2\nc: 3", "line 2 has the fullwidth"),
+        (.properties, "a=1\nport:\u{A0}80", "line 2: the no-break space"),
+        (.properties, "port=80\u{A0} ", "line 1: the no-break"),
+        (.properties, "a=1,\\\n\u{A0}2", "line 2: the no-break"), (.properties, "port：80", "line 1: the full-width ："),
         (
             .properties, String(repeating: "k", count: 999) + "[]=" + String(repeating: ",", count: 999),
             "lists expand to"
@@ -54,7 +54,7 @@ import Testing
         (.json, "{\"a\": 1,\n\"a\": 2}", "line 2: a: duplicate key"),
         (.json, "{\"a\": 1,\n}", "line 2: expected a key"),
         (.json, "{\"a\": 01}", "line 1: expected a string"),
-        (.yaml, "a:\u{A0}1\nb: 2", "a no-break space"), (.json, "// x\n{}", "JSON has no comments"),
+        (.yaml, "a:\u{A0}1\nb: 2", "the no-break space"), (.json, "// x\n{}", "JSON has no comments"),
         (.properties, "=1", "line 1: the key is empty"),
         (.properties, "a=1\nspring.profiles=(a | b", "line 2: spring.profiles: expected profiles"),
         (.properties, "```ini\na=1\n```", "line 1: remove the Markdown fence"),
@@ -76,24 +76,6 @@ import Testing
                 "a=Prix\u{A0}:\u{A0}9", "b=\u{A0}", "c[0]=注意：x",
             ])
         #expect(try pairs(.properties, "a=9\u{A0}€：\nb=\\u00A0") == ["a=9\u{A0}€：", "b=\u{A0}"])
-    }
-
-    @Test(arguments: ["Zoë", "Größe à 5 °C", "configuração, AÇÃO", "¿Qué? ¡Sí!", "£5 «\u{A0}créée\u{A0}»", "päällä"])
-    func `properties in ISO 8859-1 are read`(value: String) throws {
-        let text = "a=" + value
-        #expect(try ConfigFormat.properties.text(of: text.unicodeScalars.map { UInt8($0.value) }) == text)
-    }
-
-    /// GBK (twice), Big5, Shift JIS, EUC-KR, Windows-1251, Windows-1250, Windows-1252, and UTF-8 with a stray byte.
-    @Test(
-        arguments: [
-            [0xB6, 0xA9, 0xB5, 0xA5], [0x49, 0x50, 0xCA, 0xC7], [0xA4, 0x40], [0x93, 0x8C], [0xBC, 0xAD], [0xE4, 0xE0],
-            [0x7A, 0xB3, 0x6F], [0x35, 0x80], [0xC3, 0xA9, 0x20, 0xE9],
-        ] as [[UInt8]])
-    func `another legacy encoding is rejected with its line, unless it is in a comment`(bytes: [UInt8]) async throws {
-        let error = await configError { try ConfigFormat.properties.text(of: Array("a=1\r\nb=".utf8) + bytes) }
-        #expect(error?.line == 2 && error?.message.contains("neither UTF-8 nor ISO 8859-1") == true)
-        #expect(try pairs(.properties, ConfigFormat.properties.text(of: Array("a=1\n# ".utf8) + bytes)) == ["a=1"])
     }
 
     @Test func `size, depth and the expansion of aliases are bounded`() async {

@@ -1,5 +1,6 @@
 import ApusConfig
 import ApusCoordination
+import ApusText
 import Foundation
 import TestSupport
 import Testing
@@ -18,9 +19,9 @@ import Testing
 
     @Test func `a directory of mixed files is imported, and its export imports unchanged`() async throws {
         try write("in/order-service.yml", "\u{FEFF}name: Zoë\r\n")
-        try write("in/order-service-prod.properties", "name\t= Zoë", .isoLatin1)
+        try write("in/order-service-prod.properties", "name\t= Zoë")
         try write("in/cart/eu/db.JSON", "{\n\t\"name\": \"Zoë\"}", .utf16)
-        try write("in/cart/application-blue.yaml", "name: Zoë", .utf16LittleEndian)
+        try write("in/cart/application-blue.yaml", "\u{FEFF}name: Zoë", .utf16BigEndian)
         for name in [".git/a.yml", "cart/a.yml~"] { try write("in/\(name)", "{") }
         let paths = try await ConfigImport(folder: folder.file("in")).run(as: bench.admin).compactMap(\.path)
         #expect(
@@ -46,15 +47,14 @@ import Testing
             await configError { try await ConfigImport(folder: folder.path).run(as: bench.admin) }?.code == .invalid)
     }
 
-    @Test func `a binary file survives an export and a rollback, and guesses and omissions are reported`() async throws
-    {
+    @Test func `a binary file survives an export and a rollback, and omissions are reported`() async throws {
         let keystore = (0...255).map(UInt8.init)
-        try write("in/order.properties", "name=Zoë\nname=Zoé", .isoLatin1)
+        try write("in/order.properties", "name=Zoë\nname=Zoé")
         try write("in/picture.png", String(repeating: "x", count: ConfigFormat.maximumBytes + 1))
         try Data(keystore).write(to: folder.url.appending(path: "in/keystore.p12"))
         let outcomes = try await ConfigImport(folder: folder.file("in")).run(as: bench.admin)
         #expect(outcomes.map(\.state) == [.new, .new, .skipped])
-        #expect(outcomes.map { $0.warning?.prefix(12) } == [nil, "read as ISO ", "the file has"])
+        #expect(outcomes.map { $0.warning?.prefix(12) } == [nil, nil, "the file has"])
         let path = try #require(outcomes[0].path)
         try Data(keystore.reversed()).write(to: folder.url.appending(path: "in/keystore.p12"))
         #expect(try await ConfigImport(folder: folder.file("in")).run(as: bench.admin)[0].state == .changed)
@@ -67,15 +67,34 @@ import Testing
         #expect(try bench.admin.settings(of: .order) == [])
     }
 
+    @Test func `files in another encoding are imported only once it is named`() async throws {
+        try write("order.properties", "name=Hřeben\r\n", .windowsCP1250)
+        try write("order.yml", "\u{FEFF}town: Plzeň")
+        var job = ConfigImport(folder: folder.path)
+        let message = await configError { try await job.run(as: bench.admin) }?.message ?? ""
+        #expect(message.contains("order.properties: line 1 has the byte 0xF8"))
+        #expect(message.contains("save the text as UTF-8, or name its encoding with --encoding"))
+
+        job.encoding = try .named("windows-1250")
+        _ = try await job.run(as: bench.admin)
+        #expect(try Set(bench.admin.settings(of: .order).map(\.value)) == ["Hřeben", "Plzeň"])
+
+        try write("order.yml", "town: Plzeň")
+        let mixed = await configError { try await job.run(as: bench.admin) }?.message ?? ""
+        #expect(mixed.contains("order.yml: the text is UTF-8, not Windows-1250"))
+    }
+
     @Test func `every bad file is named, and nothing is imported`() async throws {
         try write("a.yml", "a: 1")
         try write("b.properties", "a=1\n=2")
         try write("c.yml", "name: Zoë", .isoLatin1)
+        try write("d.properties", "a=1", .utf16LittleEndian)
         let message =
             await configError { try await ConfigImport(folder: folder.path).run(as: bench.admin) }?.message ?? ""
         #expect(
             message.contains("b.properties: line 2: the key is empty")
                 && message.contains("c.yml: line 1 has the byte 0xEB"))
+        #expect(message.contains("d.properties: line 1 has a NUL byte"))
         #expect(try await bench.everythingStored().isEmpty)
     }
 }

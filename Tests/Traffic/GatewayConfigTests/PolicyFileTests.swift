@@ -1,6 +1,7 @@
 import ApusDocuments
 import ApusGateway
 import ApusGatewayConfig
+import Foundation
 import NIOHTTP1
 import TestSupport
 import Testing
@@ -74,6 +75,26 @@ import Testing
     func `an error names file, line and field`(text: String, start: String) {
         let message = #expect(throws: PolicyError.self) { try configuration([text]) }?.description ?? ""
         #expect(message.hasPrefix("p.yaml:" + start))
+    }
+
+    @Test func `a file is read as Windows saves it, or rejected with the cause`() throws {
+        let directory = try TemporaryDirectory()
+        let text = "routes:\r\n- path: /größe\r\n  to: 127.0.0.1:9001\r\n"
+        func read(_ text: String, _ encoding: String.Encoding) throws -> String {
+            try #require(text.data(using: encoding)).write(to: directory.url.appending(path: "gateway.yaml"))
+            let read = try GatewayConfiguration(PolicyText.read([directory.path]))
+            return try RequestExplainer(read.policy, settings: read.settings) { _ in [] }
+                .explain(method: "GET", url: "http://localhost:8080/gr%C3%B6%C3%9Fe", headers: [])
+        }
+        for encoding in [String.Encoding.utf8, .utf16LittleEndian, .utf16BigEndian] {
+            #expect(try read("\u{FEFF}" + text, encoding).contains("127.0.0.1:9001"))
+        }
+        for (encoding, cause) in [(String.Encoding.windowsCP1252, "the byte 0xF6"), (.utf16LittleEndian, "a NUL byte")]
+        {
+            let message = #expect(throws: PolicyError.self) { try read(text, encoding) }?.description ?? ""
+            #expect(message.contains(cause))
+            #expect(message.hasSuffix("save the text as UTF-8"))
+        }
     }
 
     @Test(arguments: [

@@ -24,20 +24,7 @@ extension ConfigFormat {
         }
     }
 
-    /// The text of a file in UTF-8, UTF-16 or UTF-32. Properties can also be in ISO 8859-1, as in Java.
-    ///
-    /// - Throws: `.invalid`, also for keys or values that look like another legacy encoding, such as GBK.
-    public func text(of bytes: [UInt8]) throws(ConfigError) -> String {
-        do {
-            return try TextFile.decode(bytes)
-        } catch {
-            // Null bytes indicate corrupt UTF-16.
-            guard self == .properties, !bytes.contains(0) else { throw .invalid(error.description) }
-            return try Latin1Text.decode(bytes)
-        }
-    }
-
-    /// - Parameter isStored: skips the checks for pasted characters, which an earlier release did not make.
+    /// - Parameter isStored: skips the checks for pasted characters, because a published file must stay readable.
     func documents(in text: String, isStored: Bool = false) throws(ConfigError) -> [[LocatedItem]] {
         guard text.utf8.count <= Self.maximumBytes else {
             throw .invalid("the file has \(text.utf8.count) bytes, the limit is \(Self.maximumBytes)")
@@ -49,10 +36,8 @@ extension ConfigFormat {
         }
         let documents = try parse(text, checksPasting: !isStored)
         for located in documents.joined() where !isStored {
-            guard let name = located.item.key.unicodeScalars.lazy.compactMap(PastedCharacter.name).first else {
-                continue
-            }
-            throw .invalid("the key has \(name)", line: located.lines.lowerBound, key: located.item.key)
+            guard let blank = located.item.key.unicodeScalars.first(where: \.isUnusualBlank) else { continue }
+            throw .invalid("the key has \(blank.spelledOut)", line: located.lines.lowerBound, key: located.item.key)
         }
         for located in documents.joined() where located.item.isProfileCondition {
             guard ProfileExpression.evaluate(located.item.value, with: []) == nil else { continue }

@@ -95,9 +95,9 @@ struct PropertiesFile {
     }
 
     private func checkEdge(_ scalar: Unicode.Scalar?, line: Int) throws(ConfigError) {
-        guard checksPasting, let scalar, let name = PastedCharacter.name(of: scalar) else { return }
+        guard checksPasting, let scalar, scalar.isUnusualBlank else { return }
         let escape: String = Self.escaped(String(scalar), marks: "")
-        throw .invalid("\(name) would become part of the value; remove it, or write \(escape)", line: line)
+        throw .invalid("\(scalar.spelledOut) would become part of the value; remove it, or write \(escape)", line: line)
     }
 
     private func item(_ text: Scalars, line: Int) throws(ConfigError) -> ConfigItem {
@@ -108,7 +108,7 @@ struct PropertiesFile {
         let key = Self.unescaped(text[..<rest.startIndex])
         rest = rest.drop(while: Self.isBlank)
         if checksPasting,
-            let wide = text.prefix(rest.startIndex - text.startIndex + 1).first(where: PastedCharacter.isWideSeparator)
+            let wide = text.prefix(rest.startIndex - text.startIndex + 1).first(where: "：＝".unicodeScalars.contains)
         {
             throw .invalid("the full-width \(wide) does not end a key; write = instead", line: line)
         }

@@ -72,7 +72,7 @@ struct AnomalyCommand: ParsableCommand {
 
     /// - Parameter chartWidth: the width of the terminal, or nil for no charts.
     func report(on bytes: [UInt8], chartWidth: Int? = nil) throws -> Report {
-        let metrics = try MetricFile(try CSVFile(bytes).text, options: reading)
+        let metrics = try MetricFile(try CSVFile(bytes, encoding: reading.encoding).text, options: reading)
         let settings = AnomalySettings(
             warmUpSamples: warmUp, tolerance: tolerance, relativeTolerance: relativeTolerance)
         let isNamed: Bool = metrics.hasSeveralSeries

@@ -65,8 +65,13 @@ struct ZoneFile {
     private mutating func load(_ path: String, _ outer: Scope) throws(PolicyError) {
         let bytes: [UInt8] = try read(path)
         totalBytes += bytes.count
-        // A file that is not Unicode is taken byte for byte, as BIND takes every file.
-        var lexer: ZoneLexer = ZoneLexer((try? TextFile.decode(bytes)).map { Array($0.utf8) } ?? bytes, file: path)
+        var lexer: ZoneLexer
+        do {
+            // BIND takes every file byte for byte.
+            lexer = ZoneLexer(try TextFile.asciiCompatible(bytes), file: path)
+        } catch {
+            throw PolicyError(error.description, file: path)
+        }
         var scope: Scope = outer
         while let entry = try lexer.next() {
             var reader: ZoneEntryReader = ZoneEntryReader(entry, file: path, origin: scope.origin ?? scope.guess)

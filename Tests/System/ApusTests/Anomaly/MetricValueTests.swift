@@ -57,12 +57,20 @@ import Testing
         #expect(try values(["1\u{202F}234,5", "'-2", "=\"3\""]) == [1234.5, -2, 3])
     }
 
-    @Test func `Windows-1252 and UTF-16 are decoded`() throws {
+    @Test func `a file is read in the encoding of its mark or of the flag, and in no other`() throws {
         let text: String = Export.text("Zeit\tGröße\n") { "14.03.2026 14:\($0.minute)\t\($0.value) µs" }
         let windows: [UInt8] = text.unicodeScalars.map { UInt8($0.value) }
         let wide: [UInt8] = [0xFF, 0xFE] + windows.flatMap { [$0, 0] }
-        for bytes in [windows, wide] {
-            let analysis: SeriesAnalysis = try AnomalyCommand.parse(["-"]).report(on: bytes).analyses[0]
+        let unmarked: [UInt8] = Array(wide.dropFirst(2))
+        for bytes in [windows, unmarked] {
+            let error = #expect(throws: (any Error).self) { try AnomalyCommand.parse(["-"]).report(on: bytes) }
+            #expect(error.map { "\($0)" }?.contains("as UTF-8, or name its encoding with --encoding") == true)
+        }
+        let files: [([UInt8], [String])] = [
+            (windows, ["--encoding", "windows-1252"]), (unmarked, ["--encoding", "utf-16le"]), (wide, []),
+        ]
+        for (bytes, flags) in files {
+            let analysis: SeriesAnalysis = try AnomalyCommand.parse(["-"] + flags).report(on: bytes).analyses[0]
             #expect(analysis.title == "Größe (μs)" && analysis.points[42].alarm != nil)
         }
     }

@@ -26,6 +26,8 @@ extension ProductsCommand {
         @Flag(name: .shortAndLong, help: "Apply the changes without asking.") var yes: Bool = false
         @Option(help: "The decimal mark in numbers such as 1,234, if the file does not show it.")
         var decimal: AmountParser.DecimalMark?
+        @Option(help: "The encoding of the file, such as windows-1252.", transform: TextEncoding.named)
+        var encoding: TextEncoding = .utf8
         @Flag(help: "Take prices in another currency as EUR, without converting them.") var ignoreCurrency: Bool = false
         @Option(
             help: ArgumentHelp(
@@ -44,7 +46,7 @@ extension ProductsCommand {
                 decimalMark: decimal, ignoresCurrency: ignoreCurrency, columns: column, defaultStock: defaultStock,
                 setsLocalShare: localShare)
             let asks = !yes && file != "-" && isatty(STDIN_FILENO) == 1 && isatty(STDERR_FILENO) == 1
-            let csv = try CSVFile(path: file, maxBytes: ImportSettings.maxFileBytes)
+            let csv = try CSVFile(path: file, encoding: encoding, maxBytes: ImportSettings.maxFileBytes)
             try await source.withCatalog(ifMissing: dryRun ? .simulate : .create) { editor in
                 let products = try await ProductImport(csv, settings: settings, editor: editor)
                 var report = try await products.apply(dryRun: dryRun || asks)

@@ -1,11 +1,12 @@
 import ApusApp
 import ApusCSV
+import ApusText
 import HTTPTypes
 import NIOCore
 
 extension CatalogRoutes {
     private static let parameters: [String] = [
-        "dry_run", "decimal", "ignore_currency", "column", "default_stock", "local_share",
+        "dry_run", "decimal", "ignore_currency", "column", "default_stock", "local_share", "encoding",
     ]
 
     func addImport(to router: RouteCollection<ServiceContext>) {
@@ -17,9 +18,11 @@ extension CatalogRoutes {
             }
             let settings = try Self.settings(of: request)
             let dryRun = try Self.flag("dry_run", of: request)
+            let encoding: TextEncoding = try Self.encoding(of: request)
             let bytes = Array(buffer: try await request.body.collect(upTo: context.maxUploadSize))
             do {
-                let file = try await ProductImport(CSVFile(bytes), settings: settings, editor: editor)
+                let csv = try CSVFile(bytes, encoding: encoding, option: "the parameter encoding")
+                let file = try await ProductImport(csv, settings: settings, editor: editor)
                 return try Response.json(try await file.apply(dryRun: dryRun))
             } catch let error as CSVError {
                 throw Problem.unprocessable(ImportError(mistakes: [error.description]).description)
@@ -44,6 +47,15 @@ extension CatalogRoutes {
             decimalMark: mark, ignoresCurrency: try flag("ignore_currency", of: request),
             columns: try request.queryValues("column"), defaultStock: stock.map { Int64($0) },
             setsLocalShare: try flag("local_share", of: request), isRequest: true)
+    }
+
+    private static func encoding(of request: Request) throws -> TextEncoding {
+        guard let name = try request.queryCode("encoding") else { return .utf8 }
+        do {
+            return try TextEncoding.named(name)
+        } catch {
+            throw Problem.badRequest("The request names an \(error).", field: "encoding")
+        }
     }
 
     private static func flag(_ name: String, of request: Request) throws -> Bool {

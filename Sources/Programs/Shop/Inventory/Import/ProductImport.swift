@@ -1,6 +1,7 @@
 import ApusApp
 import ApusCSV
 import ApusSecurity
+import ApusText
 
 /// A product file that has been read against the current catalog.
 struct ProductImport {
@@ -17,7 +18,7 @@ struct ProductImport {
         file = try ProductFile(csv.text, settings: settings, catalog: catalog, today: String(today))
         let keepsShares: Bool = editor.hasSharedSupply && !settings.setsLocalShare
         changes = keepsShares ? try file.changesKeepingShares() : file.changes.map(\.change)
-        encoding = csv.encoding
+        encoding = csv.encoding.description
         self.editor = editor
     }
 

@@ -28,6 +28,8 @@ extension MetricFile {
         @Option(help: "The decimal mark, if the file does not show it.") var decimal: DecimalMark?
         @Option(help: ArgumentHelp("The line of the header, or 0 if there is none.", valueName: "line"))
         var header: Int?
+        @Option(help: "The encoding of the file, such as windows-1252.", transform: TextEncoding.named)
+        var encoding: TextEncoding = .utf8
         @Flag(help: "Read KB, MB and GB as powers of 1024, not of 1000.") var binaryUnits: Bool = false
 
         var zone: ZoneRules? { timezone.flatMap(ZoneRules.init(named:)) }

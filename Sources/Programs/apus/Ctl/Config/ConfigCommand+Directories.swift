@@ -17,11 +17,13 @@ extension ConfigCommand {
         @Flag(help: "Encrypt all files.") var secret = false
         @Flag(help: "Publish nothing.") var dryRun = false
         @OptionGroup var note: Note
+        @OptionGroup var input: Input
         @OptionGroup var common: Common
 
         func run(_ access: ConfigAccess) async throws {
             var job = ConfigImport(folder: folder, namespace: common.namespace)
             job.environments = environments.split { $0 == "," || $0 == " " }.map(String.init)
+            job.encoding = input.encoding
             (job.isSecret, job.isDryRun) = (secret, dryRun)
             try await show(job.run(as: access, note: note.message)) {
                 [$0.state.rawValue, $0.file, $0.path?.description, $0.warning]
@@ -52,6 +54,7 @@ extension ConfigCommand {
         @Argument(help: "Keys with their types, such as `db.pool: int 1..100`.") var file: String?
         @Flag(help: "Remove the schema.") var remove = false
         @OptionGroup var note: Note
+        @OptionGroup var input: Input
         @OptionGroup var common: Common
 
         func run(_ access: ConfigAccess) async throws {
@@ -64,7 +67,8 @@ extension ConfigCommand {
                 return try show(items, text: ConfigFormat.yaml.render(items))
             case (let file?, false):
                 let format = ConfigFormat(fileName: file)
-                let schema = try ConfigSchema(read(file, as: format).text, format: format == .text ? .yaml : format)
+                let schema = try ConfigSchema(
+                    input.read(file, as: format).text, format: format == .text ? .yaml : format)
                 try await access.setSchema(schema, of: scope, note.write)
             case (nil, true): try await access.setSchema(nil, of: scope, note.write)
             case (_?, true): throw CtlFailure.arguments("give either a file or --remove")

@@ -79,12 +79,13 @@ extension ConfigCommand {
         @Argument(help: "A local file, or - for the standard input; without one, the draft.") var file: String?
         @Option(help: "The older version (0: before the first).") var from: Int?
         @Option(help: "The newer version.") var to: Int?
+        @OptionGroup var input: Input
         @OptionGroup var common: Common
 
         func run(_ access: ConfigAccess) async throws {
             let differences =
                 switch (file, from, to) {
-                case (let file?, nil, nil): try await access.diff(path, to: read(file).text)
+                case (let file?, nil, nil): try await access.diff(path, to: input.read(file, for: path).text)
                 case (nil, let from?, let to?): try await access.diff(path, from: from, to: to)
                 case (nil, nil, nil): try await access.diffDraft(of: path)
                 default: throw CtlFailure.arguments("give either a file, or both --from and --to")

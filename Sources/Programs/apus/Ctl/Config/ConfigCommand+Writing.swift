@@ -12,10 +12,11 @@ extension ConfigCommand {
         @Argument(help: "The value (after -- if it begins with -); without one, the standard input.") var value: String?
         @Flag(help: "Encrypt the file from now on.") var secret = false
         @OptionGroup var change: Change
+        @OptionGroup var input: Input
         @OptionGroup var common: Common
 
         func run(_ access: ConfigAccess) async throws {
-            var text = try value ?? read("-", as: .text).text
+            var text = try value ?? input.read("-", as: .text).text
             if value == nil, text.last?.isNewline == true { text.removeLast() }
             try await show(version: access.set(item, to: text, in: path, secret: secret, change.write))
         }
@@ -43,10 +44,11 @@ extension ConfigCommand {
         @Argument(help: "A local file, or - for the standard input.") var file: String
         @Flag(help: "Encrypt the file from now on.") var secret = false
         @OptionGroup var change: Change
+        @OptionGroup var input: Input
         @OptionGroup var common: Common
 
         func run(_ access: ConfigAccess) async throws {
-            try await access.saveDraft(read(file).text, of: path, secret: secret, change.write)
+            try await access.saveDraft(input.read(file, for: path).text, of: path, secret: secret, change.write)
             try done()
         }
     }
@@ -76,6 +78,7 @@ extension ConfigCommand {
         @Option(help: "Only to this percentage of the instances.") var percent: Int?
         @Flag(help: "Encrypt the file from now on.") var secret = false
         @OptionGroup var change: Change
+        @OptionGroup var input: Input
         @OptionGroup var common: Common
 
         func run(_ access: ConfigAccess) async throws {
@@ -84,7 +87,8 @@ extension ConfigCommand {
             if let file {
                 return try await show(
                     version: access.publish(
-                        read(file, needsText: false), to: path, secret: secret, gray: rule, change.write))
+                        input.read(file, for: path, needsText: false), to: path, secret: secret, gray: rule,
+                        change.write))
             }
             guard !secret else {
                 throw CtlFailure.arguments("--secret needs a file; for a draft, pass it to `config draft`")

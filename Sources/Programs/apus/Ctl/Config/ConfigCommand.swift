@@ -42,6 +42,31 @@ struct ConfigCommand: ParsableCommand {
         var write: ConfigWrite { ConfigWrite(note: message) }
     }
 
+    struct Input: ParsableArguments {
+        @Option(help: "The encoding of the input, such as windows-1252 or latin1.", transform: TextEncoding.named)
+        var encoding: TextEncoding = .utf8
+
+        func read(_ file: String, as format: ConfigFormat, needsText: Bool = true) throws -> ConfigFileContent {
+            do {
+                return try LocalFile.content(at: file, format: format, encoding: encoding, needsText: needsText)
+            } catch {
+                throw CtlFailure(.invalidInput, "\(file): \(error)")
+            }
+        }
+
+        /// Reads the new content of `path`. Nearly any text passes for properties, so a file of another format would be
+        /// misread.
+        func read(_ file: String, for path: ConfigPath, needsText: Bool = true) throws -> ConfigFileContent {
+            let (given, wanted) = (ConfigFormat(fileName: file), ConfigFormat(fileName: path.name))
+            guard given == .text || given == wanted || wanted == .text else {
+                throw CtlFailure.arguments(
+                    "\(file) is \(given), but \(path) is \(wanted); name the file, as in \(path.scope.application)/\(URL(filePath: file).lastPathComponent)"
+                )
+            }
+            return try read(file, as: wanted, needsText: needsText)
+        }
+    }
+
     struct Change: ParsableArguments {
         @OptionGroup var note: Note
         @Option(help: "Fail unless the file is at this version (0: it must not exist).") var expect: Int?
@@ -91,16 +116,6 @@ extension ConfigLeaf {
     }
 
     func done() throws { try show(["ok": true], text: "OK\n") }
-
-    func read(_ file: String, as format: ConfigFormat, needsText: Bool = true) throws -> ConfigFileContent {
-        do {
-            let content: ConfigFileContent = try LocalFile.content(at: file, format: format, needsText: needsText)
-            if let warning = content.warning { StandardStream.error.print("Warning: \(file): \(warning)") }
-            return content
-        } catch {
-            throw CtlFailure(.invalidInput, "\(file): \(error)")
-        }
-    }
 }
 
 protocol ConfigFileLeaf: ConfigLeaf {
@@ -112,17 +127,6 @@ extension ConfigFileLeaf {
         let names = target.path.split(separator: "/", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
         let scope = ConfigScope(namespace: common.namespace, application: names[0], environment: target.environment)
         return ConfigPath(scope, names.count > 1 ? names[1] : "application.properties")
-    }
-
-    /// Nearly any text passes for properties, so a file of another format would be misread.
-    func read(_ file: String, needsText: Bool = true) throws -> ConfigFileContent {
-        let (given, wanted) = (ConfigFormat(fileName: file), ConfigFormat(fileName: path.name))
-        guard given == .text || given == wanted || wanted == .text else {
-            throw CtlFailure.arguments(
-                "\(file) is \(given), but \(path) is \(wanted); name the file, as in \(path.scope.application)/\(URL(filePath: file).lastPathComponent)"
-            )
-        }
-        return try read(file, as: wanted, needsText: needsText)
     }
 
     func show(version: Int) throws { try show(["version": version], text: "\(path) is at version \(version)\n") }
