@@ -1,4 +1,5 @@
 import ApusGRPC
+import ApusHTTP
 import ApusNet
 import ApusObservability
 import ApusPrimitives
@@ -106,7 +107,7 @@ struct OTLPClient: Sendable {
             // The full description quotes an invalid header, which may be a secret.
             return .tryAgain(after: nil, why: error.shortDescription)
         } catch {
-            return .tryAgain(after: nil, why: "\(error)")
+            return .tryAgain(after: nil, why: ErrorText.describe(error))
         }
     }
 

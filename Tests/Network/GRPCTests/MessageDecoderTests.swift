@@ -1,3 +1,4 @@
+import ApusHTTP
 import ApusPrimitives
 import NIOCore
 import Testing
@@ -53,7 +54,11 @@ import Testing
 
     @Test func `decompression stops at the limit`() throws {
         let bomb = try Gzip.compress(ByteBuffer(repeating: 0, count: 10_000_000))
-        let error = #expect(throws: GRPCError.self) { try Gzip.decompress(bomb, limit: 1000) }
+        #expect(throws: GzipError.tooLarge(limit: 1000)) { try Gzip.decompress(bomb, limit: 1000) }
+        var decoder = MessageDecoder(limit: 100_000)
+        decoder.encoding = .gzip
+        decoder.append(wire(Array(buffer: bomb), flag: 1))
+        let error = #expect(throws: GRPCError.self) { try decoder.next() }
         #expect(error?.code == .resourceExhausted)
         #expect(
             try Gzip.decompress(Gzip.compress(ByteBuffer(repeating: 1, count: 1000)), limit: 1000).readableBytes == 1000
@@ -76,8 +81,8 @@ import Testing
     @Test func `truncated or extended gzip is rejected`() throws {
         let good = Array(try Gzip.compress(ByteBuffer(repeating: 3, count: 500)).readableBytesView)
         for count in 0..<good.count {
-            #expect(throws: GRPCError.self) { try Gzip.decompress(ByteBuffer(bytes: good.prefix(count)), limit: 1000) }
+            #expect(throws: GzipError.self) { try Gzip.decompress(ByteBuffer(bytes: good.prefix(count)), limit: 1000) }
         }
-        #expect(throws: GRPCError.self) { try Gzip.decompress(ByteBuffer(bytes: good + [0]), limit: 1000) }
+        #expect(throws: GzipError.self) { try Gzip.decompress(ByteBuffer(bytes: good + [0]), limit: 1000) }
     }
 }

@@ -1,3 +1,4 @@
+import ApusHTTP
 import NIOCore
 
 /// Splits a stream's data into messages: a one-byte flag, a four-byte length and the content (gRPC over HTTP/2,
@@ -52,11 +53,23 @@ struct MessageDecoder {
         let message = pending.readSlice(length: length)!
         if pending.readableBytes == 0 { pending = ByteBuffer() }
         guard flag == 1 else { return message }
-        if isDeflated { return try Gzip.decompress(deflated: message, limit: limit) }
-        switch encoding {
-        case .gzip: return try Gzip.decompress(message, limit: limit)
-        case .identity:
+        return try decompress(message)
+    }
+
+    private func decompress(_ message: ByteBuffer) throws(GRPCError) -> ByteBuffer {
+        guard isDeflated || encoding == .gzip else {
             throw GRPCError(.internalError, "compressed message without a grpc-encoding", reach: .answered)
+        }
+        do {
+            if isDeflated { return try Gzip.decompress(deflated: message, limit: limit) }
+            return try Gzip.decompress(message, limit: limit)
+        } catch {
+            switch error {
+            case .tooLarge: throw MessageLimit.tooLarge("a decompressed message", limit: limit)
+            case .invalid(let format):
+                throw GRPCError(.internalError, "a compressed message is not valid \(format)", reach: .answered)
+            case .outOfMemory: throw GRPCError(.internalError, error.description, reach: .answered)
+            }
         }
     }
 

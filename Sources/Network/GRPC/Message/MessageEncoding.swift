@@ -1,3 +1,4 @@
+import ApusHTTP
 import NIOCore
 
 /// How messages are compressed on the wire.
@@ -18,6 +19,9 @@ public enum MessageEncoding: String, Hashable, Sendable {
         guard message.readableBytes <= limit else {
             throw MessageLimit.tooLarge("a message to send", of: message.readableBytes, limit: limit)
         }
-        return compresses ? (try Gzip.compress(message), true) : (message, false)
+        guard compresses else { return (message, false) }
+        do { return (try Gzip.compress(message), true) } catch {
+            throw GRPCError(.internalError, error.description, reach: .notSent)
+        }
     }
 }

@@ -1,4 +1,5 @@
 import ApusGRPC
+import ApusHTTP
 import ApusHosting
 import ApusJSON
 import ApusOTLP
@@ -76,9 +77,9 @@ struct OTLPReceiver: Sendable {
                     default: body
                     }
                 return try TelemetryBatch(otlp: Array(buffer: bytes), signal: signal, encoding: encoding)
-            } catch let error as GRPCError {
+            } catch let error as GzipError {
                 throw counted(
-                    error.code == .resourceExhausted
+                    error == .tooLarge(limit: Self.maximumBytes)
                         ? Problem.payloadTooLarge(limit: Self.maximumBytes)
                         : Problem.badRequest("The body is not \(compression)."))
             } catch {

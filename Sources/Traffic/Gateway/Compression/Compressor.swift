@@ -17,7 +17,7 @@ final class Compressor: ExchangeObserver {
 
     private let settings: ResponseCompression
     private let acceptEncoding: String?
-    private var encoder: GzipEncoder?
+    private var encoder: Gzip.Encoder?
     private var bytesLeft: Int?
 
     init(_ settings: ResponseCompression, acceptEncoding: String?) {
@@ -71,7 +71,7 @@ final class Compressor: ExchangeObserver {
 
     private func begin() -> Bool {
         Self.encoders.withLock { count in
-            if count < Self.maxEncoders { encoder = GzipEncoder(level: min(max(settings.level, 1), 9)) }
+            if count < Self.maxEncoders { encoder = Gzip.Encoder(level: min(max(settings.level, 1), 9)) }
             if encoder != nil { count += 1 }
         }
         return encoder != nil

@@ -1,4 +1,5 @@
 import ApusGRPC
+import ApusHTTP
 import ApusOTLP
 import ApusObservability
 import ApusPromQL

@@ -1,4 +1,4 @@
-import ApusGRPC
+import ApusHTTP
 import ApusNet
 import ApusObservability
 import ApusPrimitives
