@@ -1,5 +1,6 @@
 public import ApusGRPC
 public import ApusObservability
+import ApusPrimitives
 package import NIOCore
 
 extension GRPCService {
@@ -63,11 +64,11 @@ extension OTLPSignal {
             return Array(
                 #"{"partialSuccess":{"\#(name)":"\#(rejected)","errorMessage":\#(JSONText.quoted(message))}}"#.utf8)
         }
-        var out = OTLPWriter()
-        out.message(1) { partial in
-            partial.varint(1, UInt64(rejected))
-            partial.string(2, message)
+        return ProtobufBuilder.bytes { out in
+            out.message(1) { partial in
+                partial.varint(1, UInt64(rejected))
+                partial.string(2, message)
+            }
         }
-        return out.bytes
     }
 }

@@ -71,7 +71,9 @@ public struct TelemetryExporter: Service {
             do {
                 clients[signal] = try settings.destinations[signal].map { try OTLPClient(signal, to: $0) }
             } catch {
-                logger.warning("cannot export telemetry", metadata: ["signal": "\(signal)", "reason": "\(error)"])
+                logger.warning(
+                    "cannot export telemetry",
+                    metadata: ["signal": "\(signal)", "reason": "\(ErrorText.describe(error))"])
             }
         }
         return clients

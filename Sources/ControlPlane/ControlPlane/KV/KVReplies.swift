@@ -1,4 +1,5 @@
 import ApusKV
+import ApusPrimitives
 import NIOCore
 
 enum KVReplies {
@@ -6,7 +7,8 @@ enum KVReplies {
 
     static func put(_ response: PutResponse, _ header: WireHeader) -> ByteBuffer {
         let previous = response.previous
-        return ProtoWriter.buffer(capacity: fixed + (previous.map { ProtoSize.content($0.wireSize) } ?? 0)) { writer in
+        return ProtobufBuilder.buffer(capacity: fixed + (previous.map { ProtoSize.content($0.wireSize) } ?? 0)) {
+            writer in
             writer.header(header)
             if let previous { writer.keyValue(2, previous) }
         }
@@ -14,7 +16,7 @@ enum KVReplies {
 
     static func range(_ response: RangeResponse, _ header: WireHeader) -> ByteBuffer {
         let size = response.kvs.reduce(fixed) { $0 + ProtoSize.content($1.wireSize) }
-        return ProtoWriter.buffer(capacity: size) { writer in
+        return ProtobufBuilder.buffer(capacity: size) { writer in
             writer.header(header)
             for kv in response.kvs { writer.keyValue(2, kv) }
             writer.field(3, response.more)
@@ -24,7 +26,7 @@ enum KVReplies {
 
     static func delete(_ response: DeleteRangeResponse, _ header: WireHeader) -> ByteBuffer {
         let size = response.previous.reduce(fixed) { $0 + ProtoSize.content($1.wireSize) }
-        return ProtoWriter.buffer(capacity: size) { writer in
+        return ProtobufBuilder.buffer(capacity: size) { writer in
             writer.header(header)
             writer.field(2, Int64(response.deleted))
             for kv in response.previous { writer.keyValue(3, kv) }

@@ -31,17 +31,17 @@ enum KVRequests {
 
     /// Decodes and validates a put request. Throws `GRPCError` if it is malformed, and `EtcdError` if it is invalid.
     static func put(_ bytes: ByteBuffer) throws -> PutRequest {
-        let read = bytes.readFields(into: PutRequest(key: .empty, value: .empty)) {
-            fields, reader, field, wireType throws(ProtoReader.Unclear) in
-            switch field {
-            case 1: fields.key = try reader.content(wireType)
-            case 2: fields.value = try reader.content(wireType)
-            case 3: fields.lease = LeaseID(try reader.number(wireType))
-            case 4: fields.previous = try reader.flag(wireType)
-            case 5: fields.ignoreValue = try reader.flag(wireType)
-            case 6: fields.ignoreLease = try reader.flag(wireType)
-            default: throw ProtoReader.Unclear()
+        let read = bytes.readFields(into: PutRequest(key: .empty, value: .empty)) { fields, field in
+            switch field.number {
+            case 1: fields.key = Bytes([UInt8](try field.content()))
+            case 2: fields.value = Bytes([UInt8](try field.content()))
+            case 3: fields.lease = LeaseID(try field.integer())
+            case 4: fields.previous = try field.integer() != 0
+            case 5: fields.ignoreValue = try field.integer() != 0
+            case 6: fields.ignoreLease = try field.integer() != 0
+            default: return false
             }
+            return true
         }
         guard let read else {
             let request = try EtcdPutRequest.decoded(bytes)
@@ -66,18 +66,18 @@ enum KVRequests {
             var countOnly = false
         }
         // This fast path reads only the common fields. A request that sorts or filters uses the generated decoder.
-        let read = bytes.readFields(into: Fields()) {
-            fields, reader, field, wireType throws(ProtoReader.Unclear) in
-            switch field {
-            case 1: fields.key = try reader.content(wireType)
-            case 2: fields.end = try reader.content(wireType)
-            case 3: fields.limit = try reader.number(wireType)
-            case 4: fields.revision = try reader.number(wireType)
-            case 7: fields.isSerializable = try reader.flag(wireType)
-            case 8: fields.keysOnly = try reader.flag(wireType)
-            case 9: fields.countOnly = try reader.flag(wireType)
-            default: throw ProtoReader.Unclear()
+        let read = bytes.readFields(into: Fields()) { fields, field in
+            switch field.number {
+            case 1: fields.key = Bytes([UInt8](try field.content()))
+            case 2: fields.end = Bytes([UInt8](try field.content()))
+            case 3: fields.limit = try field.integer()
+            case 4: fields.revision = try field.integer()
+            case 7: fields.isSerializable = try field.integer() != 0
+            case 8: fields.keysOnly = try field.integer() != 0
+            case 9: fields.countOnly = try field.integer() != 0
+            default: return false
             }
+            return true
         }
         guard let read else {
             let request = try EtcdRangeRequest.decoded(bytes)
@@ -89,5 +89,23 @@ enum KVRequests {
             KeyRange(key: read.key, rangeEnd: read.end), limit: Int(read.limit), revision: Revision(read.revision),
             keysOnly: read.keysOnly, countOnly: read.countOnly)
         return (request, read.isSerializable)
+    }
+}
+
+extension ByteBuffer {
+    /// Decodes a message by calling `read` with each field. Returns nil if it is malformed, or if `read` returns false
+    /// for a field that it does not handle. The caller then falls back to the generated decoder.
+    @inline(__always)
+    fileprivate func readFields<Value>(into value: Value, _ read: (inout Value, ProtobufScanner.Field) throws -> Bool)
+        -> Value?
+    {
+        try? withUnsafeReadableBytes { bytes -> Value? in
+            var scanner = ProtobufScanner(bytes)
+            var value: Value = value
+            while let field = try scanner.next() {
+                guard try read(&value, field) else { return nil }
+            }
+            return value
+        }
     }
 }

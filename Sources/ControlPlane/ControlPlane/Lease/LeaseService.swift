@@ -3,6 +3,7 @@ import ApusEtcdAPI
 import ApusGRPC
 import ApusKV
 import ApusNode
+import ApusPrimitives
 import ApusRaft
 import NIOCore
 import SwiftProtobuf
@@ -156,7 +157,7 @@ struct LeaseService: Sendable {
             case .failure(let error): outbox.end(error.status)
             case .success(let seconds):
                 let size = WireHeader.maximumSize + 2 * ProtoSize.maximumNumber
-                let response = ProtoWriter.buffer(capacity: size) { writer in
+                let response = ProtobufBuilder.buffer(capacity: size) { writer in
                     writer.header(header)
                     writer.field(2, id)
                     // The TTL is 0 if there is no such lease.

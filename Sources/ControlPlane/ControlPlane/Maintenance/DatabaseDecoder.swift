@@ -116,14 +116,14 @@ struct DatabaseDecoder {
     }
 
     private static func lease(_ value: Data) throws -> (id: LeaseID, ttlSeconds: Int64) {
-        var reader = ByteReader([UInt8](value))
         var (id, ttl): (Int64, Int64) = (0, 0)
-        while reader.remaining > 0 {
-            let tag = try reader.readVariable(UInt64.self)
-            guard tag & 7 == 0 else { throw SnapshotError("a lease with a field of type \(tag & 7)") }
-            let number = Int64(bitPattern: try reader.readVariable(UInt64.self))
-            if tag >> 3 == 1 { id = number }
-            if tag >> 3 == 2 { ttl = number }
+        try value.withUnsafeBytes { (bytes: UnsafeRawBufferPointer) in
+            var scanner = ProtobufScanner(bytes)
+            while let field = try scanner.next() {
+                guard field.wireType == 0 else { throw SnapshotError("a lease with a field of type \(field.wireType)") }
+                if field.number == 1 { id = try field.integer() }
+                if field.number == 2 { ttl = try field.integer() }
+            }
         }
         return (LeaseID(id), ttl)
     }

@@ -12,14 +12,13 @@ struct EtcdMemberDirectory {
         var numbers: [UInt64: UInt64] = [:]
         var contents: [UInt64: UnsafeRawBufferPointer] = [:]
 
-        init(_ bytes: UnsafeRawBufferPointer?) throws(ProtoReader.Unclear) {
-            var reader = ProtoReader(bytes ?? UnsafeRawBufferPointer(start: nil, count: 0))
-            while !reader.isAtEnd {
-                let (field, wireType) = try reader.tag()
-                if wireType == 0 {
-                    numbers[field] = try reader.varint()
+        init(_ bytes: UnsafeRawBufferPointer?) throws {
+            var scanner = ProtobufScanner(bytes ?? UnsafeRawBufferPointer(start: nil, count: 0))
+            while let field = try scanner.next() {
+                if field.wireType == 0 {
+                    numbers[UInt64(field.number)] = field.bits
                 } else {
-                    contents[field] = try reader.slice(wireType)
+                    contents[UInt64(field.number)] = try field.content()
                 }
             }
         }
@@ -100,7 +99,7 @@ struct EtcdMemberDirectory {
     /// another member may have acknowledged them.
     private static func collectWrites(
         in file: UnsafeRawBufferPointer, after applied: UInt64, into writes: inout [Write]
-    ) throws(ProtoReader.Unclear) {
+    ) throws {
         var position: Int = 0
         while position + 8 <= file.count {
             // The low 56 bits are the length of the record, and the next three that of its padding.
@@ -109,7 +108,7 @@ struct EtcdMemberDirectory {
             if frame == 0 { return }
             let start: Int = position + 8
             let end: Int = start + Int(frame & (1 << 56 - 1))
-            guard end <= file.count else { throw ProtoReader.Unclear() }
+            guard end <= file.count else { throw SnapshotError("a record is truncated") }
             position = end + Int(frame >> 56 & 7)
 
             let record = try Fields(UnsafeRawBufferPointer(rebasing: file[start..<end]))
@@ -130,7 +129,7 @@ struct EtcdMemberDirectory {
     /// Returns nil for an entry that changes nothing that is restored.
     ///
     /// etcd 3.4 advances the database's index only for changes of keys, so other entries may follow it after a clean shutdown.
-    private static func write(in entry: Fields, at index: UInt64) throws(ProtoReader.Unclear) -> Write? {
+    private static func write(in entry: Fields, at index: UInt64) throws -> Write? {
         let isMembershipChange: Bool = entry.numbers[1, default: 0] != 0
         guard !isMembershipChange else { return nil }
         let request: [UInt64: UnsafeRawBufferPointer] = try Fields(entry.contents[4]).contents

@@ -44,7 +44,7 @@ struct WatchEncoder {
         let parts = limit.map { encoded(events, below: $0 - head - 2) } ?? encoded(all: events)
         let size = parts.reduce(0) { $0 + $1.count }
         let rest = events.dropFirst(parts.count)
-        let response = ProtoWriter.buffer(capacity: Self.headSize + size) { writer in
+        let response = ProtobufBuilder.buffer(capacity: Self.headSize + size) { writer in
             writer.header(header)
             writer.field(2, watch)
             writer.field(7, !rest.isEmpty)
@@ -78,7 +78,7 @@ struct WatchEncoder {
 
     mutating func response(_ event: Event, of watch: Int64, _ header: WireHeader) -> ByteBuffer {
         let part = encoded(event)
-        return ProtoWriter.buffer(capacity: Self.headSize + part.count) { writer in
+        return ProtobufBuilder.buffer(capacity: Self.headSize + part.count) { writer in
             writer.header(header)
             writer.field(2, watch)
             writer.raw(part)
@@ -95,7 +95,7 @@ struct WatchEncoder {
         if let found = cache[key] {
             bytes = found
         } else {
-            bytes = ProtoWriter.array(capacity: ProtoSize.content(event.wireSize)) { $0.event(11, event) }
+            bytes = ProtobufBuilder.array(capacity: ProtoSize.content(event.wireSize)) { $0.event(11, event) }
             if cachedBytes + bytes.count > Self.cacheBytes { forget() }
             cache[key] = bytes
             cachedBytes += bytes.count
@@ -109,7 +109,7 @@ struct WatchEncoder {
         compactRevision: Revision = .zero, reason: String = ""
     ) -> ByteBuffer {
         let size = WireHeader.maximumSize + 4 * ProtoSize.maximumNumber + ProtoSize.content(reason.utf8.count)
-        return ProtoWriter.buffer(capacity: size) { writer in
+        return ProtobufBuilder.buffer(capacity: size) { writer in
             writer.header(header)
             writer.field(2, watch)
             writer.field(3, created)

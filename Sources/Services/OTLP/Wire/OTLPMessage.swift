@@ -74,12 +74,15 @@ enum OTLPMessage {
         try values(field) { value in
             guard all.count <= limit else { return }
             guard case .block(let bytes) = value else { return all.append(try Self.integer(value, field)) }
-            var reader = ByteReader(bytes)
-            while reader.remaining > 0, all.count <= limit {
-                guard let number = try? reader.readVariable(UInt64.self) else {
-                    throw Self.wrong(field, "a list of whole numbers")
+            do {
+                try bytes.withUnsafeBytes { raw in
+                    var scanner = ProtobufScanner(raw)
+                    while all.count <= limit, let next = try scanner.nextPacked(wireType: 0, number: field.number) {
+                        all.append(next.bits)
+                    }
                 }
-                all.append(number)
+            } catch {
+                throw Self.wrong(field, "a list of whole numbers")
             }
         }
         return all
@@ -123,11 +126,11 @@ enum OTLPMessage {
             guard all.count < Self.maxNumbers else { return }
             guard case .block(let bytes) = value else { return all.append(value) }
             guard bytes.count.isMultiple(of: 8) else { throw Self.wrong(field, "a list of 64-bit numbers") }
-            bytes.withUnsafeBytes { raw in
-                var offset = 0
-                while offset < raw.count, all.count < Self.maxNumbers {
-                    all.append(.bits(raw.loadUnaligned(fromByteOffset: offset, as: UInt64.self).littleEndian))
-                    offset += 8
+            try bytes.withUnsafeBytes { raw in
+                var scanner = ProtobufScanner(raw)
+                while all.count < Self.maxNumbers, let next = try scanner.nextPacked(wireType: 1, number: field.number)
+                {
+                    all.append(.bits(next.bits))
                 }
             }
         }
@@ -143,45 +146,23 @@ enum OTLPMessage {
             case let value?: try body(.json(value))
             }
         case .protobuf(let bytes):
-            // Each lookup scans all fields. The generic loops of `ByteReader` are too slow for that in a debug build,
-            // where a console would fall behind.
-            let end = bytes.endIndex
-            var position = bytes.startIndex
-            var malformed: OTLPError { OTLPError("the body is not protobuf, or it is truncated") }
-            func variable() throws -> UInt64 {
-                var (value, shift): (UInt64, UInt64) = (0, 0)
-                while position < end {
-                    let byte = bytes[position]
-                    if shift == 63, byte > 1 { break }
-                    value |= UInt64(byte & 0x7F) &<< shift
-                    position += 1
-                    shift += 7
-                    if byte < 0x80 { return value }
+            do {
+                try bytes.withUnsafeBytes { raw in
+                    guard let base = raw.baseAddress else { return }
+                    var scanner = ProtobufScanner(raw)
+                    while let found = try scanner.next() {
+                        guard found.number == field.number else { continue }
+                        guard found.wireType != 3 else { throw Self.wrong(field, "a field, not a group") }
+                        if found.wireType == 2 {
+                            let end: Int = bytes.startIndex + (scanner.position - base)
+                            try body(.block(bytes[(end - found.length)..<end]))
+                        } else {
+                            try body(.bits(found.bits))
+                        }
+                    }
                 }
-                throw malformed
-            }
-            let wanted = UInt64(field.number)
-            while position < end {
-                let tag = try variable()
-                guard tag >= 8 else { throw malformed }
-                let (kind, isWanted) = (tag & 7, tag / 8 == wanted)
-                if kind == 0 {
-                    let bits = try variable()
-                    if isWanted { try body(.bits(bits)) }
-                    continue
-                }
-                let length: UInt64 = kind == 1 ? 8 : kind == 2 ? try variable() : kind == 5 ? 4 : .max
-                guard length <= UInt64(end - position) else { throw malformed }
-                let start = position
-                position += Int(length)
-                guard isWanted else { continue }
-                let block = bytes[start..<position]
-                switch kind {
-                case 1: try body(.bits(block.withUnsafeBytes { $0.loadUnaligned(as: UInt64.self).littleEndian }))
-                case 5:
-                    try body(.bits(block.withUnsafeBytes { UInt64($0.loadUnaligned(as: UInt32.self).littleEndian) }))
-                default: try body(.block(block))
-                }
+            } catch is ProtobufError {
+                throw OTLPError("the body is not protobuf, or it is truncated")
             }
         }
     }

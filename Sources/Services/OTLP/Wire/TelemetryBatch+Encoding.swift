@@ -1,4 +1,5 @@
 public import ApusObservability
+import ApusPrimitives
 import Logging
 
 // The field numbers are those of opentelemetry-proto 1.x: trace.proto, logs.proto, metrics.proto.
@@ -15,9 +16,9 @@ extension TelemetryBatch {
     ///
     /// - Parameter resource: attributes for every origin, besides its service and instance.
     public func otlp(_ signal: OTLPSignal, resource: [TelemetryAttribute] = []) -> [UInt8] {
-        var out = OTLPWriter()
         func write<Record>(
-            _ records: [Record], by source: (Record) -> Resource, _ scopes: ([Record], inout OTLPWriter) -> Void
+            _ records: [Record], to out: inout ProtobufBuilder, by source: (Record) -> Resource,
+            _ scopes: ([Record], inout ProtobufBuilder) -> Void
         ) {
             for group in records.grouped(by: source) {
                 let source: Resource = source(group[0])
@@ -33,29 +34,30 @@ extension TelemetryBatch {
                 }
             }
         }
+        var out = ProtobufBuilder()
         let own = TelemetryScope(name: OTLPSource.ownScope)
         switch signal {
         case .traces:
-            write(spans, by: { Resource(origin: $0.origin, attributes: $0.resource) }) { spans, out in
+            write(spans, to: &out, by: { Resource(origin: $0.origin, attributes: $0.resource) }) { spans, out in
                 for spans in spans.grouped(by: \.scope) { out.scope(spans[0].scope ?? own, spans) { $0.write($1) } }
             }
         case .metrics:
-            write(metrics, by: { Resource(origin: $0.origin, attributes: []) }) { series, out in
+            write(metrics, to: &out, by: { Resource(origin: $0.origin, attributes: []) }) { series, out in
                 out.scope(own, series.grouped(by: \.name)) { $0.write($1) }
             }
         case .logs:
             func scope(of line: LogRecord) -> TelemetryScope { line.scope ?? TelemetryScope(name: line.logger) }
-            write(logs, by: { Resource(origin: $0.origin, attributes: $0.resource) }) { lines, out in
+            write(logs, to: &out, by: { Resource(origin: $0.origin, attributes: $0.resource) }) { lines, out in
                 for lines in lines.grouped(by: scope) { out.scope(scope(of: lines[0]), lines) { $0.write($1) } }
             }
         }
-        return out.bytes
+        return out.withUnsafeBytes { Array($0) }
     }
 }
 
-extension OTLPWriter {
+extension ProtobufBuilder {
     fileprivate mutating func scope<Record>(
-        _ scope: TelemetryScope, _ records: [Record], _ write: (inout OTLPWriter, Record) -> Void
+        _ scope: TelemetryScope, _ records: [Record], _ write: (inout ProtobufBuilder, Record) -> Void
     ) {
         message(2) { out in
             out.message(1) { out in
@@ -129,18 +131,18 @@ extension OTLPWriter {
         time(3, point.unixNanoseconds)
         switch point.value {
         case .counter(let value), .gauge(let value):
-            fixed(4, value.bitPattern)
+            fixed64(4, value.bitPattern)
             if point.isStale { varint(8, 1) }
             for label in point.labels { attribute(7, label.name, .string(label.value)) }
         case .histogram(let bounds, let counts, let sum):
-            fixed(4, counts.reduce(0, &+))
-            fixed(5, sum.bitPattern)
+            fixed64(4, counts.reduce(0, &+))
+            fixed64(5, sum.bitPattern)
             packed(6, counts)
             packed(7, bounds.map(\.bitPattern))
             for exemplar in point.exemplars {
                 message(8) { out in
                     out.time(2, exemplar.unixNanoseconds)
-                    out.fixed(3, exemplar.value.bitPattern)
+                    out.fixed64(3, exemplar.value.bitPattern)
                     out.id(4, exemplar.spanID)
                     out.id(5, exemplar.traceID)
                 }

@@ -1,3 +1,4 @@
+import ApusPrimitives
 import Foundation
 
 extension Data: ProtobufScalar {
@@ -59,7 +60,7 @@ extension Date: ProtobufScalar {
         let (seconds, nanoseconds): (Int64, Int64)
         do {
             (seconds, nanoseconds) = try parts(slot.bytes, field.pointee.number)
-        } catch let error as ProtobufMalformed {
+        } catch let error as ProtobufError {
             throw DecodingError.invalid(error.reason)
         }
         guard Self.seconds.contains(seconds), (0..<1_000_000_000).contains(nanoseconds) else {
@@ -75,12 +76,12 @@ extension Date: ProtobufScalar {
         var (seconds, nanoseconds): (Int64, Int64) = (0, 0)
         var fields = ProtobufScanner(bytes)
         while let next = try fields.next() {
-            guard next.wire == 2, next.number == number else { continue }
+            guard next.wireType == 2, next.number == number else { continue }
             var parts = ProtobufScanner(next.slot.bytes)
             while let part = try parts.next() {
-                guard part.wire == 0 else { continue }
-                if part.number == 1 { seconds = Int64(bitPattern: part.slot.bits) }
-                if part.number == 2 { nanoseconds = Int64(Int32(truncatingIfNeeded: part.slot.bits)) }
+                guard part.wireType == 0 else { continue }
+                if part.number == 1 { seconds = Int64(bitPattern: part.bits) }
+                if part.number == 2 { nanoseconds = Int64(Int32(truncatingIfNeeded: part.bits)) }
             }
         }
         return (seconds, nanoseconds)

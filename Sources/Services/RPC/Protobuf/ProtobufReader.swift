@@ -1,3 +1,5 @@
+import ApusPrimitives
+
 /// Decodes protobuf messages. It keeps a stack with one `ProtobufSlot` for each field of every message being read.
 final class ProtobufReader {
     private struct Memory {
@@ -97,23 +99,23 @@ final class ProtobufReader {
                 guard let index = shape.pointee.index(of: next.number) else {
                     if let list = Self.emptyList(markedBy: next, in: shape), slots[list].count == 0 {
                         // The list is then present, and `each` finds no element in these bytes.
-                        slots[list] = ProtobufSlot(from: next.start, to: scanner.at)
+                        slots[list] = ProtobufSlot(from: next.start, to: scanner.position)
                     }
                     continue
                 }
                 let field = fields.baseAddress! + index
                 if field.pointee.form.isMessage || field.pointee.form == .repeated {
-                    let isPacked = field.pointee.packed != nil && next.wire == field.pointee.packed!.pointee.wire
-                    guard next.wire == 2 || isPacked else { throw Self.misfit(field) }
+                    let isPacked = field.pointee.packed != nil && next.wireType == field.pointee.packed!.pointee.wire
+                    guard next.wireType == 2 || isPacked else { throw Self.misfit(field) }
                     if slots[index].count == 0 {
-                        slots[index] = ProtobufSlot(from: next.start, to: scanner.at)
+                        slots[index] = ProtobufSlot(from: next.start, to: scanner.position)
                     } else {
                         let first = slots[index].bytes.baseAddress!
-                        slots[index].length = UInt32(scanner.at - first)
+                        slots[index].length = UInt32(scanner.position - first)
                         slots[index].count += 1
                     }
                 } else {
-                    guard next.wire == field.pointee.wire else { throw Self.misfit(field) }
+                    guard next.wireType == field.pointee.wire else { throw Self.misfit(field) }
                     // The last occurrence of a field wins, but the string that it replaces must still be valid UTF-8.
                     if slots[index].count > 0, field.pointee.form == .text {
                         do {
@@ -125,14 +127,14 @@ final class ProtobufReader {
                     slots[index] = next.slot
                 }
             }
-        } catch let error as ProtobufMalformed {
+        } catch let error as ProtobufError {
             throw error.error(shape)
         }
     }
 
     /// Returns the index of the list or map that `marker` declares to be empty; nil if it is any other unknown field.
     private static func emptyList(markedBy marker: ProtobufScanner.Field, in shape: ProtobufShape.Pointer) -> Int? {
-        guard marker.number == ProtobufField.emptyListNumber, marker.wire == 0,
+        guard marker.number == ProtobufField.emptyListNumber, marker.wireType == 0,
             let index = Int(exactly: marker.slot.bits).flatMap(shape.pointee.index(of:))
         else { return nil }
         return [.repeated, .map].contains(shape.pointee.fields[index].form) ? index : nil
@@ -202,7 +204,7 @@ final class ProtobufReader {
         var scanner = ProtobufScanner(part)
         do {
             while try scanner.next() != nil {}
-        } catch let error as ProtobufMalformed {
+        } catch let error as ProtobufError {
             throw error.error(shape)
         }
     }
@@ -246,19 +248,19 @@ final class ProtobufReader {
             let element = field.pointee.element ?? field
             while let next = try scanner.next() {
                 guard next.number == field.pointee.number else { continue }
-                if next.wire == 2, let packed = field.pointee.packed {
+                if next.wireType == 2, let packed = field.pointee.packed {
                     var values = ProtobufScanner(next.slot.bytes)
-                    while values.at < values.end {
-                        try body(try values.packed(packed.pointee.wire, next.number), packed)
+                    while let value = try values.nextPacked(wireType: packed.pointee.wire, number: next.number) {
+                        try body(value.slot, packed)
                         index += 1
                     }
                 } else {
                     let isMessage = element.pointee.form.isMessage
-                    try body(isMessage ? ProtobufSlot(from: next.start, to: scanner.at) : next.slot, element)
+                    try body(isMessage ? ProtobufSlot(from: next.start, to: scanner.position) : next.slot, element)
                     index += 1
                 }
             }
-        } catch let error as ProtobufMalformed {
+        } catch let error as ProtobufError {
             throw DecodingError.dataCorrupted(
                 .init(codingPath: [PathKey(index)], debugDescription: error.reason))
         } catch let error as DecodingError {

@@ -1,10 +1,9 @@
 import ApusPrimitives
 
+/// The message that the encoders of one `Codable` value share.
 final class ProtobufWriter {
-    private struct Memory {
-        var start: UnsafeMutableRawPointer
-        var count = 0
-        var capacity: Int
+    private struct Memory: ~Copyable {
+        var builder = ProtobufBuilder()
         /// Whether the nested message that is being written turned out to be a nil `Optional`. A nil field must be
         /// omitted, but its tag is already in the buffer. `close(_:)` checks this flag and removes the tag.
         var sawNil = false
@@ -17,46 +16,21 @@ final class ProtobufWriter {
     // Kept behind a pointer to avoid the exclusivity checks on class properties.
     private let memory: UnsafeMutablePointer<Memory>
 
-    init(capacity: Int = 256) {
+    init() {
         memory = .allocate(capacity: 1)
-        memory.initialize(to: Memory(start: .allocate(byteCount: capacity, alignment: 1), capacity: capacity))
+        memory.initialize(to: Memory())
     }
 
     deinit {
-        memory.pointee.start.deallocate()
+        memory.deinitialize(count: 1)
         memory.deallocate()
     }
 
-    var bytes: UnsafeRawBufferPointer {
-        UnsafeRawBufferPointer(start: memory.pointee.start, count: memory.pointee.count)
-    }
+    /// The message, which is valid until the next write or the end of this object.
+    var bytes: UnsafeRawBufferPointer { memory.pointee.builder.withUnsafeBytes { $0 } }
 
     @inline(__always)
-    private func reserve(_ count: Int) {
-        if memory.pointee.capacity - memory.pointee.count < count { grow(count) }
-    }
-
-    @inline(never)
-    private func grow(_ count: Int) {
-        let capacity = max(memory.pointee.capacity * 2, memory.pointee.count + count)
-        let larger = UnsafeMutableRawPointer.allocate(byteCount: capacity, alignment: 1)
-        larger.copyMemory(from: memory.pointee.start, byteCount: memory.pointee.count)
-        memory.pointee.start.deallocate()
-        memory.pointee.start = larger
-        memory.pointee.capacity = capacity
-    }
-
-    @inline(__always)
-    private func append(_ byte: UInt8) {
-        memory.pointee.start.storeBytes(of: byte, toByteOffset: memory.pointee.count, as: UInt8.self)
-        memory.pointee.count += 1
-    }
-
-    @inline(__always)
-    func varint(_ value: UInt64) {
-        reserve(10)
-        Varint.write(value) { append($0) }
-    }
+    func varint(_ value: UInt64) { memory.pointee.builder.append(varint: value) }
 
     @inline(__always)
     func tag(_ field: ProtobufField.Pointer) {
@@ -64,20 +38,12 @@ final class ProtobufWriter {
     }
 
     @inline(__always)
-    func fixed<Value: FixedWidthInteger>(_ value: Value) {
-        let size = MemoryLayout<Value>.size
-        reserve(size)
-        memory.pointee.start.storeBytes(of: value.littleEndian, toByteOffset: memory.pointee.count, as: Value.self)
-        memory.pointee.count += size
-    }
+    func fixed(_ value: some FixedWidthInteger & BitwiseCopyable) { memory.pointee.builder.append(fixed: value) }
 
     @inline(__always)
     func block(_ bytes: UnsafeRawBufferPointer) {
         varint(UInt64(bytes.count))
-        guard let start = bytes.baseAddress else { return }
-        reserve(bytes.count)
-        (memory.pointee.start + memory.pointee.count).copyMemory(from: start, byteCount: bytes.count)
-        memory.pointee.count += bytes.count
+        memory.pointee.builder.append(bytes)
     }
 
     struct Opening {
@@ -85,7 +51,7 @@ final class ProtobufWriter {
         fileprivate let body: Int
     }
 
-    /// Begins a length-delimited field. It reserves one byte for the length, and `close` makes room for more if needed.
+    /// Begins a length-delimited field.
     func open(_ field: ProtobufField.Pointer) throws -> Opening {
         guard memory.pointee.depth < Self.maximumDepth else {
             throw EncodingError.invalidValue(
@@ -93,37 +59,16 @@ final class ProtobufWriter {
                 .init(codingPath: [], debugDescription: "more than \(Self.maximumDepth) nested messages"))
         }
         memory.pointee.depth += 1
-        let start = memory.pointee.count
+        let start = memory.pointee.builder.count
         tag(field)
-        reserve(1)
-        append(0)
-        return Opening(tag: start, body: memory.pointee.count)
+        return Opening(tag: start, body: memory.pointee.builder.beginContent())
     }
 
     func close(_ opening: Opening) {
         memory.pointee.depth -= 1
-        if memory.pointee.sawNil {
-            memory.pointee.sawNil = false
-            memory.pointee.count = opening.tag
-            return
-        }
-        let length = memory.pointee.count - opening.body
-        if length >= 0x80 {
-            var more = 0
-            var rest = length >> 7
-            while rest > 0 {
-                more += 1
-                rest >>= 7
-            }
-            reserve(more + 10)
-            let body = memory.pointee.start + opening.body
-            (body + more).copyMemory(from: body, byteCount: length)
-            memory.pointee.count = opening.body - 1
-            varint(UInt64(length))
-            memory.pointee.count += length
-        } else {
-            memory.pointee.start.storeBytes(of: UInt8(length), toByteOffset: opening.body - 1, as: UInt8.self)
-        }
+        guard memory.pointee.sawNil else { return memory.pointee.builder.endContent(from: opening.body) }
+        memory.pointee.sawNil = false
+        memory.pointee.builder.truncate(to: opening.tag)
     }
 
     func markNil() { memory.pointee.sawNil = true }

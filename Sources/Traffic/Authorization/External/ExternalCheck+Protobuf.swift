@@ -4,26 +4,41 @@ import ApusPrimitives
 /// `attribute_context.proto` and `base.proto`.
 extension ExternalCheck {
     static func checkRequest(_ subject: Subject, headers: [Header]) -> [UInt8] {
-        func peer(_ address: String, port: Int, principal: String?) -> WireMessage {
-            let socket = WireMessage().with(2, address).with(3, number: port)
-            return WireMessage().with(1, WireMessage().with(1, socket)).with(4, principal ?? "")
+        func peer(_ address: String, port: Int, principal: String?, to peer: inout ProtobufBuilder) {
+            peer.message(1) { wrapper in
+                wrapper.message(1) { socket in
+                    socket.string(2, address)
+                    socket.varint(3, UInt64(truncatingIfNeeded: port))
+                }
+            }
+            peer.string(4, principal ?? "")
         }
         let request = subject.request
-        var attributes = WireMessage()
-            .with(1, peer(request.sourceAddress, port: 0, principal: request.principal))
-            .with(2, peer(request.destinationAddress, port: request.port, principal: nil))
-        if let http = request.http {
+        func attributes(to attributes: inout ProtobufBuilder) {
+            attributes.message(1) { peer(request.sourceAddress, port: 0, principal: request.principal, to: &$0) }
+            attributes.message(2) { peer(request.destinationAddress, port: request.port, principal: nil, to: &$0) }
+            guard let http = request.http else { return }
             let sent = Subject(request, scheme: subject.scheme, headers: headers)
-            var message = WireMessage().with(2, http.method)
-            for name in Set([":authority", ":method", ":path", ":scheme"] + headers.map(\.name)).sorted() {
-                message = message.with(3, WireMessage().with(1, name).with(2, sent.header(name) ?? ""))
+            let size: Int = subject.header("content-length").flatMap { Int($0) } ?? -1
+            attributes.message(4) { wrapper in
+                wrapper.message(2) { message in
+                    message.string(2, http.method)
+                    for name in Set([":authority", ":method", ":path", ":scheme"] + headers.map(\.name)).sorted() {
+                        message.message(3) { entry in
+                            entry.string(1, name)
+                            entry.string(2, sent.header(name) ?? "")
+                        }
+                    }
+                    message.string(4, http.path)
+                    message.string(5, http.host)
+                    message.string(6, subject.scheme)
+                    message.varint(9, UInt64(truncatingIfNeeded: size))
+                    message.string(11, String(decoding: subject.body, as: UTF8.self))
+                    message.bytes(12, subject.body)
+                }
             }
-            let size = subject.header("content-length").flatMap { Int($0) } ?? -1
-            message = message.with(4, http.path).with(5, http.host).with(6, subject.scheme).with(9, number: size)
-                .with(11, String(decoding: subject.body, as: UTF8.self)).with(12, bytes: subject.body)
-            attributes = attributes.with(4, WireMessage().with(2, message))
         }
-        return WireMessage().with(1, attributes).bytes
+        return ProtobufBuilder.bytes { $0.message(1, attributes) }
     }
 
     /// Returns the decision in a `CheckResponse`, or nil if it is malformed.
@@ -93,50 +108,31 @@ extension ExternalCheck {
     }
 }
 
-/// A Protocol Buffers message, or the content of a string field, that is read and written by field numbers.
+/// A Protocol Buffers message, or the content of a string field, that is read by field numbers.
 private struct WireMessage {
-    var bytes: [UInt8] = []
+    let bytes: [UInt8]
 
     var text: String { String(decoding: bytes, as: UTF8.self) }
 
-    func with(_ field: UInt64, _ text: String) -> Self { with(field, bytes: Array(text.utf8)) }
-    func with(_ field: UInt64, _ message: Self) -> Self { with(field, bytes: message.bytes) }
-
-    func with(_ field: UInt64, bytes content: [UInt8]) -> Self {
-        var writer = ByteWriter()
-        writer.writeVariable(field << 3 | 2)
-        writer.write(Bytes(content))
-        return Self(bytes: bytes + writer.bytes)
-    }
-
-    func with(_ field: UInt64, number: Int) -> Self {
-        var writer = ByteWriter()
-        writer.writeVariable(field << 3)
-        writer.writeVariable(UInt64(bitPattern: Int64(number)))
-        return Self(bytes: bytes + writer.bytes)
-    }
-
-    func number(_ field: UInt64) throws -> UInt64 { try values(field).numbers.last ?? 0 }
-    func messages(_ field: UInt64) throws -> [Self] { try values(field).messages }
+    func number(_ field: Int) throws -> UInt64 { try values(field).numbers.last ?? 0 }
+    func messages(_ field: Int) throws -> [Self] { try values(field).messages }
     /// Returns a nested message. Repeated occurrences are merged, and a missing field yields an empty message.
-    func message(_ field: UInt64) throws -> Self { Self(bytes: try messages(field).flatMap(\.bytes)) }
+    func message(_ field: Int) throws -> Self { Self(bytes: try messages(field).flatMap(\.bytes)) }
 
-    private func values(_ field: UInt64) throws -> (numbers: [UInt64], messages: [Self]) {
-        var reader = ByteReader(bytes)
-        var found: (numbers: [UInt64], messages: [Self]) = ([], [])
-        while reader.remaining > 0 {
-            let tag = try reader.readVariable(UInt64.self)
-            switch tag & 7 {
-            case 0:
-                let number = try reader.readVariable(UInt64.self)
-                if tag >> 3 == field { found.numbers.append(number) }
-            case 2:
-                let content = try reader.readBytes()
-                if tag >> 3 == field { found.messages.append(Self(bytes: content.array)) }
-            case 1, 5: _ = try reader.read(raw: tag & 7 == 1 ? 8 : 4)
-            default: throw ByteReader.Malformed(offset: reader.offset, expected: "a field")
+    private func values(_ field: Int) throws -> (numbers: [UInt64], messages: [Self]) {
+        try bytes.withUnsafeBytes { raw in
+            var scanner = ProtobufScanner(raw)
+            var found: (numbers: [UInt64], messages: [Self]) = ([], [])
+            while let next = try scanner.next() {
+                guard next.number == field else { continue }
+                // Any other wire type throws, because a status that is skipped would allow the request.
+                if next.wireType == 0 {
+                    found.numbers.append(next.bits)
+                } else {
+                    found.messages.append(Self(bytes: Array(try next.content())))
+                }
             }
+            return found
         }
-        return found
     }
 }

@@ -96,22 +96,23 @@ public final class WorkloadAPIServer: Service {
 
     /// X509SVIDResponse with one X509SVID: `spiffe_id`, `x509_svid`, `x509_svid_key`, `bundle`.
     @Sendable private static func svidResponse(_ certificate: WorkloadCertificate) -> [UInt8] {
-        let parts = [
-            field(1, certificate.id.description.utf8), field(2, certificate.chain.joined()), field(3, certificate.key),
-            field(4, certificate.roots.joined()),
-        ]
-        return field(1, parts.joined())
+        ProtobufBuilder.bytes { response in
+            response.message(1) { svid in
+                svid.string(1, certificate.id.description)
+                svid.bytes(2, Array(certificate.chain.joined()))
+                svid.bytes(3, Array(certificate.key))
+                svid.bytes(4, Array(certificate.roots.joined()))
+            }
+        }
     }
 
     /// X509BundlesResponse with one entry in the map `bundles`.
     @Sendable private static func bundlesResponse(_ certificate: WorkloadCertificate) -> [UInt8] {
-        field(2, field(1, "spiffe://\(certificate.id.trustDomain)".utf8) + field(2, certificate.roots.joined()))
-    }
-
-    /// Encodes a length-delimited protobuf field. `number` must be below 16.
-    private static func field(_ number: UInt8, _ content: some Collection<UInt8>) -> [UInt8] {
-        var bytes: [UInt8] = [number << 3 | 2]
-        Varint.write(UInt64(content.count)) { bytes.append($0) }
-        return bytes + content
+        ProtobufBuilder.bytes { response in
+            response.message(2) { entry in
+                entry.string(1, "spiffe://\(certificate.id.trustDomain)")
+                entry.bytes(2, Array(certificate.roots.joined()))
+            }
+        }
     }
 }

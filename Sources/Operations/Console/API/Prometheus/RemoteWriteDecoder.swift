@@ -1,6 +1,8 @@
 import ApusJSON
+import ApusPrimitives
 import ApusPromQL
 import ApusTelemetryStore
+import ApusText
 import Foundation
 
 /// Decodes the `prometheus.WriteRequest` of remote write 1.0.
@@ -40,42 +42,49 @@ struct RemoteWriteDecoder: Sendable {
     /// - Throws: `Problem` 400, 413 or 415.
     mutating func batch(_ body: [UInt8]) throws -> SampleBatch {
         var (batch, left) = (SampleBatch(), Self.maxElements)
-        try body.withUnsafeBytes { bytes in
-            var request = ProtobufCursor(bytes, 0..<bytes.count)
-            while try request.next() {
-                switch request.number {
-                case 1: try read(series: request.message(), in: body, into: &batch, left: &left)
-                case 3: batch.metadata.append(try Self.metadata(request.message()))
-                case 4, 5: throw RemoteWriteReceiver.unsupported
-                default: break
+        do {
+            try body.withUnsafeBytes { bytes in
+                guard let base = bytes.baseAddress else { return }
+                var request = ProtobufScanner(bytes)
+                while let field = try request.next() {
+                    switch field.number {
+                    case 1: try read(series: field.content(), in: body, at: base, into: &batch, left: &left)
+                    case 3: batch.metadata.append(try Self.metadata(field.content()))
+                    case 4, 5: throw RemoteWriteReceiver.unsupported
+                    default: break
+                    }
+                    try Self.spend(&left)
                 }
-                try Self.spend(&left)
             }
+        } catch is ProtobufError {
+            throw Problem.badRequest("The body is not a valid protobuf message.")
         }
         return batch
     }
 
-    private mutating func read(series: ProtobufCursor, in body: [UInt8], into batch: inout SampleBatch, left: inout Int)
-        throws
-    {
-        var (fields, start, end) = (series, Int.max, series.position)
-        while case let before = fields.position, try fields.next() {
-            guard fields.number == 1 else { continue }
-            start = min(start, before)
-            end = fields.position
+    /// - Parameter base: the address of `body`, into which `series` points.
+    private mutating func read(
+        series: UnsafeRawBufferPointer, in body: [UInt8], at base: UnsafeRawPointer, into batch: inout SampleBatch,
+        left: inout Int
+    ) throws {
+        var fields = ProtobufScanner(series)
+        var (start, end) = (Int.max, 0)
+        while let field = try fields.next() {
+            guard field.number == 1 else { continue }
+            start = min(start, field.start - base)
+            end = fields.position - base
         }
-        let span: Range<Int> = min(start, end)..<end
-        let reference: SeriesReference? = try reference(to: body[span], fields: series.limited(to: span))
-        fields = series
-        while try fields.next() {
-            guard (2...4).contains(fields.number) else { continue }
+        let reference: SeriesReference? = try reference(to: body[min(start, end)..<end])
+        fields = ProtobufScanner(series)
+        while let field = try fields.next() {
+            guard (2...4).contains(field.number) else { continue }
             try Self.spend(&left)
-            guard let reference, fields.number != 4 else {
+            guard let reference, field.number != 4 else {
                 batch.malformed += 1
                 continue
             }
-            let message: ProtobufCursor = try fields.message()
-            if fields.number == 2 {
+            let message: UnsafeRawBufferPointer = try field.content()
+            if field.number == 2 {
                 batch.append(try Self.sample(message, valueField: 1), to: reference)
             } else if let labels = try Self.labels(message) {
                 let sample: Sample = try Self.sample(message, valueField: 2)
@@ -87,9 +96,10 @@ struct RemoteWriteDecoder: Sendable {
     }
 
     /// Returns nil for labels that cannot be stored.
-    private mutating func reference(to bytes: ArraySlice<UInt8>, fields: ProtobufCursor) throws -> SeriesReference? {
+    private mutating func reference(to bytes: ArraySlice<UInt8>) throws -> SeriesReference? {
         if let known = cache[LabelBytes(bytes: bytes)] { return known }
-        guard let labels = try Self.labels(fields), case let series = SeriesReference(labels), series.isWithinBounds
+        guard let labels = try bytes.withUnsafeBytes(Self.labels), case let series = SeriesReference(labels),
+            series.isWithinBounds
         else { return nil }
         if cache.count >= maxCachedSeries { cache = [:] }
         // A copy, because the slice would keep the whole request in memory.
@@ -98,16 +108,16 @@ struct RemoteWriteDecoder: Sendable {
     }
 
     /// Reads field 1 of a series or an exemplar. Returns nil if a name is empty or repeated, or if they are too long.
-    private static func labels(_ message: ProtobufCursor) throws -> Labels? {
-        var (fields, values, size) = (message, [String: String](), 0)
-        while try fields.next() {
-            guard fields.number == 1 else { continue }
-            var (label, name, value) = (try fields.message(), "", "")
-            size += label.end - label.position
+    private static func labels(_ message: UnsafeRawBufferPointer) throws -> Labels? {
+        var (fields, values, size) = (ProtobufScanner(message), [String: String](), 0)
+        while let field = try fields.next() {
+            guard field.number == 1 else { continue }
+            var (label, name, value) = (ProtobufScanner(try field.content()), "", "")
+            size += field.length
             guard size <= maxLabelBytes else { return nil }
-            while try label.next() {
-                if label.number == 1 { name = try label.string() }
-                if label.number == 2 { value = try label.string() }
+            while let part = try label.next() {
+                if part.number == 1 { name = try text(of: part) }
+                if part.number == 2 { value = try text(of: part) }
             }
             guard !name.isEmpty, values.updateValue(value, forKey: name) == nil else { return nil }
         }
@@ -115,27 +125,31 @@ struct RemoteWriteDecoder: Sendable {
     }
 
     /// The timestamp is the field after the value.
-    private static func sample(_ message: ProtobufCursor, valueField: UInt64) throws -> Sample {
-        var (fields, sample) = (message, Sample(time: 0, value: 0))
-        while try fields.next() {
-            if fields.number == valueField { sample.value = try fields.double() }
-            if fields.number == valueField + 1 { sample.time = try fields.integer() }
+    private static func sample(_ message: UnsafeRawBufferPointer, valueField: Int) throws -> Sample {
+        var (fields, sample) = (ProtobufScanner(message), Sample(time: 0, value: 0))
+        while let field = try fields.next() {
+            if field.number == valueField { sample.value = try field.double() }
+            if field.number == valueField + 1 { sample.time = try field.integer() }
         }
         return sample
     }
 
-    private static func metadata(_ message: ProtobufCursor) throws -> MetricMetadata {
-        var (fields, metadata) = (message, MetricMetadata(name: ""))
-        while try fields.next() {
-            switch fields.number {
-            case 1: metadata.type = types.dropFirst(max(0, Int(try fields.integer()))).first ?? "unknown"
-            case 2: metadata.name = try fields.string()
-            case 4: metadata.help = try fields.string()
-            case 5: metadata.unit = try fields.string()
+    private static func metadata(_ message: UnsafeRawBufferPointer) throws -> MetricMetadata {
+        var (fields, metadata) = (ProtobufScanner(message), MetricMetadata(name: ""))
+        while let field = try fields.next() {
+            switch field.number {
+            case 1: metadata.type = types.dropFirst(max(0, Int(try field.integer()))).first ?? "unknown"
+            case 2: metadata.name = try text(of: field)
+            case 4: metadata.help = try text(of: field)
+            case 5: metadata.unit = try text(of: field)
             default: break
             }
         }
         return metadata
+    }
+
+    private static func text(of field: ProtobufScanner.Field) throws -> String {
+        CombiningMarks.bounded(String(decoding: try field.content(), as: UTF8.self))
     }
 
     private static func spend(_ left: inout Int) throws {

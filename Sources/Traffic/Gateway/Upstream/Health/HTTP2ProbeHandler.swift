@@ -75,9 +75,7 @@ final class HTTP2ProbeHandler: HTTP2Driver {
 
     /// Encodes a `HealthCheckRequest`, whose only field is the service's name.
     private static func message(for service: String) -> ByteBuffer {
-        var fields: [UInt8] = [0x0A]
-        Varint.write(UInt64(service.utf8.count)) { fields.append($0) }
-        fields += service.utf8
+        let fields: [UInt8] = ProtobufBuilder.bytes { $0.string(1, service) }
         var message = ByteBuffer(bytes: [0])
         message.writeInteger(UInt32(fields.count))
         message.writeBytes(fields)

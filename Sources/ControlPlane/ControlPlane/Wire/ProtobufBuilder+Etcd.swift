@@ -2,84 +2,55 @@ import ApusKV
 import ApusPrimitives
 import NIOCore
 
-/// A fast protobuf writer for the few messages that make up nearly all traffic. It writes into preallocated memory.
-struct ProtoWriter {
-    private var next: UnsafeMutablePointer<UInt8>
-    private let end: UnsafeMutablePointer<UInt8>
-
+/// Writes the few messages that make up nearly all traffic, directly into memory of the size that `ProtoSize` computes.
+extension ProtobufBuilder {
     /// Allocates at least `capacity` bytes and returns what `body` writes into them. Traps if `body` writes more.
-    static func buffer(capacity: Int, _ body: (inout ProtoWriter) -> Void) -> ByteBuffer {
+    static func buffer(capacity: Int, _ body: (inout ProtobufBuilder) -> Void) -> ByteBuffer {
         var buffer = ByteBuffer()
         buffer.writeWithUnsafeMutableBytes(minimumWritableBytes: capacity) { write(into: $0, body) }
         return buffer
     }
 
-    static func array(capacity: Int, _ body: (inout ProtoWriter) -> Void) -> [UInt8] {
+    static func array(capacity: Int, _ body: (inout ProtobufBuilder) -> Void) -> [UInt8] {
         [UInt8](unsafeUninitializedCapacity: capacity) { memory, count in
             count = write(into: UnsafeMutableRawBufferPointer(memory), body)
         }
     }
 
-    private static func write(into memory: UnsafeMutableRawBufferPointer, _ body: (inout ProtoWriter) -> Void) -> Int {
-        guard let start = memory.bindMemory(to: UInt8.self).baseAddress else { return 0 }
-        var writer = ProtoWriter(next: start, end: start + memory.count)
-        body(&writer)
-        return writer.next - start
+    private static func write(into memory: UnsafeMutableRawBufferPointer, _ body: (inout ProtobufBuilder) -> Void)
+        -> Int
+    {
+        var builder = ProtobufBuilder(filling: memory)
+        body(&builder)
+        return builder.count
     }
 
-    private mutating func byte(_ value: UInt8) {
-        precondition(next < end, "the message exceeds its precomputed size")
-        next.pointee = value
-        next += 1
-    }
-
+    /// Appends fields that are already encoded.
     mutating func raw(_ content: [UInt8]) {
-        precondition(content.count <= end - next, "the message exceeds its precomputed size")
-        content.withUnsafeBufferPointer { content in
-            guard let start = content.baseAddress else { return }
-            next.update(from: start, count: content.count)
-        }
-        next += content.count
-    }
-
-    mutating func varint(_ value: UInt64) {
-        Varint.write(value) { byte($0) }
+        content.withUnsafeBytes { append($0) }
     }
 
     /// Writes a varint field with the given field number. A value of zero is omitted, as proto3 requires.
-    mutating func field(_ number: UInt8, _ value: UInt64) {
-        guard value != 0 else { return }
-        byte(number << 3)
-        varint(value)
+    @inline(__always)
+    mutating func field(_ number: Int, _ value: UInt64) {
+        if value != 0 { varint(number, value) }
     }
 
-    mutating func field(_ number: UInt8, _ value: Int64) {
+    @inline(__always)
+    mutating func field(_ number: Int, _ value: Int64) {
         field(number, UInt64(bitPattern: value))
     }
 
-    mutating func field(_ number: UInt8, _ value: Bool) {
-        if value { field(number, 1 as UInt64) }
+    mutating func field(_ number: Int, _ value: Bool) {
+        if value { varint(number, 1) }
     }
 
-    mutating func field(_ number: UInt8, _ value: Bytes) {
-        if !value.isEmpty { message(number, value.array) }
+    mutating func field(_ number: Int, _ value: Bytes) {
+        if !value.isEmpty { bytes(number, value.array) }
     }
 
-    mutating func field(_ number: UInt8, _ text: String) {
-        if !text.isEmpty { message(number, Array(text.utf8)) }
-    }
-
-    /// Writes a length-delimited field even if `content` is empty, as nested messages and repeated elements require.
-    mutating func message(_ number: UInt8, _ content: [UInt8]) {
-        byte(number << 3 | 2)
-        varint(UInt64(content.count))
-        raw(content)
-    }
-
-    /// Writes the tag and length of a field whose `count` bytes follow.
-    mutating func begin(_ number: UInt8, count: Int) {
-        byte(number << 3 | 2)
-        varint(UInt64(count))
+    mutating func field(_ number: Int, _ text: String) {
+        if !text.isEmpty { string(number, text) }
     }
 }
 
@@ -87,9 +58,7 @@ enum ProtoSize {
     /// The maximum size of a numeric field, including its tag.
     static let maximumNumber = 11
 
-    static func varint(_ value: UInt64) -> Int {
-        value == 0 ? 1 : (64 - value.leadingZeroBitCount + 6) / 7
-    }
+    static func varint(_ value: UInt64) -> Int { ProtobufBuilder.size(ofVarint: value) }
 
     static func field(_ value: UInt64) -> Int { value == 0 ? 0 : 1 + varint(value) }
     static func field(_ value: Int64) -> Int { field(UInt64(bitPattern: value)) }
@@ -112,7 +81,7 @@ struct WireHeader: Sendable {
     }
 }
 
-extension ProtoWriter {
+extension ProtobufBuilder {
     mutating func header(_ header: WireHeader) {
         begin(1, count: header.size)
         field(1, header.clusterID)
@@ -121,7 +90,7 @@ extension ProtoWriter {
         field(4, header.term)
     }
 
-    mutating func keyValue(_ number: UInt8, _ kv: KeyValue) {
+    mutating func keyValue(_ number: Int, _ kv: KeyValue) {
         begin(number, count: kv.wireSize)
         field(1, kv.key)
         field(2, kv.createRevision.rawValue)
@@ -131,7 +100,7 @@ extension ProtoWriter {
         field(6, kv.lease.rawValue)
     }
 
-    mutating func event(_ number: UInt8, _ event: Event) {
+    mutating func event(_ number: Int, _ event: Event) {
         begin(number, count: event.wireSize)
         if event.kind == .delete { field(1, 1 as UInt64) }
         keyValue(2, event.kv)
