@@ -243,8 +243,9 @@ house.platform("JSON", on: ["Observability", "Primitives", "Resilience", "Text"]
 house.platform("Documents", on: ["Patterns", "Storage", "Text"], using: [.yams])
 
 house.enter("Sources/Network")
+house.platform("NetErrors", on: ["Primitives"], using: [.nioCore, .nioPosix, .nioSSL])
 house.platform(
-    "Net", on: ["Primitives", "Text", "Observability"],
+    "Net", on: ["Primitives", "Text", "Observability", "NetErrors"],
     using: [.asyncHTTPClient, .logging, .metrics, .nioCore, .nioPosix, .nioSSL])
 house.platform("Mail", on: ["Primitives", "Text", "Net"], using: [.nioCore, .nioPosix, .nioSSL])
 house.platform("PSK", on: [], using: [.nioCore, .nioSSL])
@@ -256,7 +257,7 @@ house.platform(
     "Security", on: ["Primitives", "Resilience", "Text", "Runtime", "JSON"],
     using: [.asyncHTTPClient, .crypto, .cryptoExtras, .nioCore, .nioHTTP1, .nioPosix])
 house.platform(
-    "GRPC", on: ["Primitives", "Resilience", "Placement", "Observability", "HTTP", "CZlib", "Text", "Net"],
+    "GRPC", on: ["Primitives", "Resilience", "Placement", "Observability", "HTTP", "Text", "Net"],
     using: [.deque, .lifecycle, .logging, .metrics, .nioCore, .nioPosix, .nioSSL, .nioTLS, .protobuf])
 
 house.enter("Sources/Coordination")
@@ -275,7 +276,8 @@ house.platform(
 house.adapter(
     "Etcd",
     on: [
-        "Primitives", "Channels", "Resilience", "KV", "GRPC", "EtcdAPI", "Coordination", "Net", "Observability",
+        "Primitives", "Channels", "Resilience", "KV", "GRPC", "EtcdAPI", "Coordination", "Net", "NetErrors",
+        "Observability",
         "Runtime",
     ], using: [.deque, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL, .protobuf])
 
@@ -287,7 +289,7 @@ house.platform(
         "Patterns", "JSON", "Net",
     ], using: [.asyncHTTPClient, .deque, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioPosix, .protobuf])
 house.platform(
-    "OTLP", on: ["Primitives", "Resilience", "Text", "Observability", "GRPC", "JSON", "Net"],
+    "OTLP", on: ["Primitives", "Resilience", "Text", "Observability", "GRPC", "HTTP", "JSON", "Net"],
     using: [.asyncHTTPClient, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioPosix, .nioSSL, .protobuf])
 house.platform(
     "Hosting",
@@ -379,7 +381,10 @@ house.core("Agreement", on: ["Primitives"])
 house.platform("Bcrypt", on: ["Primitives"])
 house.platform("Bolt", on: ["Primitives"])
 house.platform(
-    "Node", on: ["Primitives", "Channels", "Raft", "Storage", "Net", "HTTP", "PSK", "Resilience", "Observability"],
+    "Node",
+    on: [
+        "Primitives", "Channels", "Raft", "Storage", "Net", "NetErrors", "HTTP", "PSK", "Resilience", "Observability",
+    ],
     using: [.deque, .lifecycle, .logging, .metrics, .nioCore, .nioPosix, .nioSSL])
 house.platform(
     "ControlPlane",
@@ -435,7 +440,7 @@ house.platform(
         "TelemetryStore", "Console", "Storage", "Documents", "JSON", "Runtime", "Config", "Hosting", "OTLP", "Text",
     ], using: [.lifecycle, .logging])
 house.adapter(
-    "Kubernetes", on: ["Primitives", "Channels", "Deployment", "Documents", "JSON", "Net", "Text"],
+    "Kubernetes", on: ["Primitives", "Channels", "Deployment", "Documents", "JSON", "Net", "NetErrors", "Text"],
     using: [.asyncHTTPClient, .nioCore, .nioHTTP1, .nioSSL])
 
 house.enter("Sources/Traffic")
@@ -482,7 +487,7 @@ house.platform(
 house.enter("Sources/Edge")
 house.core("Fleet", on: ["Primitives"])
 house.platform(
-    "Device", on: ["Primitives", "Channels", "Resilience", "Fleet", "Storage", "PSK", "Runtime"],
+    "Device", on: ["Primitives", "Channels", "Resilience", "Fleet", "Storage", "PSK", "NetErrors", "Runtime"],
     using: [.crypto, .deque, .lifecycle, .logging, .nioCore, .nioPosix, .nioSSL])
 house.platform(
     "Edge",
@@ -678,7 +683,7 @@ house.tests("Mail", on: ["Mail"], support: ["TestSupport", "TestTiers"])
 house.tests(
     "Net", on: ["Net", "Primitives"], support: ["TestSupport"], using: [.asyncHTTPClient, .nioCore, .nioPosix, .nioSSL])
 house.tests(
-    "GRPC", on: ["greeter", "Primitives", "Resilience", "Placement", "Observability", "GRPC"],
+    "GRPC", on: ["greeter", "Primitives", "Resilience", "Placement", "Observability", "GRPC", "HTTP"],
     support: ["TestSupport", "TestTiers"],
     using: [.lifecycle, .logging, .nioCore, .nioHTTP1, .nioPosix, .nioSSL, .protobuf])
 house.tests(
@@ -806,7 +811,7 @@ house.tests(
     "Console",
     on: [
         "Primitives", "Channels", "Observability", "GRPC", "Coordination", "RPC", "OTLP", "Hosting", "Config",
-        "TelemetryStore", "Alerting", "Console", "KV", "PromQL",
+        "TelemetryStore", "Alerting", "Console", "KV", "PromQL", "HTTP",
     ], support: ["TestSupport", "TestTiers"], using: [.hummingbird, .logging, .nioCore])
 house.tests(
     "Healer",

@@ -2,6 +2,7 @@ package import ApusApp
 package import ApusCoordination
 import ApusIdentity
 package import ApusMesh
+import ApusPrimitives
 import Foundation
 
 extension MeshMember: MeshIdentity {
@@ -72,7 +73,7 @@ extension Cluster {
     }
 
     private static func namingMesh<Value>(_ body: () throws -> Value) throws -> Value {
-        do { return try body() } catch { throw AppError("\(meshVariable): \(error)") }
+        do { return try body() } catch { throw AppError("\(meshVariable): \(ErrorText.describe(error))") }
     }
 }
 

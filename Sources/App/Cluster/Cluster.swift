@@ -86,7 +86,8 @@ extension Cluster: ClusterExtension {
                 if let healer = console.console.healer { process.services.append(healer) }
                 notes.append { try await console.console.announcement() }
             } catch  where plan.isOptional {
-                runtime.logger.warning("continuing without a console", metadata: ["error": "\(error)"])
+                runtime.logger.warning(
+                    "continuing without a console", metadata: ["error": "\(ErrorText.describe(error))"])
             }
         }
         if !runtime.settings.directories.isEmpty { try runtime.recordDirectories() }

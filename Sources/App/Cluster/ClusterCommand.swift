@@ -5,6 +5,7 @@ import ApusEtcd
 import ApusHealer
 import ApusMesh
 import ApusObservability
+import ApusPrimitives
 import ApusText
 import ArgumentParser
 import Foundation
@@ -94,7 +95,7 @@ struct ClusterCommand: AsyncParsableCommand {
                 "another cluster is using the data directory \(path) (process \(held.owner)); stop it, or "
                     + "choose another directory with \(layout.terms.dataSetting)")
         } catch {
-            throw AppError("cannot use the data directory \(path): \(error)")
+            throw AppError("cannot use the data directory \(path): \(ErrorText.describe(error))")
         }
     }
 }

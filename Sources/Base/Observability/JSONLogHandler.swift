@@ -41,9 +41,6 @@ public struct JSONLogHandler: LogHandler {
         var all = metadata
         if let provided = metadataProvider?.get() { all.merge(provided) { _, new in new } }
         if let own = event.metadata { all.merge(own) { _, new in new } }
-        for key in ["error", "reason"] {
-            if case .string(let text)? = all[key] { all[key] = .string(ErrorText.translate(text)) }
-        }
         let service = all.removeValue(forKey: "service").map(\.description) ?? self.service
         let instance = all.removeValue(forKey: "instance").map(\.description) ?? self.instance
         let (now, trace) = (Timestamp.unixNanoseconds, TraceContext.active)

@@ -18,7 +18,8 @@ package enum ServiceManager {
             do {
                 try send(state, to: socket)
             } catch {
-                logger.error("cannot notify systemd", metadata: ["state": "\(state)", "reason": "\(error)"])
+                logger.error(
+                    "cannot notify systemd", metadata: ["state": "\(state)", "reason": "\(ErrorText.describe(error))"])
             }
         }
         notify("READY=1")

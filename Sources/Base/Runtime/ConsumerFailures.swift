@@ -22,7 +22,7 @@ package final class ConsumerFailures: Sendable {
     package func record(_ error: any Error, of consumer: String, isTransient: Bool) {
         state.withLock { state in
             if isTransient, state.started.contains(consumer) { return }
-            state.reasons[consumer] = "\(consumer) cannot start: \(error)"
+            state.reasons[consumer] = "\(consumer) cannot start: \(ErrorText.describe(error))"
         }
     }
 

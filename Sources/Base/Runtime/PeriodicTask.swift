@@ -1,4 +1,5 @@
 package import ApusChannels
+import ApusPrimitives
 package import Logging
 
 /// Repeats work at intervals. Of consecutive failures only the first is a warning, and the recovery is logged.
@@ -36,7 +37,7 @@ package struct PeriodicTask: Sendable {
                     failures += 1
                     logger.log(
                         level: failures > 1 ? .debug : .warning, "\(name) failed; retrying",
-                        metadata: ["error": "\(error)"])
+                        metadata: ["error": "\(ErrorText.describe(error))"])
                 }
             }
             try? await time.sleep(for: interval(failures))

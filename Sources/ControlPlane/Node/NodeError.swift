@@ -71,7 +71,7 @@ public struct NodeError: Error, Sendable {
 
 extension NodeError: CustomStringConvertible {
     public var description: String {
-        let reason = cause.map { " (\($0))" } ?? ""
+        let reason = cause.map { " (\(ErrorText.describe($0)))" } ?? ""
         return "\(code.rawValue): \(message)\(reason)"
     }
 }

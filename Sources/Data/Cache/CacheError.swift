@@ -30,5 +30,7 @@ public struct CacheError: Error, Sendable, CustomStringConvertible {
         (self.code, self.message, self.retry, self.cause) = (code, message, retry, cause)
     }
 
-    public var description: String { "\(code.rawValue): \(message)" + (cause.map { " (\($0))" } ?? "") }
+    public var description: String {
+        "\(code.rawValue): \(message)" + (cause.map { " (\(ErrorText.describe($0)))" } ?? "")
+    }
 }

@@ -34,5 +34,7 @@ public struct ConsistencyError: Error, Sendable, CustomStringConvertible {
         (self.mayHaveHappened, self.cause) = (mayHaveHappened, cause)
     }
 
-    public var description: String { "\(code.rawValue): \(message)" + (cause.map { " (\($0))" } ?? "") }
+    public var description: String {
+        "\(code.rawValue): \(message)" + (cause.map { " (\(ErrorText.describe($0)))" } ?? "")
+    }
 }

@@ -91,6 +91,11 @@ extension SQLError {
         ("standby", .unavailable, "the address must include the primary"),
     ]
 
+    /// The words of the server, of libpq and of PgBouncer. "password" alone may be part of a host's or a database's name.
+    private static let passwordFailures: [String] = [
+        "password authentication failed", "no password supplied", "SASL authentication failed",
+    ]
+
     /// Whether the other jobs of a shared transaction can continue without the one that failed with this error.
     var isOfOneJob: Bool {
         isAboutStatement && (cause as? PostgresError)?.isStalePlan != true
@@ -114,5 +119,6 @@ extension SQLError {
             advice += " (APUS_DATABASE_CONNECTIONS, now \(limit) for each process)"
         }
         self.init(known?.code ?? .unavailable, "\(target.address): \(lines.joined(separator: "; ")); \(advice)")
+        isPasswordRejected = Self.passwordFailures.contains { failure.contains($0) }
     }
 }

@@ -1,4 +1,5 @@
 import ApusNet
+import ApusPrimitives
 import NIOSSL
 
 /// The TLS parameters of a URL, with the names and meanings that redis-py gives them.
@@ -59,7 +60,7 @@ struct RedisTLS: Sendable {
             tls.minimumTLSVersion = minVersion ?? tls.minimumTLSVersion
             return try NIOSSLContext(configuration: tls)
         } catch {
-            throw RedisError(.invalid, "cannot set up TLS: \(error)")
+            throw RedisError(.invalid, "cannot set up TLS: \(ErrorText.describe(error))")
         }
     }
 }

@@ -87,6 +87,8 @@ public struct SQLError: Error, Sendable, CustomStringConvertible {
     public var cause: (any Error)?
     /// Whether the statement is at fault, although `code` usually blames its values, as for a division by zero.
     package var isProgramError: Bool = false
+    /// Whether the login has failed for a wrong or missing password.
+    package var isPasswordRejected: Bool = false
 
     public init(_ code: Code, _ message: String, sql: String? = nil, cause: (any Error)? = nil) {
         self.code = code

@@ -24,7 +24,8 @@ final class SMTPConnection {
             guard case NIOSSLError.handshakeFailed = error else { return input.finish(throwing: error) }
             input.finish(
                 throwing: SMTPError(
-                    "the TLS handshake with the mail server failed; check the port and the trusted CA: \(error)"))
+                    "the TLS handshake with the mail server failed; check the port and the trusted CA: \(ErrorText.reason(error))"
+                ))
         }
     }
 

@@ -1,3 +1,5 @@
+import ApusPrimitives
+
 /// The reason why settings are invalid or a mail was not accepted. It never contains the password.
 public struct SMTPError: Error, Hashable, Sendable, CustomStringConvertible {
     /// The enhanced status codes for an unknown mailbox or domain, an invalid or former address, a disabled or full
@@ -30,7 +32,8 @@ public struct SMTPError: Error, Hashable, Sendable, CustomStringConvertible {
     }
 
     init(wrapping error: any Error) {
-        self = error as? SMTPError ?? SMTPError("the connection to the mail server failed: \(error)")
+        self =
+            error as? SMTPError ?? SMTPError("the connection to the mail server failed: \(ErrorText.describe(error))")
     }
 
     /// Returns whether the text of a 5xx response to `RCPT` is known to concern the recipient.

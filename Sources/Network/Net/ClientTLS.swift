@@ -1,3 +1,4 @@
+import ApusPrimitives
 import Foundation
 package import NIOSSL
 
@@ -60,6 +61,6 @@ package struct ClientTLS: Sendable {
     }
 
     private func reading<Value>(_ file: File, _ read: () throws -> Value) throws(LoadError) -> Value {
-        do { return try read() } catch { throw LoadError(file: file, description: "\(error)") }
+        do { return try read() } catch { throw LoadError(file: file, description: ErrorText.describe(error)) }
     }
 }

@@ -1,3 +1,4 @@
+import ApusPrimitives
 import ApusText
 import Foundation
 package import NIOSSL
@@ -76,6 +77,6 @@ package struct PEMFile {
     }
 
     private func damaged(_ what: String, _ error: any Error) -> Unusable {
-        Unusable(description: "invalid \(what) in '\(path)': \(error)".replacing("\n", with: " "))
+        Unusable(description: "invalid \(what) in '\(path)': \(ErrorText.describe(error))".replacing("\n", with: " "))
     }
 }

@@ -37,7 +37,7 @@ final class AlertFiles: Sendable {
         } catch DiskFolder.Failure.inUse(let owner) {
             throw AlertingError(.storage, "\(path) is in use by process \(owner)")
         } catch {
-            throw AlertingError(.storage, "\(path) cannot be opened: \(error)")
+            throw AlertingError(.storage, "\(path) cannot be opened: \(ErrorText.describe(error))")
         }
     }
 
@@ -75,7 +75,9 @@ final class AlertFiles: Sendable {
                 return try work.body()
             }
         }
-        do { return try result.get() } catch { throw error as? AlertingError ?? AlertingError(.storage, "\(error)") }
+        do { return try result.get() } catch {
+            throw error as? AlertingError ?? AlertingError(.storage, ErrorText.describe(error))
+        }
     }
 
     /// Writes durably. Call it only inside `serially`.

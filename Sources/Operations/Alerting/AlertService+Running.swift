@@ -4,7 +4,7 @@ import ApusResilience
 import ApusRuntime
 import Logging
 import Metrics
-public import ServiceLifecycle
+import ServiceLifecycle
 
 extension AlertService: Service {
     private static let tick = Duration.milliseconds(100)
@@ -89,7 +89,7 @@ extension AlertService: Service {
         } catch {
             logger.warning(
                 "the series of rules were not stored",
-                metadata: ["group": "\(group)", "error": "\(error)"])
+                metadata: ["group": "\(group)", "error": "\(ErrorText.describe(error))"])
         }
     }
 
@@ -112,7 +112,7 @@ extension AlertService: Service {
                 try await changes(earliest - window, now)
             }.sorted { $0.time > $1.time }
         } catch {
-            logger.warning("recent changes could not be listed", metadata: ["error": "\(error)"])
+            logger.warning("recent changes could not be listed", metadata: ["error": "\(ErrorText.describe(error))"])
         }
         return alerts.map { alert in
             guard alert.firedAt == now else { return alert }
@@ -138,9 +138,10 @@ extension AlertService: Service {
                 // The recipients that have the mail must not get it again after the restart.
                 return state.withLock { $0.notices.finished(notice, failed: progress.pending, at: Self.now) }
             }
-            failure = "\(error)"
+            failure = ErrorText.describe(error)
             isRejected = (error as? Integration.Failure)?.isFinal == true
-            logger.error("notification failed", metadata: ["receiver": "\(name)", "error": "\(error)"])
+            logger.error(
+                "notification failed", metadata: ["receiver": "\(name)", "error": "\(ErrorText.describe(error))"])
         }
         Counter(
             label: "apus_alert_notices_total",

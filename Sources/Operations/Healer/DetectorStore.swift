@@ -34,7 +34,9 @@ struct DetectorStore: Sendable {
                 return try folder.contents(of: Self.name).map { try SymptomJudge(snapshot: $0, at: now) }
                     ?? SymptomJudge()
             } catch {
-                var metadata: Logger.Metadata = ["file": "\(folder.file(Self.name))", "error": "\(error)"]
+                var metadata: Logger.Metadata = [
+                    "file": "\(folder.file(Self.name))", "error": "\(ErrorText.describe(error))",
+                ]
                 if (try? folder.move(Self.name, to: Self.rejectedName)) != nil {
                     metadata["moved_to"] = "\(folder.file(Self.rejectedName))"
                 }
@@ -59,7 +61,7 @@ struct DetectorStore: Sendable {
     func save(_ judge: SymptomJudge) async {
         await queue.perform { [folder, logger] in
             do { try folder.replace(Self.name, with: judge.snapshot()) } catch {
-                logger.error("cannot save the anomaly detectors", metadata: ["error": "\(error)"])
+                logger.error("cannot save the anomaly detectors", metadata: ["error": "\(ErrorText.describe(error))"])
             }
         }
     }

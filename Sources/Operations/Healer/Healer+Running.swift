@@ -111,7 +111,7 @@ private struct HealerShift {
         } catch {
             // The next healer finds the remediation under verification, and evaluates it.
             guard !Task.isCancelled else { return }
-            failure = String("\(error)".prefix(300))
+            failure = String(ErrorText.describe(error).prefix(300))
         }
         let acted = machine.ledger
         machine.finished(order, failure: failure, at: healer.now)

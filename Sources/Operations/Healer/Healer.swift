@@ -62,7 +62,7 @@ public final class Healer: Sendable {
                 store = try EmbeddedStore(directory: "\(folder)/state")
                 try log.installation.add([.directory("state")])
             } catch {
-                throw HealerError("cannot open \(folder)/state: \(error)")
+                throw HealerError("cannot open \(folder)/state: \(ErrorText.describe(error))")
             }
             (ledgers, ownStore, directory) = (LedgerStore(store: store), store, nil)
         }

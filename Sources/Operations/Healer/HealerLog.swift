@@ -58,7 +58,7 @@ final class HealerLog: Sendable {
         let data = Data(lines.compactMap { try? JSONCoding.encode($0) + [0x0A] }.joined())
         await queue.perform { [self] in
             do { try append(data) } catch {
-                logger.error("cannot write the healer's audit log", metadata: ["error": "\(error)"])
+                logger.error("cannot write the healer's audit log", metadata: ["error": "\(ErrorText.describe(error))"])
             }
         }
     }

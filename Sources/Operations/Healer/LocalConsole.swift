@@ -73,7 +73,7 @@ public struct LocalConsole: Sendable {
                 settings: settings.healer)
             server = ConsoleServer(sources, settings: console, logger: logger)
         } catch {
-            throw HealerError("cannot start the console: \(error)")
+            throw HealerError("cannot start the console: \(ErrorText.describe(error))")
         }
     }
 

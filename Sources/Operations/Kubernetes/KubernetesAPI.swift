@@ -1,5 +1,6 @@
 import ApusDeployment
 import ApusJSON
+import ApusNetErrors
 import ApusText
 import AsyncHTTPClient
 import Foundation
@@ -105,8 +106,8 @@ struct KubernetesAPI: Sendable {
         } catch {
             try Task.checkCancellation()
             let reason = describe(connectionError: error)
-            throw error is KubernetesTransport.NameError || reason.contains("CERTIFICATE_VERIFY_FAILED")
-                || reason.contains("failedToValidateHostname")
+            throw error is KubernetesTransport.NameError
+                || [.untrustedCertificate, .otherName].contains(TLSReason(error))
                 ? DeploymentError(.permissionDenied, "the certificate of \(access.server) is not trusted: \(reason)")
                 : DeploymentError(.unavailable, "cannot reach Kubernetes at \(access.server): \(reason)")
         }

@@ -82,7 +82,7 @@ final class BenchClient: Sendable {
                 guard response.status >= 500 else { return response }
                 (failure, reason) = (response, response.text)
             } catch {
-                reason = "\(error)"
+                reason = ErrorText.describe(error)
             }
             guard TimeSource.continuous.now() < end else { throw AppError("\(what()): \(reason)") }
             onRetry(failure)

@@ -34,7 +34,7 @@ struct BenchRun: Sendable {
                 _ = try await client.send("GET", "/products/\(product)").decode(
                     Product.self, of: "the product \(product)")
             } catch {
-                throw error as? AppError ?? AppError("cannot reach the shop: \(error)")
+                throw error as? AppError ?? AppError("cannot reach the shop: \(ErrorText.describe(error))")
             }
             try await admin?.restock(
                 product, available: plan.scenario == .flashSale ? plan.pieces : BenchPlan.maxStock)

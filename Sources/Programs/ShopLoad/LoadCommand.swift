@@ -1,5 +1,6 @@
 import ApusApp
 import ApusHTTP
+import ApusPrimitives
 import ApusRPC
 import ApusText
 public import ArgumentParser
@@ -60,7 +61,7 @@ public struct LoadCommand: AsyncParsableCommand {
         do {
             report = try await url.isEmpty ? measureOwnShop() : measure(url, dashboard, secret: givenSecret)
         } catch {
-            StandardStream.error.print("shop bench: \(error)")
+            StandardStream.error.print("shop bench: \(ErrorText.describe(error))")
             throw ExitCode(1)
         }
         if !json { print(report.text) }

@@ -1,4 +1,5 @@
 import ApusObservability
+import ApusPrimitives
 import ApusText
 import ArgumentParser
 
@@ -50,7 +51,8 @@ struct ApusCommand: AsyncParsableCommand {
         } catch {
             guard exitCode(for: error) == .failure, !(error is ExitCode) else { exit(withError: error) }
             // ArgumentParser would print the errors of libraries as they describe themselves.
-            StandardStream.error.print(fullMessage(for: error))
+            let explanation: String? = (error as? any ExplainableError)?.explanation
+            StandardStream.error.print(explanation.map { "Error: \($0)" } ?? fullMessage(for: error))
             exit(withError: ExitCode.failure)
         }
     }

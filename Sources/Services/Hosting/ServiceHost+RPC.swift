@@ -92,7 +92,8 @@ extension ServiceHost {
     static func problem(of error: any Error, thrownBy method: RPCSignature, _ logger: Logger) -> Problem {
         if let problem = Problem(thrown: error) { return problem }
         if error is CancellationError { return .unavailable("The call was cancelled.", retryAfter: .seconds(1)) }
-        logger.error("a handler failed", metadata: ["method": "\(method.name)", "error": "\(error)"])
+        logger.error(
+            "a handler failed", metadata: ["method": "\(method.name)", "error": "\(ErrorText.describe(error))"])
         return .internalError()
     }
 }

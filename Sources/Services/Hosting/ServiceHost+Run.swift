@@ -162,7 +162,9 @@ extension ServiceHost {
                 server: share.httpServer(inProcess, responder: responder, offersMemory: offersMemory),
                 inProcess: inProcess, tls: tls, settings: settings, connections: connections, logger: logger)
         }
-        let limit = DeferredConnectionLimit(ConnectionLimit(settings.maxConnections, logger: logger))
+        let limit = DeferredConnectionLimit(ConnectionLimit(settings.maxConnections, logger: logger), logger: logger)
+        // Connections use the logger of `channel`, and `limit` logs the errors of the listener.
+        let silent = Logger(label: logger.label) { _ in SwiftLogNoOpLogHandler() }
         let server = Server(
             childChannelSetup: channel,
             configuration: ServerConfiguration(
@@ -171,10 +173,11 @@ extension ServiceHost {
             onServerRunning: { [address, host = settings.host] channel in
                 await limit.install(in: channel)
                 let local = channel.localAddress
+                logger.info("Server started and listening on \(host):\(local?.port ?? 0)")
                 if let local { inProcess?.open(at: local) }
                 address.send(ServiceAddress(host: local?.ipAddress ?? host, port: local?.port ?? 0, isTLS: tls != nil))
             },
-            eventLoopGroup: MultiThreadedEventLoopGroup.singleton, logger: ServerLogHandler.logger(around: logger))
+            eventLoopGroup: MultiThreadedEventLoopGroup.singleton, logger: silent)
         return DrainingServer(
             server: server, inProcess: inProcess, tls: tls, settings: settings, connections: connections, logger: logger
         )
@@ -188,7 +191,7 @@ extension ServiceHost {
             }
             return try settings.tls.map { try TLSFront($0, logger: logger) }
         } catch {
-            let error = HostError(message: "cannot set up TLS: \(error)", cause: error)
+            let error = HostError(message: "cannot set up TLS: \(ErrorText.describe(error))", cause: error)
             failReadiness(error)
             throw error
         }

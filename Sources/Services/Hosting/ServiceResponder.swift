@@ -280,7 +280,8 @@ final class ServiceResponder: Sendable {
         context.logger.error(
             "a handler failed",
             metadata: [
-                "method": "\(request.method)", "route": "\(context.endpointPath ?? "-")", "error": "\(error)",
+                "method": "\(request.method)", "route": "\(context.endpointPath ?? "-")",
+                "error": "\(ErrorText.describe(error))",
             ])
         return .internalError()
     }

@@ -118,7 +118,8 @@ extension ServiceClient {
         let isSafe = Self.neverSent(error)
         let problem = Problem.badGateway(
             isSafe ? "\(service) could not be reached." : "The connection to \(service) failed.")
-        return .failure(Attempt.Failure(response: nil, problem: problem, reason: "\(error)", isSafe: isSafe))
+        return .failure(
+            Attempt.Failure(response: nil, problem: problem, reason: ErrorText.describe(error), isSafe: isSafe))
     }
 
     private static let defaultTimeout = Duration.seconds(86_400)

@@ -85,7 +85,8 @@ package final class AuthoritativeServer: Service {
                 logger.info("reloaded zones after a change")
             } catch {
                 try Task.checkCancellation()
-                logger.error("cannot reload zones after a change, keeping the previous state: \(error)")
+                logger.error(
+                    "cannot reload zones after a change, keeping the previous state: \(ErrorText.describe(error))")
             }
         }
     }

@@ -99,7 +99,7 @@ struct LinkProber: Sendable {
                 return state.connections.removeValue(forKey: number) != nil
             }
             await connection.close()
-            if isCurrent, !Task.isCancelled { note(failure: (error as? Problem)?.detail ?? "\(error)") }
+            if isCurrent, !Task.isCancelled { note(failure: (error as? Problem)?.detail ?? ErrorText.describe(error)) }
         }
     }
 

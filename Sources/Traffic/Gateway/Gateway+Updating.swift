@@ -147,7 +147,7 @@ extension Gateway {
                 guard waits else {
                     throw GatewayError(code: .invalidSetting, message: "cannot set up TLS", cause: error)
                 }
-                faults[tls] = "\(error)"
+                faults[tls] = ErrorText.describe(error)
             }
         }
         return (contexts, faults)

@@ -1,3 +1,5 @@
+import ApusPrimitives
+
 /// An error that prevents a gateway from starting or from applying an update.
 public struct GatewayError: Error, CustomStringConvertible {
     public struct Code: Hashable, Sendable {
@@ -15,5 +17,5 @@ public struct GatewayError: Error, CustomStringConvertible {
     public let message: String
     public let cause: (any Error)?
 
-    public var description: String { message + (cause.map { ": \($0)" } ?? "") }
+    public var description: String { message + (cause.map { ": \(ErrorText.describe($0))" } ?? "") }
 }

@@ -1,3 +1,5 @@
+import ApusPrimitives
+
 /// An error in issuing, obtaining or managing an identity. The message says what to do.
 public struct IdentityError: Error, Sendable, CustomStringConvertible {
     public struct Code: RawRepresentable, Hashable, Sendable {
@@ -30,7 +32,7 @@ public struct IdentityError: Error, Sendable, CustomStringConvertible {
         (self.code, self.message, self.cause) = (code, message, cause)
     }
 
-    public var description: String { message + (cause.map { " (\($0))" } ?? "") }
+    public var description: String { message + (cause.map { " (\(ErrorText.describe($0)))" } ?? "") }
 }
 
 extension Duration {

@@ -1,4 +1,5 @@
 import ApusAuthorization
+import ApusPrimitives
 import ApusResilience
 
 extension PolicyGuard {
@@ -42,7 +43,8 @@ extension PolicyGuard {
                     || Deadline.current?.remaining(at: TimeSource.continuous.now()) ?? .seconds(1) <= .zero
                 log.note(
                     .providerError, request, rule: match.rule,
-                    denial: .init(status: 503, rule: match.rule, message: "\(provider.name): \(error)"))
+                    denial: .init(
+                        status: 503, rule: match.rule, message: "\(provider.name): \(ErrorText.describe(error))"))
                 if provider.check.failsOpen, !wasCutShort { continue }
                 let status = provider.check.statusOnError
                 return deny(status, "the authorization service is unavailable", response: errorResponse)

@@ -1,4 +1,5 @@
 import ApusDeployment
+import ApusPrimitives
 import Foundation
 
 /// The nftables rules that redirect the connections of a network namespace to its sidecar.
@@ -50,7 +51,7 @@ struct RedirectRules {
             end = try await ChildProcess.start(ProcessCommand("nft", [script], environment: ["PATH": path]), log: nil)
                 .end()
         } catch {
-            throw SidecarError("\(advice): \(error)")
+            throw SidecarError("\(advice): \(ErrorText.describe(error))")
         }
         guard end.exitStatus == 0 else { throw SidecarError("\(advice): nft \(end)") }
     }

@@ -1,4 +1,5 @@
 public import ApusObservability
+import ApusPrimitives
 
 extension Message {
     /// Returns the message with `span` in its header `traceparent`, if spans are recorded, it has no such header, and there is
@@ -41,7 +42,7 @@ extension Delivery {
 
     func spanFacts(in group: ConsumerGroup, error: (any Error)?) -> SpanFacts {
         SpanFacts(
-            "process \(group.topic)", .consumer, error: error.map { "\($0)" },
+            "process \(group.topic)", .consumer, error: error.map(ErrorText.describe),
             [
                 .init("messaging.destination.name", group.topic), .init("messaging.consumer.group.name", group.name),
                 .init("messaging.message.id", message.id), .init("apus.attempt", attempt),

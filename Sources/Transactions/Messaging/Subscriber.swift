@@ -194,7 +194,10 @@ public struct Subscriber: Service {
     private func log(_ error: any Error, of delivery: Delivery) {
         logger.warning(
             "a message failed",
-            metadata: ["id": "\(delivery.message.id)", "attempt": "\(delivery.attempt)", "error": "\(error)"])
+            metadata: [
+                "id": "\(delivery.message.id)", "attempt": "\(delivery.attempt)",
+                "error": "\(ErrorText.describe(error))",
+            ])
     }
 
     private func settle(_ batch: [Delivery], failures: [Int: any Error], with consumer: any MessageConsumer)

@@ -1,5 +1,6 @@
 import ApusChannels
 import ApusNet
+import ApusPrimitives
 public import ApusRPC
 import ApusResilience
 public import ApusTransactions
@@ -121,7 +122,8 @@ struct HTTPCall {
         } catch {
             try Task.checkCancellation()
             let reason =
-                error is NIOTooManyBytesError ? "the reply has more than \(Self.maxReplyBytes) bytes" : "\(error)"
+                error is NIOTooManyBytesError
+                ? "the reply has more than \(Self.maxReplyBytes) bytes" : ErrorText.describe(error)
             throw ParticipantError(.failed, "\(target.subject): \(reason)", cause: error)
         }
         return try Self.reply(

@@ -1,4 +1,5 @@
 import ApusJSON
+import ApusPrimitives
 import Foundation
 
 /// Encodes and merges the state of a saga, and prepares the error messages that are stored in its row.
@@ -37,7 +38,7 @@ enum SagaState {
     static func isJSON(_ state: [UInt8]) -> Bool { (try? JSONScanner.check(state, maxDepth: maxDepth)) != nil }
 
     static func message(of error: any Error) -> String {
-        message(String(describing: error))
+        message(ErrorText.describe(error))
     }
 
     /// Truncates `text` and removes U+0000, because the database would reject a saga with that character.

@@ -8,7 +8,7 @@ import NIOSSL
 import TestSupport
 import Testing
 
-/// The errors come from the libraries themselves, so that a change in their wording fails here.
+/// The errors come from the libraries themselves, so that a change in their types fails here.
 struct ErrorTextTests {
     private func failure(_ body: () async throws -> Void) async throws -> any Error {
         try #require(await #expect(throws: (any Error).self) { try await body() })
@@ -27,9 +27,9 @@ struct ErrorTextTests {
         let bind = try await failure {
             _ = try await Listener.bootstrap { _ in }.bind(host: "127.0.0.1", port: busy).get()
         }
-        #expect(
-            ErrorText.translate("cannot serve (\(bind)); see --port")
-                == "cannot serve (Address already in use); see --port")
+        #expect(ErrorText.describe(bind) == "Address already in use")
+        let named = IOError(errnoCode: EADDRINUSE, reason: "cannot listen on [::1]:80")
+        #expect(ErrorText.describe(named) == "cannot listen on [::1]:80: Address already in use")
         #expect(ErrorText.reason(IOError(errnoCode: EACCES, reason: "open")) == "Permission denied")
         for host in ["127.0.0.1", "localhost"] {
             let connect = try await failure {
@@ -37,7 +37,7 @@ struct ErrorTextTests {
                     host: host, port: closed
                 ).get()
             }
-            #expect(ErrorText.translate("(\(connect))") == "(cannot connect to \(host):\(closed): Connection refused)")
+            #expect(ErrorText.describe(connect) == "cannot connect to \(host):\(closed): Connection refused")
             #expect(ErrorText.reason(connect) == "Connection refused")
         }
     }
@@ -46,7 +46,6 @@ struct ErrorTextTests {
         // The resolver rejects the empty name without a query.
         let error = try await failure { _ = try SocketAddress.makeAddressResolvingHost("", port: 80) }
         #expect(ErrorText.describe(error) == "cannot resolve : \(ErrorText.reason(error))")
-        #expect(ErrorText.translate("DNS error: \(error)") == ErrorText.describe(error))
     }
 
     @Test func `a certificate that is not trusted, and a server without TLS`() async throws {
@@ -82,7 +81,7 @@ struct ErrorTextTests {
         let create = try await failure {
             try FileManager.default.createDirectory(atPath: below, withIntermediateDirectories: true)
         }
-        #expect(ErrorText.translate("(\(create))") == "(\(below): Not a directory)")
+        #expect(ErrorText.describe(create) == "\(below): Not a directory")
         #expect(ErrorText.reason(create) == "Not a directory")
     }
 
@@ -92,16 +91,17 @@ struct ErrorTextTests {
             (HTTPClientError.deadlineExceeded, "no response in time"), (HTTPClientError.invalidURL, "invalid URL"),
             (HTTPClientError.invalidHeaderFieldValues(["secret"]), "invalid header field values"),
             (NIOTooManyBytesError(maxBytes: 1), "the body is too long"),
-            (NIOSSLExtraError.failedToValidateHostname, "failed to validate hostname"),
+            (NIOSSLExtraError.failedToValidateHostname, "the peer's certificate is for another name"),
         ]
         for (error, text) in cases { #expect(ErrorText.describe(error) == text) }
     }
 
-    @Test func `other texts stay as they are`() {
-        let long = String(repeating: "x", count: ErrorText.maxBytes - 1) + "ü CancellationError()"
-        for text in ["", "größe (f(a:): b)", "handshakeFailed(", "Connection errors: 3", "Error Domain=", long] {
-            #expect(ErrorText.translate(text) == text)
+    @Test func `other errors keep their description, whatever it quotes`() {
+        struct Own: Error, CustomStringConvertible {
+            let description = "a user wrote CancellationError() and HTTPClientError.invalidURL"
         }
+        #expect(ErrorText.describe(Own()) == Own().description)
+        #expect(ErrorText.reason(Own()) == Own().description)
     }
 
     @Test func `durations have three digits`() {

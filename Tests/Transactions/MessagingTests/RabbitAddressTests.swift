@@ -88,8 +88,8 @@ extension ConformanceTests {
                 await broker.close()
             }
             let rejected: [(String, MessagingError.Code, String)] = [
-                (trust, .unavailable, "failed to validate hostname"),
-                ("\(trust)&server_name_indication=other", .unavailable, "failed to validate hostname"),
+                (trust, .unavailable, "is for another name"),
+                ("\(trust)&server_name_indication=other", .unavailable, "is for another name"),
                 ("server_name_indication=disable", .unavailable, "CERTIFICATE_VERIFY_FAILED"),
                 ("\(client)&password=wrong", .invalid, "passphrase"),
             ]

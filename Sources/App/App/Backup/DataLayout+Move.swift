@@ -1,3 +1,4 @@
+import ApusPrimitives
 import ApusStorage
 public import Foundation
 
@@ -96,7 +97,9 @@ extension DataLayout {
         } catch let error as SQLError where error.code == .conflict && attempt < Self.maxMoveAttempts {
             return try await run(move, of: sources, attempt: attempt + 1)
         } catch {
-            throw AppError("\(name): \(error); nothing is lost, and the same command continues the move", cause: error)
+            throw AppError(
+                "\(name): \(ErrorText.describe(error)); nothing is lost, and the same command continues the move",
+                cause: error)
         }
     }
 }

@@ -1,3 +1,4 @@
+import ApusPrimitives
 import ApusStorage
 import Foundation
 
@@ -45,7 +46,7 @@ struct DirectoryMirror {
                 if try !copyChanges() { return }
             } catch {
                 // The owner may have removed a file since it was listed.
-                reason = "\(error)"
+                reason = ErrorText.describe(error)
             }
         }
         throw AppError("cannot copy \(source.path): \(reason)")

@@ -1,4 +1,5 @@
 import ApusPostgres
+import ApusPrimitives
 public import Logging
 public import ServiceLifecycle
 
@@ -65,7 +66,8 @@ public final class AppData: Sendable {
         do {
             try await Deadline.within(DataRecord.interval) { try await self.record.advance(self.databases) }
         } catch {
-            logger.warning("cannot record the state of the databases", metadata: ["error": "\(error)"])
+            logger.warning(
+                "cannot record the state of the databases", metadata: ["error": "\(ErrorText.describe(error))"])
         }
         for database in databasesByName.values.joined() { database.close() }
         partitions?.control.close()

@@ -70,7 +70,7 @@ public struct DataDirectory: Sendable {
         } catch let error as CoordinationError where error.code == .locked {
             throw inUse(": \(error.message)")
         } catch {
-            throw AppError("cannot open the registry: \(error)", cause: error)
+            throw AppError("cannot open the registry: \(ErrorText.describe(error))", cause: error)
         }
     }
 
@@ -115,7 +115,7 @@ public struct DataDirectory: Sendable {
         } catch let held as FileLock.HeldError {
             throw ifHeld(held.owner)
         } catch {
-            throw AppError("cannot use \(label): \(error)", cause: error)
+            throw AppError("cannot use \(label): \(ErrorText.describe(error))", cause: error)
         }
     }
 

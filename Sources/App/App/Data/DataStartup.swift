@@ -1,4 +1,5 @@
 import ApusPostgres
+import ApusPrimitives
 import ApusStorage
 import Foundation
 
@@ -55,7 +56,9 @@ struct DataStartup {
         } catch {
             for database in databases.values.joined() { database.close() }
             partitions?.control.close()
-            guard let error = error as? SQLError else { throw error as? AppError ?? AppError("\(error)", cause: error) }
+            guard let error = error as? SQLError else {
+                throw error as? AppError ?? AppError(ErrorText.describe(error), cause: error)
+            }
             let setting =
                 settings.database == nil
                 ? "\(layout.terms.dataSetting) \(settings.location)" : layout.terms.databaseSetting

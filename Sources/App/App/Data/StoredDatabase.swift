@@ -1,4 +1,5 @@
 import ApusPostgres
+import ApusPrimitives
 public import ApusSQL
 import ApusStorage
 import Foundation
@@ -64,7 +65,7 @@ public final class StoredDatabase: Sendable, CustomStringConvertible {
             } catch {
                 let isDamaged = [.corrupt, .notADatabase].contains((error as? SQLError)?.code)
                 throw AppError(
-                    "cannot open the database \(path): \(error)\(isDamaged ? "; \(layout.restoreAdvice)" : "")",
+                    "cannot open the database \(path): \(ErrorText.describe(error))\(isDamaged ? "; \(layout.restoreAdvice)" : "")",
                     cause: error)
             }
             self.location = location

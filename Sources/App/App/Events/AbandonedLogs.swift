@@ -43,7 +43,8 @@ struct AbandonedLogs: Service {
             do {
                 try await local.carry(part, to: "the queues of \(instance.id)", accepting: broker.accept(_:for:))
             } catch {
-                runtime.logger.warning("events wait in an abandoned log", metadata: ["error": "\(error)"])
+                runtime.logger.warning(
+                    "events wait in an abandoned log", metadata: ["error": "\(ErrorText.describe(error))"])
             }
         }
     }

@@ -31,7 +31,7 @@ extension EventInspector {
             do {
                 if let access = settings.controlPlane { registered = try await logs(of: app, in: access, logger) }
             } catch {
-                gaps.append("The logs of other machines cannot be found: \(error)")
+                gaps.append("The logs of other machines cannot be found: \(ErrorText.describe(error))")
             }
             let isCarried: Bool = engines != nil && access(settings.data.directory.path, W_OK) != 0
             let local: [String] = isCarried ? [] : EventLog.instanceIDs(in: settings.data.directory)
@@ -43,7 +43,7 @@ extension EventInspector {
                     ) { try await settings.loadSecret(of: app.layout) }
                     inspector.brokers.append((id, log))
                 } catch {
-                    gaps.append("The broker \(id) cannot be read: \(error)")
+                    gaps.append("The broker \(id) cannot be read: \(ErrorText.describe(error))")
                 }
             }
         }

@@ -33,7 +33,7 @@ public struct EventLog: Service {
             broker = try EmbeddedBroker(directory: directory, logger: logger)
             for subscription in subscriptions { try await subscription.declare(on: broker) }
         } catch {
-            throw AppError("cannot open the message log \(directory): \(error)", cause: error)
+            throw AppError("cannot open the message log \(directory): \(ErrorText.describe(error))", cause: error)
         }
         self.port = port
         registry = ServiceRegistry(store: store, logger: logger)

@@ -1,3 +1,4 @@
+import ApusPrimitives
 import ApusRuntime
 
 /// An event on its way from the process that has received it to the owner of its key.
@@ -89,7 +90,7 @@ extension ComponentContext {
                 return ForwardedEvent.Outcome()
             } catch let error where !(error is WrongPartition) {
                 return ForwardedEvent.Outcome(
-                    error: "\(error)", isPoison: error is PoisonMessage,
+                    error: ErrorText.describe(error), isPoison: error is PoisonMessage,
                     postponement: Postponement(after: error)?.rawValue)
             }
         }

@@ -98,11 +98,12 @@ public struct OutboundClient: Sendable {
                 }
             if isUnknown {
                 let detail: String =
-                    "The outcome of the call to \(host) is unknown, and it may have been carried out: \(error)"
+                    "The outcome of the call to \(host) is unknown, and it may have been carried out: \(ErrorText.describe(error))"
                 throw Problem.outside(isLate ? 504 : 502, detail, type: "urn:apus:problem:outcome-unknown")
             }
             let status: Int = isLate ? 504 : rejection?.isBeforeSending == true ? 503 : 502
-            throw Problem.outside(status, "The call to \(host) failed: \(error)").retrying(after: rejection?.retryAfter)
+            throw Problem.outside(status, "The call to \(host) failed: \(ErrorText.describe(error))").retrying(
+                after: rejection?.retryAfter)
         }
     }
 

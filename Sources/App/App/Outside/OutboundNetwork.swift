@@ -95,7 +95,7 @@ package final class OutboundNetwork: Sendable {
         let found: [IPAddress]
         do { found = try await resolver.addresses(name) } catch {
             try Task.checkCancellation()
-            throw ConnectError(description: "the name cannot be resolved: \(error)")
+            throw ConnectError(description: "the name cannot be resolved: \(ErrorText.describe(error))")
         }
         // Known addresses keep their order, so that connections are reused. Broken routes are rarer with IPv4.
         let kept: [IPAddress] = known?.addresses.filter(found.contains) ?? []
@@ -129,7 +129,7 @@ package final class OutboundNetwork: Sendable {
                     $0[name]?.addresses.append(address)
                 }
                 guard Self.isUnreachable(error) else { throw error }
-                reason = reason ?? "\(error)"
+                reason = reason ?? ErrorText.describe(error)
             }
         }
         throw ConnectError(description: reason ?? "the name has no address")

@@ -36,7 +36,7 @@ enum PartitionOrigin {
         } catch {
             try Task.checkCancellation()
             // The server is there, and a copy for staging usually has another password.
-            isCopy = (error as? SQLError).map { $0.code == .cannotOpen && $0.message.contains("password") } ?? false
+            isCopy = (error as? SQLError)?.isPasswordRejected == true
         }
         guard isCopy else { return }
         let name: String = control.layout.application

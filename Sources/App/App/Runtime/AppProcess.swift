@@ -1,6 +1,7 @@
 import ApusNet
 import ApusOTLP
 import ApusObservability
+import ApusPrimitives
 import ApusText
 public import ArgumentParser
 import Foundation
@@ -23,7 +24,9 @@ public enum AppProcess {
             let status = (error as? AppError)?.isInvalidSetting == true ? .validationFailure : root.exitCode(for: error)
             if status.isSuccess || error is ExitCode { root.exit(withError: error) }
             // The usage is left out, since a service manager shows only the last line.
-            let message = (error as? SQLError)?.message ?? root.message(for: error)
+            let message: String =
+                (error as? SQLError)?.message ?? (error as? any ExplainableError)?.explanation
+                ?? root.message(for: error)
             // The parser quotes an argument that it did not expect, which may be a URL with a password.
             let line: String = "\(root.configuration.commandName ?? "error"): \(message)"
             StandardStream.error.print(error is AppError || error is SQLError ? line : hidingPasswords(in: line))
@@ -72,7 +75,7 @@ public enum AppProcess {
         } catch let error as IOError where error.errnoCode == EACCES {
             throw AppError("port \(port) requires privileges; choose one above 1023 with \(names.port)")
         } catch {
-            throw AppError("cannot listen on \(host):\(port): \(error); see \(names.host)")
+            throw AppError("cannot listen on \(host):\(port): \(ErrorText.reason(error)); see \(names.host)")
         }
     }
 }

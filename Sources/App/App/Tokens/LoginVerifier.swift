@@ -29,7 +29,7 @@ package final class LoginVerifier: Sendable {
             guard let rules = provider.issuer else { return nil }
             let keys: PublishedKeys = PublishedKeys(time: environment.time) {
                 do { return try await rules.loadKeys(environment) } catch {
-                    let cause: String = Task.isCancelled ? "timed out" : "\(error)"
+                    let cause: String = Task.isCancelled ? "timed out" : ErrorText.describe(error)
                     environment.logger.warning(
                         "cannot load the keys of \(rules.names[0])", metadata: ["error": "\(cause)"])
                     throw error

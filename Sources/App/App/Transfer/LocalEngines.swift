@@ -1,5 +1,6 @@
 import ApusCoordination
 import ApusPostgresBroker
+import ApusPrimitives
 import ApusStorage
 import Foundation
 
@@ -75,7 +76,7 @@ struct LocalEngines: Sendable {
             if (error as? MessagingError)?.code == .locked || (error as? CoordinationError)?.code == .locked {
                 return false
             }
-            throw AppError("cannot carry \(original.path) into \(target): \(error)", cause: error)
+            throw AppError("cannot carry \(original.path) into \(target): \(ErrorText.describe(error))", cause: error)
         }
     }
 

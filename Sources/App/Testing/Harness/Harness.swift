@@ -103,7 +103,7 @@ final class Harness: Sendable {
                 replaced.kill()
                 new.start(fail: fail)
             } catch {
-                fail(AppError("cannot start \(component): \(error)", cause: error))
+                fail(AppError("cannot start \(component): \(ErrorText.describe(error))", cause: error))
             }
         }.value
         try checkFailure()
@@ -137,7 +137,9 @@ final class Harness: Sendable {
         do {
             try await AppProcess.run(services, timeout: .seconds(2), logger: logger) { try await self.testEnded.value }
         } catch {
-            if !(error is CancellationError) { fail(AppError("a service has ended: \(error)", cause: error)) }
+            if !(error is CancellationError) {
+                fail(AppError("a service has ended: \(ErrorText.describe(error))", cause: error))
+            }
         }
     }
 

@@ -1,4 +1,5 @@
 import ApusCoordination
+import ApusPrimitives
 import ApusRuntime
 import ServiceLifecycle
 
@@ -74,7 +75,7 @@ struct TestProcess: Sendable {
             try await lifetime.run { try await service.run() }
             fail(AppError("\(subject) has ended"))
         } catch {
-            if isAlive { fail(AppError("\(subject) has failed: \(error)", cause: error)) }
+            if isAlive { fail(AppError("\(subject) has failed: \(ErrorText.describe(error))", cause: error)) }
         }
     }
 

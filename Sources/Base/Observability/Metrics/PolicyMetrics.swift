@@ -94,7 +94,10 @@ private final class PolicyRecorder: Sendable {
         case .retrying(let attempt, let wait, let error):
             retries.increment()
             log(.debug, "retrying call") {
-                ["attempt": "\(attempt)", "after": "\(DurationText.rounded(wait))", "error": "\(error)"]
+                [
+                    "attempt": "\(attempt)", "after": "\(DurationText.rounded(wait))",
+                    "error": "\(ErrorText.describe(error))",
+                ]
             }
         case .hedged(let call):
             hedges.increment()
@@ -108,7 +111,7 @@ private final class PolicyRecorder: Sendable {
         case .limitChanged(let limit): self.limit.set(limit)
         case .degraded(let error):
             degraded.increment()
-            log(.debug, "fallback used") { ["error": "\(error)"] }
+            log(.debug, "fallback used") { ["error": "\(ErrorText.describe(error))"] }
         case .ended(.succeeded, _, let took):
             succeeded.calls?.increment()
             succeeded.durations?.recordNanoseconds(took.nanoseconds)

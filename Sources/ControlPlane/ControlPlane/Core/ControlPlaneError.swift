@@ -1,3 +1,5 @@
+import ApusPrimitives
+
 /// Why a control-plane node could not start, or stopped.
 public struct ControlPlaneError: Error, Sendable, CustomStringConvertible {
     /// The kind of error. Later releases may add more codes.
@@ -29,5 +31,5 @@ public struct ControlPlaneError: Error, Sendable, CustomStringConvertible {
 
     static func badSettings(_ message: String) -> ControlPlaneError { ControlPlaneError(.badSettings, message) }
 
-    public var description: String { cause.map { "\(message): \($0)" } ?? message }
+    public var description: String { cause.map { "\(message): \(ErrorText.describe($0))" } ?? message }
 }

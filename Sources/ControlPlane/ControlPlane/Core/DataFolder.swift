@@ -1,3 +1,4 @@
+import ApusPrimitives
 package import ApusStorage
 import ApusText
 import Foundation
@@ -38,7 +39,7 @@ package struct DataFolder {
     /// - Throws: `ControlPlaneError` `.badData`, whose message says what to do.
     package func checkParts() throws(ControlPlaneError) {
         try checkIsAccessible()
-        do { try installation().checkAll() } catch { throw ControlPlaneError(.badData, "\(error)") }
+        do { try installation().checkAll() } catch { throw ControlPlaneError(.badData, ErrorText.describe(error)) }
     }
 
     /// Adds the member file and the log directory to the directory's manifest. Call it once both exist.

@@ -57,7 +57,8 @@ struct PeerAddresses: Sendable {
                     cause: unknown.error)
             }
             logger.warning(
-                "cannot resolve a name yet", metadata: ["name": "\(unknown.name)", "reason": "\(unknown.error)"])
+                "cannot resolve a name yet",
+                metadata: ["name": "\(unknown.name)", "reason": "\(ErrorText.describe(unknown.error))"])
             try await TimeSource.continuous.sleep(for: .milliseconds(500))
         }
     }

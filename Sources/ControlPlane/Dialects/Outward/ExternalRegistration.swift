@@ -1,6 +1,7 @@
 import ApusCoordination
 public import ApusHosting
 import ApusObservability
+import ApusPrimitives
 public import ApusResilience
 import ApusRuntime
 public import Logging
@@ -55,7 +56,8 @@ public struct ExternalRegistration: Service {
         do {
             try await client.deregister(instance)
         } catch {
-            logger.warning("not deregistered from the external registry", metadata: ["error": "\(error)"])
+            logger.warning(
+                "not deregistered from the external registry", metadata: ["error": "\(ErrorText.describe(error))"])
         }
     }
 
@@ -85,7 +87,8 @@ public struct ExternalRegistration: Service {
             return instance
         } catch {
             try Task.checkCancellation()
-            logger.warning("not registered with the external registry", metadata: ["error": "\(error)"])
+            logger.warning(
+                "not registered with the external registry", metadata: ["error": "\(ErrorText.describe(error))"])
             return nil
         }
     }

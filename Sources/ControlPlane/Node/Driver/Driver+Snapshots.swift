@@ -67,7 +67,8 @@ extension Driver {
             case .failure(let error):
                 driver.nextNeededSnapshot = driver.now + Self.ticksAfterFailedSnapshot
                 driver.logger.error(
-                    "cannot take a snapshot", metadata: ["node": "\(driver.id)", "error": "\(error)"])
+                    "cannot take a snapshot",
+                    metadata: ["node": "\(driver.id)", "error": "\(ErrorText.describe(error))"])
                 done(NodeError(.failed, "cannot take a snapshot", retry: .after(.seconds(10)), cause: error))
             }
         }
@@ -87,7 +88,8 @@ extension Driver {
             case .success(let (bytes, isLast)): driver.raft.chunkRead(request, bytes: bytes, isLast: isLast)
             case .failure(let error):
                 driver.logger.warning(
-                    "cannot read a snapshot", metadata: ["node": "\(driver.id)", "error": "\(error)"])
+                    "cannot read a snapshot",
+                    metadata: ["node": "\(driver.id)", "error": "\(ErrorText.describe(error))"])
                 driver.raft.chunkUnavailable(request)
             }
         }

@@ -1,3 +1,4 @@
+import ApusPrimitives
 import ApusStorage
 
 /// An error from an operation of `DiskLog`.
@@ -32,7 +33,7 @@ public struct RaftLogError: Error, CustomStringConvertible {
         self.cause = cause
     }
 
-    public var description: String { "\(code): \(message)" + (cause.map { " (\($0))" } ?? "") }
+    public var description: String { "\(code): \(message)" + (cause.map { " (\(ErrorText.describe($0)))" } ?? "") }
 
     static func corrupt(_ path: String, at offset: Int, _ why: String) -> RaftLogError {
         RaftLogError(.corrupt, "\(path) is damaged at byte \(offset): \(why). Nothing was changed")

@@ -34,7 +34,8 @@ struct SettingsSnapshot: Sendable {
                     try DiskFolder.replace(fileAt: file.path, with: ConfigLayout.encode(folder).array)
                 } catch {
                     logger.warning(
-                        "cannot write the settings snapshot", metadata: ["file": "\(file.path)", "error": "\(error)"])
+                        "cannot write the settings snapshot",
+                        metadata: ["file": "\(file.path)", "error": "\(ErrorText.describe(error))"])
                 }
                 done.resume()
             }

@@ -1,4 +1,5 @@
 import ApusNet
+import ApusPrimitives
 import Foundation
 public import Logging
 public import NIOSSL
@@ -114,7 +115,7 @@ public struct ControlPlaneAccess: Sendable, Equatable {
         do {
             return try EtcdStore(endpoints, settings: settings, logger: logger)
         } catch {
-            throw ControlPlaneAccessError(description: "cannot use the control plane: \(error)")
+            throw ControlPlaneAccessError(description: "cannot use the control plane: \(ErrorText.describe(error))")
         }
     }
 
@@ -129,7 +130,8 @@ public struct ControlPlaneAccess: Sendable, Equatable {
             let source: Setting? =
                 error.file == .authority
                 ? sources.authority : error.file == .certificate ? sources.certificate : sources.key
-            throw source?.error("\(error)") ?? ControlPlaneAccessError(description: "\(error)")
+            throw source?.error(ErrorText.describe(error))
+                ?? ControlPlaneAccessError(description: ErrorText.describe(error))
         }
     }
 }

@@ -1,6 +1,6 @@
 import ApusGRPC
+import ApusNetErrors
 import ApusPrimitives
-import Foundation
 import NIOCore
 import NIOPosix
 
@@ -19,16 +19,14 @@ extension GRPCError {
             return "the connection was closed immediately: does one side speak TLS, and the other not?"
         default: break
         }
-        let text = "\(first)"
-        if text.contains("CERTIFICATE_VERIFY_FAILED") { return "the certificate of the member is not trusted" }
-        if text.contains("CERTIFICATE_REQUIRED") { return "the member wants a certificate of the client" }
-        if text.contains("WRONG_VERSION_NUMBER") { return "the member does not speak TLS" }
-        if text.contains("BAD_CERTIFICATE") || text.contains("UNKNOWN_CA") {
+        switch TLSReason(first) {
+        case .untrustedCertificate?: return "the certificate of the member is not trusted"
+        case .certificateRequired?: return "the member wants a certificate of the client"
+        case .closed?: return "the connection was closed during the handshake: does the member speak TLS?"
+        case let reason? where reason.isOtherProtocol: return "the member does not speak TLS"
+        case let reason? where reason.isCertificateRejected:
             return "the member does not trust the certificate of the client"
+        default: return ErrorText.reason(first)
         }
-        if text.contains("EOF during handshake") {
-            return "the connection was closed during the handshake: does the member speak TLS?"
-        }
-        return ErrorText.reason(first)
     }
 }

@@ -47,6 +47,8 @@ struct StoreGuard: Sendable {
             last = now
             return true
         }
-        if isDue { logger.warning("continuing without the cache store", metadata: ["error": "\(error)"]) }
+        if isDue {
+            logger.warning("continuing without the cache store", metadata: ["error": "\(ErrorText.describe(error))"])
+        }
     }
 }

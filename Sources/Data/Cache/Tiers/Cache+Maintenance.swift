@@ -102,7 +102,8 @@ extension Cache {
             for key in keys { listed?.insert(key) }
         } catch {
             if !Task.isCancelled {
-                logger.warning("cannot list the keys of the origin", metadata: ["error": "\(error)"])
+                logger.warning(
+                    "cannot list the keys of the origin", metadata: ["error": "\(ErrorText.describe(error))"])
             }
         }
         let isWatching = watchingSince.load(ordering: .acquiring) != .max

@@ -25,7 +25,7 @@ final class CassandraDialer: Sendable {
             tls = address.isSecure ? try NIOSSLContext(configuration: files.load()) : nil
         } catch {
             let files = address.tls.filter { $0.key != "ssl_server_name" }.values.sorted()
-            throw CassandraError(.invalid, "cannot load \(files.joined(separator: ", ")): \(error)")
+            throw CassandraError(.invalid, "cannot load \(files.joined(separator: ", ")): \(ErrorText.describe(error))")
         }
     }
 

@@ -38,7 +38,8 @@ struct Listening: Sendable {
                 let cause = interruption.cause
                 guard cause.retry != .never else { throw cause }
                 if failures == 0 {
-                    client.logger.warning("the subscription to Redis failed", metadata: ["error": "\(cause)"])
+                    client.logger.warning(
+                        "the subscription to Redis failed", metadata: ["error": "\(ErrorText.describe(cause))"])
                 }
                 topology.suspect()
             }

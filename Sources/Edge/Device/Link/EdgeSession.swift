@@ -104,7 +104,7 @@ package final class EdgeSession: Sendable {
             case .failure(let error):
                 let known =
                     error as? EdgeError
-                    ?? EdgeError(error is ByteReader.Malformed ? .invalid : .unavailable, "\(error)")
+                    ?? EdgeError(error is ByteReader.Malformed ? .invalid : .unavailable, ErrorText.describe(error))
                 writer.write(flag: true)
                 writer.write(known.code.rawValue)
                 writer.write(known.message)

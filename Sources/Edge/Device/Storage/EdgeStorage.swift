@@ -42,7 +42,8 @@ final class EdgeStorage: Sendable {
             throw EdgeError(.storage, "cannot create the directory \(path)")
         } catch {
             throw EdgeError(
-                (error as? DiskError)?.isFull == true ? .diskFull : .storage, "cannot use \(path): \(error)")
+                (error as? DiskError)?.isFull == true ? .diskFull : .storage,
+                "cannot use \(path): \(ErrorText.describe(error))")
         }
     }
 

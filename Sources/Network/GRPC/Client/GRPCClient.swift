@@ -117,7 +117,7 @@ public final class GRPCClient: Service {
                 return
             } catch {
                 failures += 1
-                logger.warning("gRPC resolver failed", metadata: ["reason": "\(error)"])
+                logger.warning("gRPC resolver failed", metadata: ["reason": "\(ErrorText.describe(error))"])
                 let delay = core.settings.backoff.delay(afterFailures: failures, using: &random)
                 try? await TimeSource.continuous.sleep(for: delay)
             }

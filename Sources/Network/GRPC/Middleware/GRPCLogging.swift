@@ -28,7 +28,7 @@ public struct GRPCLogging: GRPCServerMiddleware, GRPCClientInterceptor {
         var metadata: Logger.Metadata = [
             "method": "\(path)", "status": "\(outcome.code)", "milliseconds": "\(outcome.duration.seconds * 1000)",
         ]
-        if let error = outcome.error { metadata["error"] = "\(error)" }
+        if let error = outcome.error { metadata["error"] = "\(ErrorText.describe(error))" }
         if let trace { metadata["trace_id"] = "\(trace)" }
         logger.log(level: level, text, metadata: metadata)
     }

@@ -180,7 +180,7 @@ extension ServerConnection {
             }
             reason = "above the limit of \(limit) bytes"
         } catch {
-            reason = "\(error)"
+            reason = ErrorText.describe(error)
         }
         core.logger.warning("gRPC trailers dropped", metadata: ["method": "\(call.head.path)", "reason": "\(reason)"])
         var fields = start

@@ -160,7 +160,7 @@ final class ServerConnection: HTTP2Driver, @unchecked Sendable {
     }
 
     override func failed(_ error: any Error) {
-        core.logger.debug("gRPC connection failed", metadata: ["reason": "\(error)"])
+        core.logger.debug("gRPC connection failed", metadata: ["reason": "\(ErrorText.describe(error))"])
     }
 
     // MARK: Time

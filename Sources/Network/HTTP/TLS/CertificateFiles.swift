@@ -110,7 +110,7 @@ package final class CertificateFiles: Sendable {
         } catch is NIOSSLError {
             return .failure(.init(description: "'\(key)' does not match the first certificate in '\(certificate)'"))
         } catch {
-            return .failure(.init(description: "\(error)"))
+            return .failure(.init(description: ErrorText.describe(error)))
         }
     }
 

@@ -65,7 +65,7 @@ final class MutualTLSCheck: ChannelDuplexHandler, RemovableChannelHandler {
             return context.fireErrorCaught(error)
         }
         fail(
-            "\(cause). Both ends need a current certificate from the same authority and a correct clock: see `apus mesh check`",
+            "\(ErrorText.describe(cause)). Both ends need a current certificate from the same authority and a correct clock: see `apus mesh check`",
             context)
     }
 

@@ -1,4 +1,5 @@
 import ApusPSK
+import ApusPrimitives
 import NIOCore
 import NIOSSL
 import NIOTLS
@@ -42,9 +43,8 @@ final class SecretHandshake: ChannelInboundHandler, RemovableChannelHandler {
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
-        let reason: String = "\(error)"
         let advice: String = "the peer has another secret; give all processes the same \(InstallationSecret.variable)"
-        fail(PreSharedKeyTLS.isKeyRejected(reason) ? advice : "the TLS handshake failed: \(reason)", context)
+        fail(PreSharedKeyTLS.isKeyRejected("\(error)") ? advice : ErrorText.describe(error), context)
     }
 
     private func fail(_ reason: String, _ context: ChannelHandlerContext) {

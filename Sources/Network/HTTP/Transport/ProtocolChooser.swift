@@ -1,3 +1,4 @@
+import ApusPrimitives
 package import Logging
 package import NIOCore
 package import NIOSSL
@@ -68,7 +69,8 @@ package final class ProtocolChooser: ChannelInboundHandler, RemovableChannelHand
 
     package func errorCaught(context: ChannelHandlerContext, error: any Error) {
         if isChosen { return context.fireErrorCaught(error) }
-        logger.debug("connection failed before its protocol was detected", metadata: ["reason": "\(error)"])
+        logger.debug(
+            "connection failed before its protocol was detected", metadata: ["reason": "\(ErrorText.describe(error))"])
         context.close(promise: nil)
     }
 
@@ -77,7 +79,7 @@ package final class ProtocolChooser: ChannelInboundHandler, RemovableChannelHand
         do {
             try install(context.channel, choice)
         } catch {
-            logger.error("cannot set up a connection", metadata: ["reason": "\(error)"])
+            logger.error("cannot set up a connection", metadata: ["reason": "\(ErrorText.describe(error))"])
             return context.close(promise: nil)
         }
         if let event { context.fireUserInboundEventTriggered(event) }

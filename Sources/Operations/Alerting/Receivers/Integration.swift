@@ -93,7 +93,7 @@ struct Integration: Sendable {
                 do { try await attempt(message, progress: progress) } catch {
                     let isLate = (error as? ResilienceError)?.code == .deadlineExceeded
                     // The long description quotes an invalid header, which may be a token.
-                    let why = (error as? HTTPClientError)?.shortDescription ?? "\(error)"
+                    let why = (error as? HTTPClientError)?.shortDescription ?? ErrorText.describe(error)
                     last =
                         error as? Failure
                         ?? Failure(description: isLate ? "no response within \(DurationText.rounded(timeout))" : why)

@@ -1,4 +1,5 @@
 import ApusGRPC
+import ApusPrimitives
 import Logging
 import ServiceLifecycle
 
@@ -13,7 +14,8 @@ struct OptionalGRPCServer: Service {
         } catch {
             guard !Task.isCancelled else { return }
             logger.warning(
-                "cannot receive OTLP over gRPC; choose a port with --grpc-port", metadata: ["error": "\(error)"])
+                "cannot receive OTLP over gRPC; choose a port with --grpc-port",
+                metadata: ["error": "\(ErrorText.describe(error))"])
             try? await gracefulShutdown()
         }
     }

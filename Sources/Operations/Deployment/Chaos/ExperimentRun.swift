@@ -99,7 +99,9 @@ private final class ExperimentRun {
     }
 
     private static func failure(of check: Experiment.Check, among services: [DeployedService]) async -> String? {
-        do { return try await check.probe(services).failure(within: check.timeout) } catch { return "\(error)" }
+        do { return try await check.probe(services).failure(within: check.timeout) } catch {
+            return ErrorText.describe(error)
+        }
     }
 
     private func note(_ text: String) {

@@ -112,7 +112,7 @@ struct ControlServer: Sendable {
                 }
             }
         } catch {
-            reply.error = error as? DeploymentError ?? DeploymentError(.failed, "\(error)")
+            reply.error = error as? DeploymentError ?? DeploymentError(.failed, ErrorText.describe(error))
         }
         try? await connection.send(reply)
     }

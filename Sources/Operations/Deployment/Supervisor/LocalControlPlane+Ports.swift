@@ -1,3 +1,4 @@
+import ApusPrimitives
 import ApusStorage
 public import Foundation
 
@@ -37,7 +38,8 @@ extension LocalControlPlane {
                 return ports
             } catch {
                 throw error as? DeploymentError
-                    ?? DeploymentError(.failed, "cannot read or write the nodes' ports in \(file): \(error)")
+                    ?? DeploymentError(
+                        .failed, "cannot read or write the nodes' ports in \(file): \(ErrorText.describe(error))")
             }
         }
     }

@@ -127,8 +127,8 @@ public final class LocalSupervisor: Service {
             notify(.ended(instance: name, process: child.id, how: "\(end)"))
             change { $0.ended(id, how: "\(end)", at: now) }
         } catch {
-            notify(.ended(instance: name, process: nil, how: "failed to start: \(error)"))
-            change { $0.ended(id, how: "failed to start: \(error)", at: now) }
+            notify(.ended(instance: name, process: nil, how: "failed to start: \(ErrorText.describe(error))"))
+            change { $0.ended(id, how: "failed to start: \(ErrorText.describe(error))", at: now) }
         }
     }
 

@@ -142,7 +142,7 @@ public struct KubernetesAccess: Sendable {
                 try config.access(context: $0, environment: environment)
             }
         } catch {
-            throw DeploymentError(.invalid, "\(error)")
+            throw DeploymentError(.invalid, ErrorText.describe(error))
         }
     }
 

@@ -1,4 +1,5 @@
 import ApusApp
+import ApusPrimitives
 import ApusText
 import ArgumentParser
 
@@ -43,7 +44,7 @@ struct AuditCommand: AsyncParsableCommand {
         do {
             audit = try await ShopAudit.run(at: locations) { try await sites.add($0, $1, of: $2, gone: gone) }
         } catch  where (error as? AppError)?.isInvalidSetting != true {
-            StandardStream.error.print("shop audit: \((error as? SQLError)?.message ?? "\(error)")")
+            StandardStream.error.print("shop audit: \((error as? SQLError)?.message ?? ErrorText.describe(error))")
             throw ExitCode(2)
         }
         var notes: [(prefix: String, list: FindingList)] = [("", sites.notes)]

@@ -1,4 +1,5 @@
 import ApusApp
+import ApusPrimitives
 import Foundation
 
 /// A temporary copy of a shop's databases, so that the audit cannot change the originals.
@@ -39,7 +40,7 @@ final class AuditCopy: Sendable {
             }
         } catch {
             try? FileManager.default.removeItem(at: directory)
-            throw AppError("cannot open the databases of \(path): \(error)")
+            throw AppError("cannot open the databases of \(path): \(ErrorText.describe(error))")
         }
     }
 
@@ -57,7 +58,7 @@ final class AuditCopy: Sendable {
                 "a shop is running on \(data.path(percentEncoded: false)) (process \(held.owner)) and "
                     + "processing orders; stop it first", cause: held)
         } catch {
-            throw AppError("cannot lock \(path): \(error)")
+            throw AppError("cannot lock \(path): \(ErrorText.describe(error))")
         }
     }
 }

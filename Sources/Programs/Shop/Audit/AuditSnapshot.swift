@@ -1,4 +1,5 @@
 import ApusApp
+import ApusPrimitives
 import Foundation
 
 struct AuditSnapshot: Sendable {
@@ -25,7 +26,7 @@ struct AuditSnapshot: Sendable {
         do {
             return try await snapshot.hold(.directory(copy.directory), body)
         } catch {
-            throw AppError("\(error)".replacing(copy.directory.path, with: directory.path), cause: error)
+            throw AppError(ErrorText.describe(error).replacing(copy.directory.path, with: directory.path), cause: error)
         }
     }
 

@@ -156,7 +156,7 @@ struct CartReplica: Sendable {
             do {
                 try await cancelWhenGracefulShutdown { try await server.run(host: address.host, port: address.port) }
             } catch  where !(error is CancellationError) {
-                throw AppError("--cart-listen: cannot listen on \(address): \(error)")
+                throw AppError("--cart-listen: cannot listen on \(address): \(ErrorText.describe(error))")
             }
         }
         return [store, adoption, listener]

@@ -73,13 +73,13 @@ struct DirectMail: Sendable {
         } catch {
             noteFailure(of: mail)
             let smtp: SMTPError? = error as? SMTPError
-            let reason: String = smtp?.text(hiding: recipient) ?? "\(error)"
+            let reason: String = smtp?.text(hiding: recipient) ?? ErrorText.describe(error)
             let isOld: Bool = Double(clock.seconds - mail.unixSeconds) > MailRelay.maxDelaySeconds
             throw smtp?.affectsAllMail == false && isOld ? AppError(reason) : HandlerOutage(reason)
         }
         do { try await store.put(receipt, .empty, lease: lease(at: clock.seconds / 60)) } catch {
             // Throwing would cause the second mail that the receipt is meant to prevent.
-            logger.warning("cannot store the receipt of a mail", metadata: ["error": "\(error)"])
+            logger.warning("cannot store the receipt of a mail", metadata: ["error": "\(ErrorText.describe(error))"])
         }
     }
 

@@ -1,6 +1,7 @@
 import ApusApp
 import ApusMail
 import ApusObservability
+import ApusPrimitives
 import Foundation
 import Metrics
 import ServiceLifecycle
@@ -150,7 +151,8 @@ extension MailRelay: Service {
                 } catch {
                     guard !Task.isCancelled else { return }
                     logger.warning(
-                        "cannot send mails; they stay queued", metadata: ["server": "\(server)", "error": "\(error)"])
+                        "cannot send mails; they stay queued",
+                        metadata: ["server": "\(server)", "error": "\(ErrorText.describe(error))"])
                     interval = backoff.next()
                 }
             }

@@ -2,6 +2,7 @@ import ApusApp
 import ApusChannels
 import ApusCluster
 import ApusMail
+import ApusPrimitives
 import Foundation
 import ServiceLifecycle
 
@@ -63,7 +64,8 @@ struct Mailer: Component {
             try await erasures.apply(to: service)
         }.starting {
             try await untilDone.run { error in
-                logger.warning("cannot prepare the mail directory; retrying", metadata: ["error": "\(error)"])
+                logger.warning(
+                    "cannot prepare the mail directory; retrying", metadata: ["error": "\(ErrorText.describe(error))"])
                 return .retry
             } body: { _ in
                 for spool in spools.all {

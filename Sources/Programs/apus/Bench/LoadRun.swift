@@ -69,7 +69,7 @@ struct LoadReport: Sendable {
 
     mutating func add(_ error: any Error) {
         errorCount += 1
-        firstError = firstError ?? (error as? GRPCError)?.explained ?? "\(error)"
+        firstError = firstError ?? (error as? GRPCError)?.explained ?? ErrorText.describe(error)
     }
 
     mutating func merge(_ other: LoadReport) {

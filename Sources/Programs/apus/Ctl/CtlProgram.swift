@@ -68,7 +68,7 @@ enum CtlProgram {
             throw ExitCode((error.isOfLogin ? CtlFailure.Status.badConnection : .error).rawValue)
         } catch {
             guard root.exitCode(for: error) != .success else { return print(root.fullMessage(for: error)) }
-            let message = root.message(for: error)
+            let message: String = (error as? any ExplainableError)?.explanation ?? root.message(for: error)
             printError("\(message)\nRun '\(program) \(path)--help' for usage.")
             // An invalid flag has a different exit status than an invalid argument.
             let isOfFlag = ["Unknown option", "Missing value", "The value"].contains(where: message.hasPrefix)
@@ -99,7 +99,8 @@ extension GRPCError {
         // Go prints errors that are not etcd's own in this form.
         case .answered where !message.hasPrefix("etcdserver: "): return "rpc error: code = \(goName) desc = \(message)"
         case .answered: return message
-        case .notSent where code == .invalidArgument: return cause.map { "\(message): \($0)" } ?? message
+        case .notSent where code == .invalidArgument:
+            return cause.map { "\(message): \(ErrorText.describe($0))" } ?? message
         default:
             let reason: String = cause.map { " (\(ErrorText.reason($0)))" } ?? ""
             return code == .deadlineExceeded ? "the command timed out\(reason)" : message + reason

@@ -1,5 +1,6 @@
 import ApusApp
 import ApusDeployment
+import ApusPrimitives
 import ApusRuntime
 import ApusText
 import Foundation
@@ -51,7 +52,7 @@ struct DevLoop: Service {
             } catch {
                 try Task.checkCancellation()
                 let state = current == nil ? "Waiting for a change." : "The last good build is running."
-                say("Build \(number) failed after \(elapsed): \(error)\n\(state)")
+                say("Build \(number) failed after \(elapsed): \(ErrorText.describe(error))\n\(state)")
             }
             try await watcher.waitForChange()
         }

@@ -1,5 +1,6 @@
 import ApusApp
 import ApusDeployment
+import ApusPrimitives
 import ApusText
 import Foundation
 import ServiceLifecycle
@@ -46,7 +47,9 @@ struct DevRun: Sendable {
         let task = Task.detached {
             await withDiscardingTaskGroup { followers in
                 for log in logs { followers.addTask { await log.follow() } }
-                do { try await group.run() } catch { StandardStream.error.print("The supervisor failed: \(error)") }
+                do { try await group.run() } catch {
+                    StandardStream.error.print("The supervisor failed: \(ErrorText.describe(error))")
+                }
                 followers.cancelAll()
             }
         }

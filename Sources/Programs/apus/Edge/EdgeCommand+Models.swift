@@ -1,4 +1,5 @@
 import ApusEdge
+import ApusPrimitives
 import ArgumentParser
 import Foundation
 
@@ -93,7 +94,7 @@ extension EdgeCommand {
         do {
             return try EdgeModel(bytes: Array(bytes))
         } catch {
-            throw EdgeError(.invalid, "\(path): \(error)")
+            throw EdgeError(.invalid, "\(path): \(ErrorText.describe(error))")
         }
     }
 }

@@ -1,4 +1,5 @@
 import ApusAlerting
+import ApusPrimitives
 import ApusText
 import ArgumentParser
 
@@ -60,7 +61,7 @@ struct RulesCommand: ParsableCommand {
                     print("\(file): " + (failures.isEmpty ? "\(tests.count) passed" : "\(failures.count) failed"))
                     problems += failures
                 } catch {
-                    problems.append("\(error)")
+                    problems.append(ErrorText.describe(error))
                 }
             }
             try RulesCommand.finish(problems)
@@ -79,7 +80,7 @@ struct RulesCommand: ParsableCommand {
     }
 
     private static func problems(of body: () throws -> Void) -> [String] {
-        do { try body() } catch { return ["\(error)"] }
+        do { try body() } catch { return [ErrorText.describe(error)] }
         return []
     }
 

@@ -61,7 +61,7 @@ struct BrokerCommand: AsyncParsableCommand {
         } catch let error as HostError {
             throw CommandError("--admin: \(error)")
         } catch {
-            throw CommandError("cannot serve \(dataDir) at \(listen): \(error)")
+            throw CommandError("cannot serve \(dataDir) at \(listen): \(ErrorText.describe(error))")
         }
     }
 

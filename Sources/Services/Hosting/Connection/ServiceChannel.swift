@@ -75,7 +75,7 @@ final class ServiceChannel: ServerChildChannel {
 
     var limits: RequestGate.Limits { RequestGate.Limits(responder.settings.current) }
 
-    func setup(channel: any Channel, logger: Logger) -> EventLoopFuture<Value> {
+    func setup(channel: any Channel, logger _: Logger) -> EventLoopFuture<Value> {
         connections.add(channel)
         let (work, queue) = AsyncStream<Work>.makeStream(bufferingPolicy: .bufferingOldest(Self.maxWaiting))
         channel.closeFuture.whenComplete { _ in queue.finish() }

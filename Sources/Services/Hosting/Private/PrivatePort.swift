@@ -158,6 +158,8 @@ package final class PrivatePort: Service {
     /// Logs at most once a second, because anybody can cause a flood of failed handshakes.
     private func warn(of error: any Error, from peer: String) {
         guard warnings.isDue() else { return }
-        logger.warning("the private port rejected a connection", metadata: ["peer": "\(peer)", "reason": "\(error)"])
+        logger.warning(
+            "the private port rejected a connection",
+            metadata: ["peer": "\(peer)", "reason": "\(ErrorText.describe(error))"])
     }
 }

@@ -191,7 +191,8 @@ public final class ActorHost: Service {
         if system.errors[name] != nil, let known = error as? any Encodable {
             return ActorCall.Reply(value: try ExactJSON.encode(known), errorType: name)
         }
-        system.client.logger.error("an actor failed", metadata: ["actor": "\(address)", "error": "\(error)"])
+        system.client.logger.error(
+            "an actor failed", metadata: ["actor": "\(address)", "error": "\(ErrorText.describe(error))"])
         return try reply(throwing: Problem.internalError(), of: address)
     }
 

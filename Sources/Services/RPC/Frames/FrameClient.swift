@@ -43,7 +43,7 @@ public final class FrameClient: Sendable {
                 channel.detectDeadPeer()
                 try channel.pipeline.syncOperations.addHandler(handler)
             }
-            .whenFailure { [handler] in handler.end("\($0)") }
+            .whenFailure { [handler] in handler.end(ErrorText.describe($0)) }
     }
 
     /// Calls a method with the current task's deadline, priority and trace. Cancelling the task also cancels the

@@ -97,7 +97,7 @@ final class FrameClientHandler: ChannelInboundHandler, @unchecked Sendable {
         end("the connection was closed")
     }
 
-    func errorCaught(context: ChannelHandlerContext, error: any Error) { end("\(error)") }
+    func errorCaught(context: ChannelHandlerContext, error: any Error) { end(ErrorText.describe(error)) }
 
     func channelWritabilityChanged(context: ChannelHandlerContext) { flush() }
 
@@ -224,7 +224,7 @@ final class FrameClientHandler: ChannelInboundHandler, @unchecked Sendable {
             }
             flush()
         } catch {
-            end("\(error)")
+            end(ErrorText.describe(error))
         }
     }
 

@@ -1,4 +1,5 @@
 import ApusNet
+import ApusPrimitives
 import Logging
 import NIOCore
 
@@ -77,7 +78,7 @@ final class FrameServerHandler: ChannelDuplexHandler, @unchecked Sendable {
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
-        server.logger.debug("a frame protocol connection failed", metadata: ["reason": "\(error)"])
+        server.logger.debug("a frame protocol connection failed", metadata: ["reason": "\(ErrorText.describe(error))"])
         context.close(promise: nil)
     }
 
@@ -218,7 +219,8 @@ final class FrameServerHandler: ChannelDuplexHandler, @unchecked Sendable {
     private func problem(of error: any Error, thrownBy method: String) -> Problem {
         if let problem = Problem(answering: error) { return problem }
         if !Task.isCancelled {
-            server.logger.error("a handler failed", metadata: ["method": "\(method)", "error": "\(error)"])
+            server.logger.error(
+                "a handler failed", metadata: ["method": "\(method)", "error": "\(ErrorText.describe(error))"])
         }
         return .internalError()
     }

@@ -92,7 +92,7 @@ final class NetRPCClientHandler: ChannelInboundHandler, @unchecked Sendable {
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
-        end(.badGateway("The connection failed: \(error)."))
+        end(.badGateway("The connection failed: \(ErrorText.describe(error))."))
         context.close(promise: nil)
     }
 

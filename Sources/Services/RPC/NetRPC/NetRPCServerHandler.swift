@@ -73,7 +73,7 @@ final class NetRPCServerHandler: ChannelDuplexHandler, @unchecked Sendable {
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
-        logger.debug("net/rpc connection failed", metadata: ["reason": "\(error)"])
+        logger.debug("net/rpc connection failed", metadata: ["reason": "\(ErrorText.describe(error))"])
         context.close(promise: nil)
     }
 
@@ -120,7 +120,9 @@ final class NetRPCServerHandler: ChannelDuplexHandler, @unchecked Sendable {
                     })
             } catch {
                 if !NetRPCError.isExpected(error) {
-                    logger.error("net/rpc call failed", metadata: ["method": "\(call.method)", "error": "\(error)"])
+                    logger.error(
+                        "net/rpc call failed",
+                        metadata: ["method": "\(call.method)", "error": "\(ErrorText.describe(error))"])
                 }
                 result = .failure(NetRPCError(thrown: error))
             }

@@ -29,7 +29,7 @@ final class NetRPCWireConnection: WireConnection {
                 client = try await task.value
             } catch {
                 forget(task)
-                throw WireFailure.unreachable(address, "\(error)")
+                throw WireFailure.unreachable(address, ErrorText.describe(error))
             }
             do {
                 return try await client.response(to: method.signature.name, encoded)

@@ -1,4 +1,5 @@
 import ApusNet
+import ApusPrimitives
 import ApusResilience
 import ApusText
 import AsyncHTTPClient
@@ -84,7 +85,7 @@ struct SiteGateway: Sendable {
             GatewayFailure(reason: "the connection attempt timed out", wasSent: false)
         case let error as IOError where error.errnoCode == ECONNREFUSED:
             GatewayFailure(reason: "no connection", wasSent: false)
-        default: GatewayFailure(reason: "\(error)", wasSent: true)
+        default: GatewayFailure(reason: ErrorText.describe(error), wasSent: true)
         }
     }
 }

@@ -45,7 +45,8 @@ struct LinkListener: Sendable {
             }
             .bind(host: address.host, port: address.port).get()
         } catch {
-            throw SiteError(.cannotListen, "the site \(endpoint.site) cannot listen on \(address): \(error)")
+            throw SiteError(
+                .cannotListen, "the site \(endpoint.site) cannot listen on \(address): \(ErrorText.describe(error))")
         }
         await Listener.acceptUntilCancelled(server)
         let channels = open.withLock { exchange(&$0, with: nil) }?.connections ?? []
@@ -106,7 +107,8 @@ struct LinkListener: Sendable {
             return .timeout("The deadline passed at the site \(endpoint.site).")
         }
         if !Task.isCancelled {
-            logger.error("a handler failed", metadata: ["method": "\(method)", "error": "\(error)"])
+            logger.error(
+                "a handler failed", metadata: ["method": "\(method)", "error": "\(ErrorText.describe(error))"])
         }
         return .internalError()
     }

@@ -60,7 +60,7 @@ public struct SiteOperator: Sendable {
             case .success(let status):
                 statuses[link.endpoint.site] = statuses[link.endpoint.site] ?? status
                 responding.append(link)
-            case .failure(let error): failures[link.endpoint.site, default: []].append("\(error)")
+            case .failure(let error): failures[link.endpoint.site, default: []].append(ErrorText.describe(error))
             case nil: break
             }
         }
@@ -79,7 +79,7 @@ public struct SiteOperator: Sendable {
             } catch is ResilienceError {
                 reasons.append("\(link.address) did not respond within \(DurationText.rounded(Self.timeout))")
             } catch {
-                reasons.append((error as? Problem)?.detail ?? "\(error)")
+                reasons.append((error as? Problem)?.detail ?? ErrorText.describe(error))
             }
         }
         throw SiteError(.unreachable, reasons.joined(separator: "; "))

@@ -180,7 +180,8 @@ public final class SiteReplica: Service {
                     opening.send()
                 } catch {
                     if let time = warnAt, TimeSource.continuous.now() > time {
-                        logger.warning("\(id.component) is not ready yet", metadata: ["error": "\(error)"])
+                        logger.warning(
+                            "\(id.component) is not ready yet", metadata: ["error": "\(ErrorText.describe(error))"])
                         warnAt = nil
                     }
                     try? await TimeSource.continuous.sleep(for: Self.pollInterval)

@@ -121,7 +121,7 @@ final class ACMEManager: Sendable {
             guard FileManager.default.fileExists(atPath: path) else { return }
             logger.error(
                 "the stored certificate is unusable, and will be replaced",
-                metadata: ["host": "\(host)", "reason": "\(error)"])
+                metadata: ["host": "\(host)", "reason": "\(ErrorText.describe(error))"])
         }
     }
 
@@ -143,14 +143,17 @@ final class ACMEManager: Sendable {
             result = "failed"
             core.logger.error(
                 entry.issued == nil ? "cannot obtain a certificate" : "cannot store the certificate; it is kept",
-                metadata: ["host": "\(host)", "reason": "\(error)", "retry_in_seconds": "\(wait.components.seconds)"])
+                metadata: [
+                    "host": "\(host)", "reason": "\(ErrorText.describe(error))",
+                    "retry_in_seconds": "\(wait.components.seconds)",
+                ])
         }
         entry.scheduleStamp = await Self.files.perform { [schedule = entry.schedule] in
             let file: String = acme.scheduleFile(of: host)
             do { try acme.write(schedule, to: file) } catch {
                 core.logger.warning(
                     "cannot store the schedule of orders; a restart would reset it",
-                    metadata: ["host": "\(host)", "reason": "\(error)"])
+                    metadata: ["host": "\(host)", "reason": "\(ErrorText.describe(error))"])
             }
             return FileStamp(file)
         }

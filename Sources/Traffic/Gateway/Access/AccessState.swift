@@ -1,4 +1,5 @@
 import ApusAuthorization
+import ApusPrimitives
 import ApusResilience
 import ApusSecurity
 import Logging
@@ -101,7 +102,7 @@ struct AccessState: Sendable {
             do {
                 return try await issuer.keys.load()
             } catch {
-                let cause = Task.isCancelled ? "timed out" : "\(error)"
+                let cause = Task.isCancelled ? "timed out" : ErrorText.describe(error)
                 logger.warning(
                     "cannot load the keys of an issuer", metadata: ["issuer": "\(issuer.name)", "error": "\(cause)"])
                 throw error

@@ -1,5 +1,6 @@
 import ApusHTTP
 import ApusNet
+import ApusPrimitives
 import ApusTraffic
 import Logging
 import NIOCore
@@ -18,7 +19,7 @@ struct ListenerSetup: Sendable {
             tls = try listener.tls.map { try TLSFront($0, waitsForCertificates: waits, logger: logger) }
         } catch {
             guard waits else { throw error }
-            fault = "\(error)"
+            fault = ErrorText.describe(error)
         }
     }
 

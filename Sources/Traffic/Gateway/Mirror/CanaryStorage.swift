@@ -72,7 +72,7 @@ final class CanaryStorage: Sendable {
                 let own = canary.progress
                 if own.supersedes(stored) { try await write(JSONCoding.encode(own)) }
             } catch {
-                failure = "\(canary.id): \(error)"
+                failure = "\(canary.id): \(ErrorText.describe(error))"
                 // The canary may have been stopped earlier, so it gets no traffic until its stored state has been read
                 // (`isRead`). If permission is denied, no read will ever succeed, so let the canary run anyway.
                 if !hasRead, (error as? CoordinationError)?.code.rawValue != "permission denied" { isRead = false }

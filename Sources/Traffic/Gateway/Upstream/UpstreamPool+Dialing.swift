@@ -37,7 +37,7 @@ extension UpstreamPool {
                 to: endpoint.instance.service, as: endpoint.identity, at: endpoint.privateEndpoint,
                 mesh: settings.mutualTLS, secret: settings.installationSecret)
         } catch {
-            tlsFailed(with: endpoint, "\(error)")
+            tlsFailed(with: endpoint, ErrorText.describe(error))
             return worker.loop.assumeIsolated().execute { done(nil) }
         }
         let bootstrap = ClientBootstrap(group: worker.loop)
@@ -59,7 +59,9 @@ extension UpstreamPool {
             connecting = connecting.assumeIsolated().flatMapError { _ in bootstrap.connect(to: fallback) }.nonisolated()
         }
         connecting.assumeIsolated().whenComplete { [self] result in
-            connectError = if case .failure(let error) = result { "\(endpoint.target.location): \(error)" } else { nil }
+            connectError =
+                if case .failure(let error) = result { "\(endpoint.target.location): \(ErrorText.reason(error))" } else
+                { nil }
             guard case .success(let channel) = result, channel.isActive else { return done(nil) }
             if let peerTLS { return secure(channel, to: endpoint, by: peerTLS, done: done) }
             guard let settings = plan.tls else { return done(channel) }
@@ -107,7 +109,7 @@ extension UpstreamPool {
             limit.cancel()
             guard case .failure(let error) = result else { return done(channel.isActive ? channel : nil) }
             channel.closeBelowTLS()
-            tlsFailed(with: endpoint, "\(error)")
+            tlsFailed(with: endpoint, ErrorText.describe(error))
             done(nil)
         }
     }
@@ -139,7 +141,7 @@ private final class UpstreamHandshake: ChannelInboundHandler, AlarmTarget {
             try channel.pipeline.syncOperations.addHandler(
                 NIOSSLClientHandler(context: context, serverHostname: isAddress ? nil : name), position: .first)
         } catch {
-            finish("\(error)")
+            finish(ErrorText.describe(error))
         }
     }
 
@@ -150,7 +152,7 @@ private final class UpstreamHandshake: ChannelInboundHandler, AlarmTarget {
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
-        finish("\(error)")
+        finish(ErrorText.describe(error))
         context.fireErrorCaught(error)
     }
 

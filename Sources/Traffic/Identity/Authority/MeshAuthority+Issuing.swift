@@ -33,7 +33,7 @@ extension MeshAuthority {
         } catch {
             // Other errors are not the workload's fault, so it should retry.
             outcome = "failed"
-            throw IdentityError(.unavailable, "\(error)")
+            throw IdentityError(.unavailable, ErrorText.describe(error))
         }
     }
 
@@ -130,7 +130,9 @@ extension MeshAuthority {
         do {
             owner = try await limited { try await review(token) }
         } catch {
-            logger.warning("the token of a service account cannot be reviewed", metadata: ["reason": "\(error)"])
+            logger.warning(
+                "the token of a service account cannot be reviewed",
+                metadata: ["reason": "\(ErrorText.describe(error))"])
             guard request.renewal == nil else { return nil }
             throw IdentityError(.unavailable, "the authority cannot have Kubernetes review the token", cause: error)
         }

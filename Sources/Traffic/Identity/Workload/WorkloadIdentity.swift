@@ -166,7 +166,9 @@ public final class WorkloadIdentity: Service {
 
     private func report(_ error: any Error, _ schedule: RenewalSchedule) {
         Counter(label: "apus_mesh_renewal_failures_total").increment()
-        let fields: Logger.Metadata = ["reason": "\(error)", "id": "\(certificate?.id.description ?? "none yet")"]
+        let fields: Logger.Metadata = [
+            "reason": "\(ErrorText.describe(error))", "id": "\(certificate?.id.description ?? "none yet")",
+        ]
         guard let left = schedule.expires.map({ $0 - time.now() }) else {
             return logger.warning("the workload waits for its first certificate", metadata: fields)
         }
@@ -185,7 +187,8 @@ public final class WorkloadIdentity: Service {
             try joinFile?.remove()
         } catch {
             logger.error(
-                "the certificate is not saved; a restart may need a new join token", metadata: ["reason": "\(error)"])
+                "the certificate is not saved; a restart may need a new join token",
+                metadata: ["reason": "\(ErrorText.describe(error))"])
         }
     }
 
@@ -202,7 +205,8 @@ public final class WorkloadIdentity: Service {
             return origin == nil || origin == held.origin ? held : nil
         } catch {
             logger.warning(
-                "the saved certificate is not used", metadata: ["file": "\(file.path)", "reason": "\(error)"])
+                "the saved certificate is not used",
+                metadata: ["file": "\(file.path)", "reason": "\(ErrorText.describe(error))"])
             return nil
         }
     }

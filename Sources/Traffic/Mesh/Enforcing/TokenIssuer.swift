@@ -44,7 +44,8 @@ final class TokenIssuer: Sendable {
                     lastWarning.withLock { $0 = nil }
                     return set
                 } catch {
-                    let text = "cannot fetch the keys for \(policy); check its issuer and jwksUri: \(error)"
+                    let text =
+                        "cannot fetch the keys for \(policy); check its issuer and jwksUri: \(ErrorText.describe(error))"
                     if lastWarning.withLock({ exchange(&$0, with: text) }) == nil { logger.warning("\(text)") }
                     throw error
                 }

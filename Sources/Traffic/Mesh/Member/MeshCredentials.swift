@@ -1,5 +1,6 @@
 public import ApusHTTP
 import ApusIdentity
+import ApusPrimitives
 import ApusSecurity
 public import Foundation
 
@@ -23,7 +24,7 @@ public struct MeshCredentials: Sendable {
             token = try PrivateFile(tokenFile).text(creating: Secrets.newToken())
             certificate = try SharedCertificate(creating: certificateFile)
         } catch {
-            throw MeshError("cannot use \(certificateFile) and \(tokenFile): \(error)")
+            throw MeshError("cannot use \(certificateFile) and \(tokenFile): \(ErrorText.describe(error))")
         }
     }
 

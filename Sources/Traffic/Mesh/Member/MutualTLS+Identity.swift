@@ -1,6 +1,7 @@
 public import ApusHTTP
 public import ApusIdentity
 import ApusObservability
+import ApusPrimitives
 public import Logging
 
 extension MutualTLS {
@@ -21,7 +22,7 @@ extension MutualTLS {
             try update(chain: certificate.chain, key: certificate.key, roots: certificate.roots)
             return true
         } catch {
-            logger.error("the new certificate cannot be used", metadata: ["reason": "\(error)"])
+            logger.error("the new certificate cannot be used", metadata: ["reason": "\(ErrorText.describe(error))"])
             return false
         }
     }

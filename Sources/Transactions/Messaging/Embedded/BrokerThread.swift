@@ -59,7 +59,7 @@ final class BrokerThread {
     private func iterate(_ jobs: [Job], failed: (MessagingError) -> Void) {
         func write(_ work: () throws -> Void) -> MessagingError? {
             do { try work() } catch {
-                let failure = MessagingError(.failed, "\(error)", mayHaveHappened: true, cause: error)
+                let failure = MessagingError(.failed, ErrorText.describe(error), mayHaveHappened: true, cause: error)
                 end = end ?? failure
                 failed(failure)
                 return failure

@@ -1,3 +1,4 @@
+import ApusPrimitives
 package import Logging
 
 /// Logs the beginning and the end of a recurring failure, instead of every occurrence.
@@ -10,8 +11,9 @@ package struct Outage: Sendable {
     package init(_ work: String, logger: Logger) { (self.work, self.logger) = (work, logger) }
 
     package mutating func note(_ error: any Error) {
-        if reason != "\(error)" { logger.warning("cannot \(work); retrying", metadata: ["error": "\(error)"]) }
-        reason = "\(error)"
+        let text: String = ErrorText.describe(error)
+        if reason != text { logger.warning("cannot \(work); retrying", metadata: ["error": "\(text)"]) }
+        reason = text
     }
 
     package mutating func pause(after error: any Error) async throws {

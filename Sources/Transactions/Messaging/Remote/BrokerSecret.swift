@@ -1,4 +1,5 @@
 import ApusHTTP
+import ApusPrimitives
 
 /// The secret that a broker without a certificate requires. Only its Unix user can read it.
 struct BrokerSecret {
@@ -16,7 +17,8 @@ struct BrokerSecret {
         } catch {
             throw MessagingError(
                 .invalid,
-                "cannot use \(file.path): \(error); set XDG_STATE_HOME to a directory of this user, or use a certificate",
+                "cannot use \(file.path): \(ErrorText.reason(error)); "
+                    + "set XDG_STATE_HOME to a directory of this user, or use a certificate",
                 cause: error)
         }
     }

@@ -68,7 +68,8 @@ struct AMQPDialer: Sendable {
             }
             return try NIOSSLContext(configuration: configuration)
         } catch {
-            throw MessagingError(.invalid, "cannot load the TLS files of the URL: \(error)", cause: error)
+            throw MessagingError(
+                .invalid, "cannot load the TLS files of the URL: \(ErrorText.describe(error))", cause: error)
         }
     }
 

@@ -83,7 +83,7 @@ extension WorkflowHistory {
         do {
             self = try JSONDecoder().decode(Self.self, from: Data(contentsOf: URL(filePath: path)))
         } catch {
-            throw WorkflowError(.invalid, "\(path) is not a workflow history: \(error)")
+            throw WorkflowError(.invalid, "\(path) is not a workflow history: \(ErrorText.describe(error))")
         }
         guard format == Self.currentFormat else {
             throw WorkflowError(

@@ -79,7 +79,7 @@ extension WorkflowSteps {
                 report("failed")
                 let delay: Duration? = recordFailure(error, earlier: earlier, retry: retry, at: worker.clock.now())
                 if delay != nil || parks { try await postpone(by: delay, after: error, in: execution) }
-                return failure(of: name, "failed in attempt \(context.attempt): \(error)")
+                return failure(of: name, "failed in attempt \(context.attempt): \(ErrorText.describe(error))")
             }
             report("succeeded")
             do {

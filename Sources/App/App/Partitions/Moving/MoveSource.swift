@@ -43,7 +43,7 @@ actor MoveSource {
                 return try await handle(request, SlotTransfer(from: partition.number, to: target, in: catalog))
             }
         } catch {
-            return MoveRequest.Response(failure: "\(error)")
+            return MoveRequest.Response(failure: ErrorText.describe(error))
         }
     }
 

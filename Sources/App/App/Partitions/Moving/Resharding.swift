@@ -200,7 +200,7 @@ struct Resharding: Sendable {
                 let isLasting: Bool = ContinuousClock.now - start >= Self.reportDelay
                 if isLasting {
                     outage.note(error)
-                    report.withLock { $0.problems[work] = (error as? SQLError)?.message ?? "\(error)" }
+                    report.withLock { $0.problems[work] = (error as? SQLError)?.message ?? ErrorText.describe(error) }
                 }
                 try await Task.sleep(for: isLasting ? Self.slowRetryInterval : Self.pollInterval)
             }

@@ -187,7 +187,9 @@ final class PartitionOwner: Service {
                 state.lastFailure = time.now()
                 state.failures[number] = (Self.reason(error), time.now())
             }
-            if !Task.isCancelled { logger.error("cannot run the partition", metadata: ["error": "\(error)"]) }
+            if !Task.isCancelled {
+                logger.error("cannot run the partition", metadata: ["error": "\(ErrorText.describe(error))"])
+            }
         }
         try? await Deadline.within(Self.callTimeout) { try await self.leases.release(number) }
         change { $0.running[number] = nil }
@@ -195,7 +197,7 @@ final class PartitionOwner: Service {
 
     /// Returns one line of bounded length, for the report.
     private static func reason(_ error: any Error) -> String {
-        let text: String = (error as? SQLError)?.message ?? "\(error)"
+        let text: String = (error as? SQLError)?.message ?? ErrorText.describe(error)
         return text.prefix(maxReasonLength).split(whereSeparator: \.isNewline).joined(separator: " ")
     }
 

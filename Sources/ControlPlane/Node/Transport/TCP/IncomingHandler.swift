@@ -1,4 +1,5 @@
 import ApusNet
+import ApusPrimitives
 import ApusRaft
 import NIOCore
 
@@ -50,7 +51,7 @@ final class IncomingHandler: ChannelInboundHandler {
                 if let hello { try handleFrame(frame, from: hello) } else { try handleHello(frame) }
             }
         } catch {
-            hub.rejected(peerName, "\(error)")
+            hub.rejected(peerName, ErrorText.describe(error))
             if hello == nil { reject(error) } else { close() }
         }
     }

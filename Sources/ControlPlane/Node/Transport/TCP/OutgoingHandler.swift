@@ -1,3 +1,4 @@
+import ApusPrimitives
 import NIOCore
 
 /// Performs the handshake on a `PeerLink`'s outbound connection, and notifies the link when the connection closes. The
@@ -34,7 +35,7 @@ final class OutgoingHandler: ChannelInboundHandler {
                 link.welcomed(on: context.channel)
             }
         } catch {
-            link.rejected("\(error)")
+            link.rejected(ErrorText.describe(error))
             context.close(promise: nil)
         }
     }

@@ -144,7 +144,7 @@ final class PeerLink {
                 }
             }
             .connect(host: host, port: port).assumeIsolated().whenFailure { [self] error in
-                if case .connecting = state { failed("\(error)") }
+                if case .connecting = state { failed(ErrorText.describe(error)) }
             }
     }
 

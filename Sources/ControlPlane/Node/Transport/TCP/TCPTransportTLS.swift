@@ -1,6 +1,8 @@
 import ApusHTTP
 import ApusNet
+import ApusNetErrors
 import ApusPSK
+import ApusPrimitives
 import NIOCore
 public import NIOSSL
 
@@ -55,7 +57,8 @@ public struct TCPTransportTLS: Sendable {
             } catch {
                 throw NodeError(
                     .failed,
-                    "cannot use \(file.path): \(error); set XDG_STATE_HOME to a directory of this user, or set "
+                    "cannot use \(file.path): \(ErrorText.reason(error)); "
+                        + "set XDG_STATE_HOME to a directory of this user, or set "
                         + "TCPTransportSettings.tls")
             }
         }
@@ -102,24 +105,18 @@ public struct TCPTransportTLS: Sendable {
         guard error is NIOSSLError || error is BoringSSLError || error is NIOSSLExtraError else { return nil }
         // A peer that has crashed is no misconfiguration.
         if case NIOSSLError.uncleanShutdown = error { return nil }
-        let text = "\(error)"
-        let reason: String
-        if text.contains("CERTIFICATE_VERIFY_FAILED") {
-            reason = "the peer's certificate is of an unknown authority, or not valid now"
-        } else if text.contains("failedToValidateHostname") {
-            reason = "the peer's certificate is for another name"
-        } else if PreSharedKeyTLS.isKeyRejected(text) {
-            reason =
+        let reason: String =
+            switch TLSReason(error) {
+            case .untrustedCertificate?: "the peer's certificate is of an unknown authority, or not valid now"
+            case .otherName?: "the peer's certificate is for another name"
+            case .missingCertificate?: "the peer sent no certificate"
+            case .named(let name)? where PreSharedKeyTLS.isKeyRejected(name):
                 "the peer has another secret; run all nodes as one Unix user, with the same HOME and XDG_STATE_HOME"
-        } else if text.contains("ALERT") {
-            reason = "the peer does not accept this node's certificate"
-        } else if text.contains("WRONG_VERSION_NUMBER") || text.contains("HTTP_REQUEST") {
-            reason = "the peer does not speak TLS"
-        } else if text.contains("PEER_DID_NOT_RETURN_A_CERTIFICATE") {
-            reason = "the peer sent no certificate"
-        } else {
-            reason = "the TLS connection failed"
-        }
-        return "\(reason) (\(text))"
+            case let reason? where reason.isAlert: "the peer does not accept this node's certificate"
+            case let reason? where reason.isOtherProtocol: "the peer does not speak TLS"
+            default: "the TLS connection failed"
+            }
+        if case .named(let name)? = TLSReason(error) { return "\(reason) (\(name))" }
+        return TLSReason(error) == .otherName ? reason : "\(reason) (\(ErrorText.describe(error)))"
     }
 }

@@ -1,4 +1,5 @@
 import ApusControlPlane
+import ApusPrimitives
 import ArgumentParser
 
 /// The commands that work offline on snapshot files, including those of etcd.
@@ -17,7 +18,7 @@ extension SnapshotCommand {
             do {
                 status = try SnapshotArchive.status(of: file)
             } catch {
-                throw CtlFailure(.error, "\(error)")
+                throw CtlFailure(.error, ErrorText.describe(error))
             }
             let row = [
                 String(status.hash, radix: 16), "\(status.revision)", "\(status.totalKeys)",
@@ -88,7 +89,7 @@ extension SnapshotCommand {
                     file, into: settings, checkingHash: !skipHashCheck, revisionBump: bumpRevision)
                 if let bumped { print("bumped the revision to \(bumped), and compacted the history") }
             } catch {
-                throw CtlFailure(.error, "\(error)")
+                throw CtlFailure(.error, ErrorText.describe(error))
             }
             print("\(settings.dataFolder) is the data directory of \(name)")
         }

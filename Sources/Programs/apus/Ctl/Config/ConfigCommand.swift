@@ -50,7 +50,7 @@ struct ConfigCommand: ParsableCommand {
             do {
                 return try LocalFile.content(at: file, format: format, encoding: encoding, needsText: needsText)
             } catch {
-                throw CtlFailure(.invalidInput, "\(file): \(error)")
+                throw CtlFailure(.invalidInput, "\(file): \(ErrorText.reason(error))")
             }
         }
 

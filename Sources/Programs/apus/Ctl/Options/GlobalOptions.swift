@@ -1,6 +1,7 @@
 import ApusEtcd
 import ApusGRPC
 import ApusNet
+import ApusPrimitives
 import ApusText
 import ArgumentParser
 import Foundation
@@ -122,7 +123,7 @@ struct GlobalOptions: ParsableArguments {
             return try ClientTLS(authorityFile: authority, certificateFile: certificate, keyFile: key).load(
                 verifies: !trustsAll)
         } catch {
-            throw CtlFailure.arguments("the certificates cannot be read: \(error)")
+            throw CtlFailure.arguments("the certificates cannot be read: \(ErrorText.describe(error))")
         }
     }
 

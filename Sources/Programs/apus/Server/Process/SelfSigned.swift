@@ -1,5 +1,6 @@
 import ApusControlPlane
 import ApusIdentity
+import ApusPrimitives
 import ApusStorage
 import Foundation
 import SwiftASN1
@@ -15,7 +16,7 @@ enum SelfSigned {
         let paths = (certificate: "\(folder)/cert.pem", key: "\(folder)/key.pem")
         let parts = (certificate: "fixtures/client/cert.pem", key: "fixtures/client/key.pem")
         let installation = DataFolder(path: dataFolder).installation(wayOut: .withoutPart)
-        do { try DataFolder(path: dataFolder).checkParts() } catch { throw CommandError("\(error)") }
+        do { try DataFolder(path: dataFolder).checkParts() } catch { throw CommandError(ErrorText.describe(error)) }
         do {
             if let text = try? String(contentsOfFile: paths.certificate, encoding: .utf8),
                 let kept = try? Certificate(pemEncoded: text), kept.notValidAfter > Date(),
@@ -36,7 +37,7 @@ enum SelfSigned {
             try installation.add([.constant(parts.certificate), .constant(parts.key)])
             return paths
         } catch {
-            throw CommandError("--auto-tls: cannot create a certificate in '\(folder)': \(error)")
+            throw CommandError("--auto-tls: cannot create a certificate in '\(folder)': \(ErrorText.describe(error))")
         }
     }
 }

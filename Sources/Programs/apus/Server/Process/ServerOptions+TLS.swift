@@ -1,6 +1,7 @@
 import ApusControlPlane
 import ApusHTTP
 import ApusNet
+import ApusPrimitives
 import NIOSSL
 
 extension ServerOptions {
@@ -37,7 +38,7 @@ extension ServerOptions {
             ).callback
         } catch {
             throw CommandError(
-                "\(keyFlag): '\(files.key)' does not match the first certificate in '\(files.certificate)': \(error)"
+                "\(keyFlag): '\(files.key)' does not match the first certificate in '\(files.certificate)': \(ErrorText.describe(error))"
                     .replacing("\n", with: " "))
         }
         if !files.authorities.isEmpty {
@@ -63,7 +64,7 @@ extension ServerOptions {
         do {
             return try body()
         } catch {
-            throw CommandError("\(flag): \(error)")
+            throw CommandError("\(flag): \(ErrorText.describe(error))")
         }
     }
 

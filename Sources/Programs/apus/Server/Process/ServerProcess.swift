@@ -63,7 +63,7 @@ enum ServerProcess {
         } catch let error as IOError {
             throw CommandError(Self.line(error, options))
         } catch {
-            let line = "\(error)".replacing("\n", with: " ")
+            let line = ErrorText.describe(error).replacing("\n", with: " ")
             throw CommandError(line, isUsage: (error as? ControlPlaneError)?.code == .badSettings)
         }
     }
@@ -84,7 +84,7 @@ enum ServerProcess {
         case EADDRINUSE: return "address already in use: one of \(urls)"
         case EADDRNOTAVAIL: return "not an address of this machine: one of \(urls)"
         case EACCES: return "no permission to listen; ports below 1024 need privileges (\(urls))"
-        default: return "\(error)"
+        default: return ErrorText.describe(error)
         }
     }
 }

@@ -79,7 +79,7 @@ final class NameCache: Sendable {
                 Set(try await resolver.addresses(name)).sorted { $0.bits < $1.bits }.prefix(Self.maxAddresses))
             if found.isEmpty { failure = "the name has no address" }
         } catch {
-            failure = "\(error)"
+            failure = ErrorText.describe(error)
         }
         let old: Entry? = state.withLock { state in
             guard let old = state.entries[name] else { return nil }

@@ -32,7 +32,7 @@ final class EndpointProbe: AlarmTarget {
             do {
                 try send(to: endpoint, on: channel, via: pool.worker.settings.via)
             } catch {
-                finish(failure: "\(error)")
+                finish(failure: ErrorText.describe(error))
             }
         }
     }

@@ -1,4 +1,5 @@
 import ApusHTTP
+import ApusPrimitives
 import NIOCore
 
 final class HTTP1ProbeHandler: ChannelInboundHandler {
@@ -28,7 +29,7 @@ final class HTTP1ProbeHandler: ChannelInboundHandler {
         }
     }
 
-    func errorCaught(context: ChannelHandlerContext, error: any Error) { end("\(error)") }
+    func errorCaught(context: ChannelHandlerContext, error: any Error) { end(ErrorText.describe(error)) }
 
     func channelInactive(context: ChannelHandlerContext) { end("the connection was closed before a response") }
 
