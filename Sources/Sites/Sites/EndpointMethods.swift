@@ -7,8 +7,8 @@ enum EndpointMethods {
 
     struct Probe: Codable {
         var from: String?
-        /// Whether the calling process changed data recently. Nil if it runs version 0.1.0, which does not report this.
-        var hasChange: Bool?
+        /// Whether the calling process changed data recently.
+        var hasChange: Bool
     }
 
     struct Pulse: Codable {
@@ -17,8 +17,8 @@ enum EndpointMethods {
         /// The endpoint's wall-clock time, in microseconds since 1970.
         var microseconds: Int64
         /// Whether a process at any site recently changed replicated data. If true, the receiver wakes its idle
-        /// background loops. Version 0.1.0 sends nil, which counts as true.
-        var hasChange: Bool?
+        /// background loops.
+        var hasChange: Bool
     }
 
     struct Order: Codable {

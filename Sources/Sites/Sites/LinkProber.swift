@@ -89,7 +89,7 @@ struct LinkProber: Sendable {
                 }
                 return wasSilent
             }
-            if endsSilence || pulse.hasChange != false { network.activity.wake() }
+            if endsSilence || pulse.hasChange { network.activity.wake() }
             // The endpoint had stopped responding, and has now responded on a new connection. The older connection that
             // `link` uses for calls is probably still stalled by TCP's retransmission backoff, so replace it.
             if endsSilence, connection.responses == 1 { link.renew() }

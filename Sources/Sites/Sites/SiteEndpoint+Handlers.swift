@@ -37,7 +37,7 @@ extension SiteEndpoint {
 
     private func pulse(for probe: EndpointMethods.Probe) throws -> EndpointMethods.Pulse {
         guard !simulatesFailure || probe.from == endpoint.site else { throw Problem.downForDrill(endpoint.site) }
-        if probe.from != nil, probe.hasChange != false { network.activity.relay() }
+        if probe.from != nil, probe.hasChange { network.activity.relay() }
         return EndpointMethods.Pulse(
             records: network.state.withLock { $0.health.records(at: network.time.now()) },
             drill: state.withLock { $0.drill?.drill }, microseconds: network.microseconds,
@@ -50,8 +50,7 @@ extension SiteEndpoint {
             drill: drill?.drill,
             drillMilliseconds: drill.map { max(0, network.microseconds &- $0.microseconds) / 1000 },
             view: network.view, report: currentReport, lastReports: reports.latest,
-            failures: network.map.sites.reduce(into: [:]) { $0[$1.name] = network.failure(of: $1.name) },
-            legacyHandshake: network.legacy.status)
+            failures: network.map.sites.reduce(into: [:]) { $0[$1.name] = network.failure(of: $1.name) })
     }
 
     private func instances() async throws -> [SiteInstances] {

@@ -80,8 +80,7 @@ public final class SiteEndpoint: Service {
         let address = SiteAddress(
             host: network.settings.listenHost ?? links[endpoint.index].host, port: links[endpoint.index].port)
         let methods = Dictionary((ownMethods + exposed).map { ($0.name, $0) }) { first, _ in first }
-        let listener = LinkListener(endpoint: endpoint, key: network.map.key, legacy: network.legacy, logger: logger) {
-            [self] name, input in
+        let listener = LinkListener(endpoint: endpoint, key: network.map.key, logger: logger) { [self] name, input in
             try await handle(name, input, among: methods)
         }
         defer { network.announce(nil, drill: state.withLock { $0.drill?.drill }, of: endpoint) }

@@ -18,10 +18,6 @@ public struct SiteMap: Sendable, Equatable {
     ///
     /// To rotate keys without downtime, set the new key here at every site, and then swap the two keys at each site.
     public var secondaryKey: SiteKey?
-    /// Whether connections between sites may use the legacy handshake of releases that predate TLS, for a rolling
-    /// upgrade. If nil, the legacy handshake is allowed only if `key` was created by such a release (it does not begin
-    /// with `apus+tls`).
-    public var legacyHandshake: Bool?
 
     /// - Parameter key: The secret that the sites share. The default is a new random key.
     public init(sites: [Site], key: SiteKey = SiteKey()) {
@@ -37,7 +33,6 @@ public struct SiteMap: Sendable, Equatable {
             let keys: [SiteKey] = try Self.list(fields.require("key"), atMost: Self.maxKeys).map(Self.key(in:))
             var map = SiteMap(sites: sites, key: keys[0])
             map.secondaryKey = keys.dropFirst().first
-            map.legacyHandshake = try fields["legacyHandshake"]?.bool()
             return map
         }
     }
@@ -58,7 +53,7 @@ public struct SiteMap: Sendable, Equatable {
 
     private static func reading<Result>(_ path: String, _ read: (PolicyFields) throws -> Result) throws -> Result {
         do {
-            return try read(PolicyFields(PolicyNode.document(at: path), allowing: ["key", "sites", "legacyHandshake"]))
+            return try read(PolicyFields(PolicyNode.document(at: path), allowing: ["key", "sites"] + ignoredFields))
         } catch let error as PolicyError {
             throw SiteError(.invalidFile, error.description)
         }
@@ -122,13 +117,11 @@ public struct SiteMap: Sendable, Equatable {
 }
 
 extension SiteMap {
-    func links(_ legacy: LegacyHandshake) -> [EndpointLink] {
+    func links() -> [EndpointLink] {
         let keys: [SiteKey] = [key, secondaryKey].compactMap(\.self)
         return sites.flatMap { site in
             site.links.enumerated().map {
-                EndpointLink(
-                    LinkDialer(
-                        endpoint: SiteEndpointID(site: site.name, index: $0), address: $1, keys: keys, legacy: legacy))
+                EndpointLink(LinkDialer(endpoint: SiteEndpointID(site: site.name, index: $0), address: $1, keys: keys))
             }
         }
     }

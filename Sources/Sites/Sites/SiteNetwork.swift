@@ -35,7 +35,6 @@ public final class SiteNetwork: Service {
     public let local: String?
     let settings: SiteSettings
     let logger: Logger
-    let legacy: LegacyHandshake
     let links: [EndpointLink]
     let activity: SiteActivity
     let state: Locked<State>
@@ -45,8 +44,7 @@ public final class SiteNetwork: Service {
     public init(_ map: SiteMap, local: String?, settings: SiteSettings = SiteSettings(), logger: Logger) {
         let logger: Logger = logger.lateBound
         (self.map, self.local, self.settings, self.logger) = (map, local, settings, logger)
-        legacy = LegacyHandshake(map, logger: logger)
-        links = map.links(legacy)
+        links = map.links()
         activity = SiteActivity(linger: settings.timing.silence / 2)
         let sites = map.sites.map { (name: $0.name, endpoints: $0.links.count) }
         state = Locked(State(health: SiteHealth(sites: sites, local: local, timing: settings.timing, at: time.now())))
@@ -72,7 +70,6 @@ public final class SiteNetwork: Service {
     /// - Throws: `SiteError` `.invalidRequest` if the map lacks the local site.
     public func run() async throws {
         if let local { _ = try map.site(named: local) }
-        legacy.warnIfOn()
         activity.record()
         state.withLock { state in
             state.probingSince = time.now()

@@ -17,7 +17,7 @@ final class LinkConnection: Sendable {
     private static let openingTimeout = Duration.seconds(10)
 
     private let dialer: LinkDialer
-    private let transport = Signal<any LinkTransport>()
+    private let transport = Signal<TLSTransport>()
     private let state = Locked(State())
 
     init(_ dialer: LinkDialer) { self.dialer = dialer }
@@ -39,7 +39,7 @@ final class LinkConnection: Sendable {
     }
 
     /// Waits for the handshake. Throws `LinkFailure` or `CancellationError`.
-    @discardableResult func opened() async throws -> any LinkTransport {
+    @discardableResult func opened() async throws -> TLSTransport {
         open()
         return try await transport.value
     }

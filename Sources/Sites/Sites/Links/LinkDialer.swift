@@ -1,7 +1,7 @@
 import ApusPrimitives
 import ApusSiteHealth
 
-/// Opens authenticated connections to one site endpoint. It prefers TLS to the legacy handshake.
+/// Opens authenticated connections to one site endpoint.
 ///
 /// An endpoint accepts only one authentication key. During a key rotation, that may be either the old key or the new
 /// key, so the dialer tries both.
@@ -10,30 +10,21 @@ struct LinkDialer: Sendable {
     let address: SiteAddress
     /// The keys to try; never empty.
     let keys: [SiteKey]
-    let legacy: LegacyHandshake
     /// The index in `keys` of the key to try first. It advances when a key is rejected, and is kept between calls of
     /// `connect`, because on a slow link `connect` may time out before it has tried the second key.
     private let preferred: Locked<Int> = Locked(0)
 
     /// Connects with each key in turn, until one is accepted. Throws `LinkFailure` or `CancellationError`.
-    func connect() async throws -> any LinkTransport {
+    func connect() async throws -> TLSTransport {
         let first: Int = preferred.withLock { $0 }
         for offset in keys.indices {
             let index: Int = (first + offset) % keys.count
             do {
-                return try await connect(with: keys[index])
+                return try await TLSTransport.connect(to: endpoint.site, at: address, key: keys[index])
             } catch let failure as LinkFailure where failure.isKeyRejected {
                 preferred.withLock { $0 = (index + 1) % keys.count }
             }
         }
         throw LinkFailure.otherKey(at: address)
-    }
-
-    private func connect(with key: SiteKey) async throws -> any LinkTransport {
-        guard let transport = try await TLSTransport.connect(to: endpoint.site, at: address, key: key) else {
-            return try await legacy.connect(to: endpoint, at: address, key: key)
-        }
-        legacy.noteTLS(of: endpoint)
-        return transport
     }
 }

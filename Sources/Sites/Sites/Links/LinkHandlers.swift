@@ -1,28 +1,12 @@
 import NIOCore
 import NIOTLS
 
-/// The first handler of an accepted connection. It tells `choose` whether the first byte begins a TLS handshake.
-final class LinkProtocolChooser: ChannelInboundHandler {
+/// The first handler of an accepted connection, which can close the socket below TLS.
+final class LinkDisconnector: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
 
     /// The event that closes the socket immediately, without waiting for the peer's part of a TLS shutdown.
     struct Disconnect {}
-
-    /// The content type of a TLS handshake record (RFC 5246, section 6.2.1).
-    private static let handshake: UInt8 = 22
-
-    private var choose: ((_ isTLS: Bool) throws -> Void)?
-
-    init(_ choose: @escaping (_ isTLS: Bool) throws -> Void) { self.choose = choose }
-
-    func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-        do {
-            if let first = unwrapInboundIn(data).readableBytesView.first { try choose.take()?(first == Self.handshake) }
-            context.fireChannelRead(data)
-        } catch {
-            context.close(promise: nil)
-        }
-    }
 
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
         if event is Disconnect { context.close(promise: nil) } else { context.fireUserInboundEventTriggered(event) }
@@ -52,5 +36,5 @@ final class LinkHandshakeObserver: ChannelInboundHandler {
 }
 
 extension Channel {
-    func disconnectLink() { pipeline.fireUserInboundEventTriggered(LinkProtocolChooser.Disconnect()) }
+    func disconnectLink() { pipeline.fireUserInboundEventTriggered(LinkDisconnector.Disconnect()) }
 }

@@ -24,7 +24,6 @@ struct LinkListener: Sendable {
 
     let endpoint: SiteEndpointID
     let key: SiteKey
-    let legacy: LegacyHandshake
     let logger: Logger
     /// Handles a call, given the method's name and its encoded input.
     let handle: @Sendable (String, [UInt8]) async throws -> [UInt8]
@@ -67,28 +66,14 @@ struct LinkListener: Sendable {
             check.cancel()
             open.withLock { $0?.remove(id, from: source) }
         }
-        let authenticate: @Sendable () -> Bool = {
-            // A legacy session does not report its calls.
-            ConnectionSlot.track(channel)?.setBusy(true)
-            return open.withLock { $0?.authenticate(id, from: source) } == true
-        }
-        let chooser = LinkProtocolChooser { isTLS in
-            if isTLS { return try serveTLS(channel, tls, authenticate: authenticate) }
-            try LegacySession(
-                identity: .init(site: endpoint.site, index: endpoint.index, speaksTLS: true), key: key, legacy: legacy,
-                authenticate: authenticate, respond: { try await respond(to: $0) }
-            ).serve(channel, from: source, logger: logger)
-        }
-        try channel.pipeline.syncOperations.addHandler(chooser)
-    }
-
-    private func serveTLS(_ channel: any Channel, _ tls: NIOSSLContext, authenticate: @escaping () -> Bool) throws {
         let observer = LinkHandshakeObserver {
-            guard authenticate() else { return channel.close(promise: nil) }
+            guard open.withLock({ $0?.authenticate(id, from: source) }) == true else {
+                return channel.close(promise: nil)
+            }
             let service = RPCService(LinkMessage.service) { $0.on(LinkMessage.call) { try await respond(to: $0) } }
             try FrameServer([service], logger: logger).serve(channel)
         }
-        try channel.pipeline.syncOperations.addHandlers(NIOSSLServerHandler(context: tls), observer)
+        try channel.pipeline.syncOperations.addHandlers(LinkDisconnector(), NIOSSLServerHandler(context: tls), observer)
     }
 
     private func respond(to message: [UInt8]) async throws -> [UInt8] {

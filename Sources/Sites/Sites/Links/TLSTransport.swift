@@ -5,21 +5,24 @@ import NIOCore
 import NIOSSL
 
 /// The client side of a connection between sites: RPC frames over TLS, authenticated by the sites' pre-shared key.
-struct TLSTransport: LinkTransport {
+struct TLSTransport: Sendable {
+    /// The limit is high because `CRDTStore` replicates each value in a single response, and merging writes from several
+    /// sites can make a value very large.
+    private static let maxMessageBytes: Int = 64 << 20
+
     let client: FrameClient
     private let address: SiteAddress
 
-    /// Connects, or returns nil if the peer responds in a protocol other than TLS. A reset or a timeout throws.
-    ///
     /// - Throws: `LinkFailure`, `CancellationError`.
-    static func connect(to site: String, at address: SiteAddress, key: SiteKey) async throws -> TLSTransport? {
+    static func connect(to site: String, at address: SiteAddress, key: SiteKey) async throws -> TLSTransport {
         // The server sends its site's name as the TLS pre-shared key hint, so checking the name costs no round trip.
         let name = Locked<String?>(nil)
         let tls = try PreSharedKeyTLS.client(identity: "site") { hint in
             name.withLock { $0 = hint }
             return key.tlsKey
         }
-        var settings = FrameSettings.ofLinkClient
+        var settings = FrameSettings()
+        settings.maxMessageBytes = maxMessageBytes
         settings.prepareChannel = {
             try $0.pipeline.syncOperations.addHandler(NIOSSLClientHandler(context: tls, serverHostname: nil))
         }
@@ -32,11 +35,14 @@ struct TLSTransport: LinkTransport {
         } catch {
             await client.close()
             guard let reason = (error as? FrameClient.ConnectionError)?.reason else { throw error }
-            if PreSharedKeyTLS.isOtherProtocol(reason) { return nil }
+            if PreSharedKeyTLS.isOtherProtocol(reason) { throw LinkFailure.notSent("does not speak TLS", at: address) }
             throw PreSharedKeyTLS.isKeyRejected(reason) ? LinkFailure.otherKey(at: address) : .silent(address)
         }
     }
 
+    /// Sends `message`, which holds a method's name and input. Returns the result, encoded by `LinkMessage.response`.
+    ///
+    /// - Throws: a `Problem` 413 (too large) or 504 (timeout); `LinkFailure`; `CancellationError`.
     func send(_ message: [UInt8]) async throws -> [UInt8] {
         do {
             return try await client.call(LinkMessage.call, message)

@@ -20,8 +20,6 @@ public struct SiteEndpointStatus: Sendable, Codable {
     public var lastReports: [LastReport]
     /// The error of the latest health probe, for each site whose probes are currently failing.
     public var failures: [String: String]
-    /// The endpoint's use of the legacy (pre-TLS) handshake. Nil if the endpoint's version is too old to report this.
-    var legacyHandshake: LegacyHandshakeStatus?
 }
 
 /// The copy of one site's service registry that a `SiteEndpoint` holds.

@@ -33,7 +33,7 @@ public struct SiteOperator: Sendable {
     func withLinks<Result, Failure>(_ body: ([EndpointLink]) async throws(Failure) -> Result) async throws(Failure)
         -> Result
     {
-        let links = map.links(LegacyHandshake(map, logger: nil))
+        let links = map.links()
         let result: Swift.Result<Result, Failure>
         do { result = .success(try await body(links)) } catch { result = .failure(error) }
         for link in links { await link.close() }

@@ -44,7 +44,6 @@ public struct SiteSurvey: Sendable, Codable {
     private func warnings(of site: Entry) -> [String] {
         guard let status = site.status else { return [] }
         var warnings = site.failures.map { "an endpoint of \(site.name) is unreachable: \($0)" }
-        warnings += LegacyHandshake.warnings(of: site.name, status.legacyHandshake)
         let names = status.view.sites.map(\.name)
         if names.sorted() != sites.map(\.name).sorted() {
             warnings.append("\(site.name) has a different site file, which lists \(names.joined(separator: ", "))")
