@@ -142,16 +142,6 @@ import Testing
         }
     }
 
-    @Test func `a server that announces no schemas gets positions`() async throws {
-        try await FrameBench.run(adding: { $0.on(RPCMethod<Reordered, Int>("Test.Count")) { $0.count } }) { bench, _ in
-            let tap = FrameTap(port: bench.port)
-            let call = tap.begin(RPCMethod<Line, Int>("Test.Count"), Line())
-            try await tap.greet(asEarlierRelease: true)
-            #expect(try await call.value == 10)
-            await tap.client.close()
-        }
-    }
-
     @Test func `equal schemas use positions whatever the types are called, and others cost no further frame`()
         async throws
     {

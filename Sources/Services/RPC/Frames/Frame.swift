@@ -4,8 +4,8 @@ import NIOCore
 struct Frame: Equatable, Sendable {
     enum Kind: UInt8, CaseIterable, Sendable {
         /// The server's first frame. Its `call` field holds the limit of calls in flight instead of a call ID. The
-        /// payload is the maximum `FrameEnvelope` size (4 bytes), feature bits (1 byte) and a schema hash for each
-        /// method (8 bytes each). An older server may omit trailing fields of the payload.
+        /// payload is the maximum `FrameEnvelope` size (4 bytes), `helloFlags` (1 byte) and a schema hash for each
+        /// method (8 bytes each). A client whose own hash differs sends JSON with field names instead of protobuf.
         case hello = 1
         /// Begins a unary call. The payload is a `FrameCallHead` followed by the input.
         case call
@@ -34,11 +34,8 @@ struct Frame: Equatable, Sendable {
     static let preface = Array("\0APUS/1\n".utf8)
     /// The header size: 4 bytes for the payload length, 1 for the kind and 8 for the call ID.
     static let headerBytes = 13
-    /// A feature bit of the server's `hello` frame: calls may carry a bearer token.
-    static let tokensFeature: UInt8 = 1
-    /// A feature bit of the server's `hello` frame: the frame also lists a schema hash for each method. A client whose
-    /// own hash differs cannot rely on protobuf field numbers, and sends JSON with field names instead.
-    static let schemasFeature: UInt8 = 2
+    /// The flags of the `hello` frame, which are always set: calls may carry a token, and the schema hashes follow.
+    static let helloFlags: UInt8 = 0b11
 
     let kind: Kind
     /// The call ID, which the client assigns in ascending order from 1.

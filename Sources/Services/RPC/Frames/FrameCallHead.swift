@@ -72,13 +72,6 @@ struct FrameCallHead: Equatable, Sendable {
         if let token { bytes.writeFrameText(token.text) }
     }
 
-    /// A copy for a server that does not support tokens. That server would misread a token as the start of the input.
-    var withoutToken: FrameCallHead {
-        var head = self
-        head.token = nil
-        return head
-    }
-
     /// Returns the payload of the frame that begins a call: this head, followed by the encoded input `value`.
     func encoded(before value: ByteBuffer = ByteBuffer()) -> ByteBuffer {
         var bytes = ByteBufferAllocator().buffer(capacity: 128 + value.readableBytes)

@@ -68,10 +68,9 @@ final class FrameClientHandler: ChannelInboundHandler, @unchecked Sendable {
     private var lastCall: UInt64 = 0
     /// The maximum number of calls in flight; 0 until the server's `hello` frame arrives.
     private var credit: UInt64 = 0
-    /// The size of the largest `FrameEnvelope` that the server accepts; 0 if it does not support envelopes.
+    /// The size of the largest `FrameEnvelope` that the server accepts.
     private var maxEnvelopeBytes = 0
-    private var acceptsTokens: Bool = false
-    /// The schema hashes of the server's methods; nil before its `hello` frame, or if an older server sends no hashes.
+    /// The schema hashes of the server's methods; nil before its `hello` frame.
     private var fingerprints: Set<UInt64>?
     private var greeting: Scheduled<Void>?
 
@@ -166,12 +165,10 @@ final class FrameClientHandler: ChannelInboundHandler, @unchecked Sendable {
             if let envelope = envelope(beginningWith: call) {
                 Frame(.envelope, number, envelope.payload).write(to: &output)
             } else {
-                Frame(call.kind, number, head(of: call).encoded(before: call.input)).write(to: &output)
+                Frame(call.kind, number, call.head.encoded(before: call.input)).write(to: &output)
             }
         }
     }
-
-    private func head(of call: Call) -> FrameCallHead { acceptsTokens ? call.head : call.head.withoutToken }
 
     @discardableResult
     private func start(_ call: Call) -> UInt64 {
@@ -186,12 +183,12 @@ final class FrameClientHandler: ChannelInboundHandler, @unchecked Sendable {
     /// - Returns: nil if no other call can join `first`.
     private func envelope(beginningWith first: Call) -> FrameEnvelope? {
         func matches(_ call: Call) -> Bool { call.mayShareFrame && call.head.method == first.head.method }
-        guard first.mayShareFrame, maxEnvelopeBytes > 0, running.count < credit, waiting.contains(where: matches)
+        guard first.mayShareFrame, running.count < credit, waiting.contains(where: matches)
         else { return nil }
         var envelope = FrameEnvelope(of: first.head.method, limit: maxEnvelopeBytes)
-        guard envelope.add(head(of: first), first.input) else { return nil }
+        guard envelope.add(first.head, first.input) else { return nil }
         for call in waiting where matches(call) {
-            guard running.count < credit, envelope.add(head(of: call), call.input) else { break }
+            guard running.count < credit, envelope.add(call.head, call.input) else { break }
             start(call)
         }
         guard lastCall != first.number else { return nil }
@@ -232,12 +229,13 @@ final class FrameClientHandler: ChannelInboundHandler, @unchecked Sendable {
     private func receive(_ frame: Frame) throws(Problem) {
         switch frame.kind {
         case .hello:
+            var payload: ByteBuffer = frame.payload
+            guard let (envelopeBytes, _) = payload.readMultipleIntegers(as: (UInt32, UInt8).self) else {
+                throw .badRequest("The server's hello frame is too short.")
+            }
             credit = frame.call
-            var features = frame.payload
-            maxEnvelopeBytes = min(Int(features.readInteger(as: UInt32.self) ?? 0), FrameEnvelope.maxBytes)
-            let bits: UInt8 = features.readInteger() ?? 0
-            acceptsTokens = bits & Frame.tokensFeature != 0
-            if bits & Frame.schemasFeature != 0 { learnFingerprints(from: &features) }
+            maxEnvelopeBytes = min(Int(envelopeBytes), FrameEnvelope.maxBytes)
+            learnFingerprints(from: &payload)
             connected.send()
             greeting?.cancel()
         case .value, .credit:

@@ -60,7 +60,7 @@ final class FrameServerHandler: ChannelDuplexHandler, @unchecked Sendable {
         inbox = LoopInbox(context.eventLoop) { [weak self] in self?.takePosts() }
         let maxEnvelopeBytes = UInt32(clamping: min(server.settings.maxMessageBytes, FrameEnvelope.maxBytes))
         var features = ByteBuffer()
-        features.writeMultipleIntegers(maxEnvelopeBytes, Frame.tokensFeature | Frame.schemasFeature)
+        features.writeMultipleIntegers(maxEnvelopeBytes, Frame.helloFlags)
         for fingerprint in server.methods.fingerprints { features.writeInteger(fingerprint) }
         Frame(.hello, UInt64(max(1, server.settings.maxCalls)), features).write(to: &output)
         drainWhenIdle()

@@ -5,7 +5,7 @@ import NIOCore
 ///
 /// Protobuf identifies fields by number, so a peer with another version of the schema could misread the message. An
 /// Apus peer whose schema hash differs decodes the JSON instead, which identifies fields by name. The extra field's
-/// number is in protobuf's reserved range, so other gRPC programs and older Apus releases skip it.
+/// number is in protobuf's reserved range, so other gRPC programs skip it.
 enum NamedField: UInt32 {
     /// The encoded protobuf tags of field 19,000 (requests) and field 19,001 (replies). Requests and replies use
     /// different fields because a server may echo a request's unknown fields, and the client must not mistake its own

@@ -6,7 +6,7 @@ struct NetRPCHeader: Equatable {
     var sequence: UInt64 = 0
     /// A response's error message; empty if the call succeeded.
     var error = ""
-    /// A request's `Authorization` value. This field is an Apus extension, which Go and older Apus releases ignore.
+    /// A request's `Authorization` value. This field is an Apus extension, which Go ignores.
     var authorization: String?
 
     /// The gob type IDs of the request and response headers, and the first ID that arguments and results may use.

@@ -36,8 +36,8 @@ extension Problem {
 
 /// A `Problem` together with its HTTP headers, which the JSON of a `Problem` leaves out.
 struct WholeProblem: Codable {
-    /// The type name under which an actor's reply reports a thrown `Problem`. `Problem` has since moved out of ApusRPC,
-    /// but older peers expect this exact text.
+    /// The type name under which an actor's reply reports a thrown `Problem`. It is part of the protocol, and so
+    /// does not follow the type's module.
     static let typeName: String = "ApusRPC.Problem"
 
     private let problem: Problem

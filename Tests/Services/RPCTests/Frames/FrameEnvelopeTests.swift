@@ -40,15 +40,6 @@ import Testing
         }
     }
 
-    @Test func `a server of an earlier release gets no envelope`() async throws {
-        try await run { tap in
-            let calls = (0..<3).map { tap.begin(Self.echo, $0) }
-            try await tap.greet(asEarlierRelease: true)
-            for (number, call) in calls.enumerated() { #expect(try await call.value == number) }
-            #expect(tap.writes == [[.call, .call, .call]])
-        }
-    }
-
     @Test func `envelopes keep to the server's credit and frame size`() async throws {
         try await run(changing: { ($0.maxCalls, $0.maxMessageBytes) = (4, 1_000) }) { tap in
             let sizes = [400, 400, 400, 2_000] + Array(repeating: 1, count: 20)

@@ -48,11 +48,10 @@ struct FrameTap: Sendable {
     /// Returns when `greet` would not have to wait.
     func waitForServer() async throws { _ = try await handler.greeting.value }
 
-    /// - Parameter asEarlierRelease: removes the announcement of envelopes.
-    func greet(asEarlierRelease: Bool = false) async throws {
+    func greet() async throws {
         let (hello, channel) = try await handler.greeting.value
         var bytes = ByteBuffer()
-        (asEarlierRelease ? Frame(.hello, hello.call) : hello).write(to: &bytes)
+        hello.write(to: &bytes)
         channel.pipeline.fireChannelRead(bytes)
     }
 

@@ -3,8 +3,7 @@ import Testing
 @testable import ApusRPC
 
 @Suite(.timeLimit(.minutes(1))) struct FrameTokenTests {
-    @Test(arguments: [false, true])
-    func `each call of an envelope has its own token, and an earlier release gets none`(isEarlier: Bool) async throws {
+    @Test func `each call of an envelope has its own token`() async throws {
         let who = RPCMethod<Int, String>("Test.Who", .safe)
         try await FrameBench.run(adding: { service in
             service.on(batch: who) { calls in calls.map { .success("\($0.principal)/\(Caller.current)") } }
@@ -14,11 +13,11 @@ import Testing
             var calls = [try await Caller.withToken("ada") { tap.begin(who, 1) }]
             calls.append(tap.begin(who, 2))
             calls.append(try await Caller.withToken("bob") { tap.begin(who, 3) })
-            try await tap.greet(asEarlierRelease: isEarlier)
+            try await tap.greet()
             for (call, user) in zip(calls, ["ada", "anonymous", "bob"]) {
-                #expect(try await call.value == "\(isEarlier ? "anonymous" : user)/anonymous")
+                #expect(try await call.value == "\(user)/anonymous")
             }
-            #expect(tap.writes == [isEarlier ? [.call, .call, .call] : [.envelope]])
+            #expect(tap.writes == [[.envelope]])
             await tap.client.close()
         }
     }
