@@ -30,7 +30,7 @@ public struct StockPool: Sendable, Equatable {
         public let lent: Int64
         /// The borrower's new `maxShare`.
         public let maxShare: Int64
-        /// The borrower's latest report that the home has. It is nil if there is none, and from release 0.2.0.
+        /// The borrower's latest report that the home has, or nil if it has none.
         public package(set) var report: Report?
     }
 

@@ -98,7 +98,7 @@ extension App {
                         name: $0.instance.component, routes: $0.publicRoutes,
                         isPartitioned: $0.partitionKey.map { _ in true }, secrets: $1.secrets.isEmpty ? nil : $1.secrets
                     )
-                }, hasLogin: login.isEmpty ? nil : true, checksOrigins: true)
+                }, hasLogin: login.isEmpty ? nil : true)
         }
     }
 

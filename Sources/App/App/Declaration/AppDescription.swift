@@ -28,8 +28,6 @@ package struct AppDescription: Codable, Equatable, Sendable {
     package var components: [Component]
     /// True if `App.login` is not empty, and otherwise nil.
     package var hasLogin: Bool?
-    /// True if the application checks the origin of requests behind the gateway of `apus dev`. Version 0.2.0 does not.
-    package var checksOrigins: Bool?
 
     /// The smallest groups that can run in separate processes. The partitioned components are one, under the application's name.
     package var processGroups: [(name: String, components: [Component])] {

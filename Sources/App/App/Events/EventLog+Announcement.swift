@@ -1,7 +1,7 @@
 import ApusCoordination
 
 extension EventLog {
-    /// The facts that a log adds to its registration. Those of earlier releases have none.
+    /// The facts that a log adds to its registration.
     struct Announcement: Sendable, Equatable {
         let application: String
         let component: String

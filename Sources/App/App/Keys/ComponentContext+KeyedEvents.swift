@@ -70,7 +70,7 @@ extension ComponentContext {
             let responds: Bool = try await owner.call(DatabaseProbe.method, DatabaseProbe(partitionKey: key))
             guard responds else { throw HandlerOutage("the database of the partition does not respond") }
         } catch let problem as Problem where problem.status != 504 {
-            // The owner is of an earlier release, or is gone. This event may have crashed it, and so its attempt must count.
+            // The owner is gone. This event may have crashed it, and so its attempt must count.
         }
     }
 

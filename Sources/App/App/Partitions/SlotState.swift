@@ -19,7 +19,7 @@ struct SlotState: Sendable, Hashable {
     }
 
     static let owned: SlotState = SlotState(phase: .owned, peer: 0)
-    /// The slot belongs here, but commits with its rows were lost. It has a phase that earlier releases know.
+    /// The slot belongs here, but commits with its rows were lost.
     static let stopped: SlotState = SlotState(phase: .arriving, peer: 0)
 
     let phase: Phase

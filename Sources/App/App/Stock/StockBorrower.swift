@@ -276,12 +276,12 @@ public final class StockBorrower<Product: StockProduct>: Sendable {
         gate.record(
             products, from: StockPool.home, round: report.round,
             isLast: report.round == round && isListed && !hasForgotten && !selection.hasMore)
-        let homeRound: Int64 = response.round ?? 0
+        let homeRound: Int64 = response.round
         if homeRound != known.homeRound { workingSet.reload() }
         unsettled = unsettled.filter { id in
             pools[id].map { $0.available > 0 || $0.maxShare > 0 || wasRepaired } ?? false
         }
-        unsettled.formUnion(response.missing ?? [])
+        unsettled.formUnion(response.missing)
 
         let kept: [String: Int64] = state.withLock { state in
             state.headroom = Self.headroom(of: pools)

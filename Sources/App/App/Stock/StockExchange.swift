@@ -36,13 +36,12 @@ public enum StockExchange {
         /// The IDs of claims that no longer wait.
         let cancelled: [String]
         /// The borrower's `StockProduct.storedRevision`.
-        let catalogVersion: Int64?
+        let catalogVersion: Int64
         /// The IDs of the claims in the exchanges that have failed since the last response.
         let unanswered: [String]
         /// The reported products of which the borrower wants no share.
-        var unshared: [String]?
-        /// Nil from release 0.2.0.
-        var verification: Verification?
+        let unshared: [String]
+        let verification: Verification
         var lostChanges: LostChanges?
     }
 
@@ -51,14 +50,12 @@ public enum StockExchange {
         let grants: [String: StockPool.Grant]
         /// One for each demand.
         var verdicts: [Verdict]
-        /// Always 0. A borrower of an earlier release sends it back, and so gets the first page of the catalog.
-        let catalogVersion: Int
         /// One page of the changes after the borrower's revision.
         let catalog: [Product]
         /// The products that the borrower has not reported, although a recall, a queue or a verification waits for them.
-        var missing: [String]?
+        let missing: [String]
         /// The home's `StockVerification.round`. When it changes, the borrower reports all its loans again.
-        var round: Int64?
+        var round: Int64 = 0
         /// A page of the products that the borrower has ever reported, for one that may have forgotten some.
         var loans: [String]?
         /// The home's `StockProduct.latestRevision`, if it is lower than the borrower's revision.

@@ -6,7 +6,8 @@ extension StockLender {
     ///
     /// - Returns: the home's latest revision, if the borrower is still ahead and can supply the rest.
     func restoreCatalog(from request: StockExchange.Request, _ connection: any SQLConnection) throws -> Int64? {
-        guard let theirs = request.catalogVersion, theirs > 0 else { return nil }
+        let theirs: Int64 = request.catalogVersion
+        guard theirs > 0 else { return nil }
         guard let latest = try Product.latestRevision(in: connection) else {
             if try Product.changes(after: theirs - 1, in: connection).isEmpty { reportLostChanges(upTo: theirs) }
             return nil

@@ -60,10 +60,9 @@ public final class StockLender<Product: StockProduct>: Sendable {
             try self.lend(request, limits: limits, now: now, $0)
         }
         lastServed.withLock { $0[request.borrower] = loan.served }
-        // A borrower of release 0.2.0 cannot report all its loans again.
         gate.record(
-            Array(request.reports.keys) + (request.unshared ?? []), from: request.borrower,
-            round: request.verification?.round ?? gate.round, isLast: request.verification?.isLast ?? true)
+            Array(request.reports.keys) + request.unshared, from: request.borrower,
+            round: request.verification.round, isLast: request.verification.isLast)
         for (id, loss) in loan.forgotten.sorted(by: { $0.key < $1.key }) {
             gate.log.record(
                 .loan, "a partition has units that the home has no loan for; they were taken from the home's stock",
@@ -146,7 +145,7 @@ public final class StockLender<Product: StockProduct>: Sendable {
     ) throws -> Outcome {
         let borrower = request.borrower
         let reported = Array(request.reports.keys)
-        let unshared = Set(request.unshared ?? [])
+        let unshared = Set(request.unshared)
         let latestRevision: Int64? = try restoreCatalog(from: request, connection)
         var forgotten: [String: (units: Int64, deficit: Int64)] = [:]
         let returned: [String: Int64] = try table.updatePools(
@@ -201,7 +200,7 @@ public final class StockLender<Product: StockProduct>: Sendable {
         let unreported = recall.outstanding.union(queued).union(recall.deficits.withLock { $0 }).subtracting(reported)
         var missing = unreported.isEmpty ? [] : try table.lentProducts(among: unreported, connection)
         missing.formUnion(recall.gate.wanted(from: borrower).subtracting(reported).subtracting(unshared))
-        let loans: [String]? = try request.verification?.loansAfter.map { last in
+        let loans: [String]? = try request.verification.loansAfter.map { last in
             try connection.strings(
                 """
                 SELECT product_id FROM stock_loans WHERE product_id > \(last) AND borrower = \(borrower)
@@ -209,8 +208,8 @@ public final class StockLender<Product: StockProduct>: Sendable {
                 """)
         }
         let response = StockExchange.Response<Product>(
-            grants: grants, verdicts: verdicts, catalogVersion: 0,
-            catalog: try Product.changes(after: request.catalogVersion ?? 0, in: connection),
+            grants: grants, verdicts: verdicts,
+            catalog: try Product.changes(after: request.catalogVersion, in: connection),
             missing: Array(missing.prefix(StockWorkingSet.maxChanged)), loans: loans, latestRevision: latestRevision)
         return Outcome(response: response, served: served, forgotten: forgotten)
     }

@@ -1,8 +1,7 @@
 public import ApusPlacement
 
 extension StockTable {
-    /// The `borrower` of the row in `stock_loans` whose `returned` is the home's deficit. Release 0.2.0 reads such a row as a
-    /// borrower with negative stock, and so computes the same totals.
+    /// The `borrower` of the row in `stock_loans` whose `returned` is the home's deficit.
     static let deficitHolder: Int = 0
 
     /// `moved_stock` has the units of the claims that moves have inserted, minus those that they have deleted.

@@ -28,7 +28,8 @@ struct DevGateway: Sendable {
     /// Sends each route to its process. A single process also gets all other requests, such as `/rpc`.
     func route(to processes: [DevRun.Member], of app: AppDescription) async throws {
         var settings: GatewaySettings = settings
-        if app.checksOrigins == true { settings.allowedOrigins = ["*"] }
+        // The application checks the origin itself.
+        settings.allowedOrigins = ["*"]
         let upstreams = processes.map { process in
             let endpoint = UpstreamCluster.Endpoint(host: DevPlatform.host, port: process.port)
             return (process.routes, UpstreamCluster(name: process.name, source: .fixed([endpoint])))

@@ -42,8 +42,6 @@ final class SeatPartitions: Sendable {
     struct Conditions {
         var isConnected = true
         var isGivenUp = false
-        /// Removes the fields that release 0.2.0 does not send.
-        var isBorrowerOld = false
     }
 
     static let limits = StockQueue.Settings(maxLength: 9, timeout: 1_000)
@@ -190,17 +188,7 @@ final class SeatPartitions: Sendable {
     }
 
     private func deliver(_ request: StockExchange.Request) async throws -> StockExchange.Response<Concert> {
-        let known = conditions.withLock { $0 }
-        guard known.isConnected else { throw Problem.unavailable("No route.") }
-        guard known.isBorrowerOld else { return try await lender.respond(to: request, limits: Self.limits, now: 0) }
-        let reports = request.reports.mapValues { report in
-            var report = report
-            report.received = nil
-            return report
-        }
-        let old = StockExchange.Request(
-            borrower: 2, reports: reports, demands: request.demands, cancelled: request.cancelled,
-            catalogVersion: request.catalogVersion, unanswered: request.unanswered, unshared: request.unshared)
-        return try await lender.respond(to: old, limits: Self.limits, now: 0)
+        guard conditions.withLock({ $0.isConnected }) else { throw Problem.unavailable("No route.") }
+        return try await lender.respond(to: request, limits: Self.limits, now: 0)
     }
 }

@@ -55,10 +55,6 @@ actor MoveSource {
         let leaving: Set<Int> = transfer.becomingLeaving(partition.slots)
         if !leaving.isEmpty { try await checkObstacles() }
         if !leaving.isEmpty || transfer.needsLog(partition.slots, on: request) {
-            // Release 0.2.0 fires triggers, and compares no schemas.
-            guard request.arriving != nil else {
-                throw AppError("the owner of partition \(transfer.target) runs an earlier release; upgrade it")
-            }
             // A target asks for a release only while it finds the log that it needs.
             if !leaving.isEmpty || request.release.isEmpty { try await ChangeCapture.set(isOn: true, in: partition) }
         }

@@ -111,9 +111,7 @@ final class OwnerHeartbeat: Sendable {
             try await identify()
             let own: OwnerReport = report
             let isLast: Bool = poll >= Self.pollsUntilDead
-            let unlisted: [OwnerRoster.Entry] = isStarting ? try await unseenOwners() : []
-            let rivals = try await roster.enter(
-                own, unlisted: unlisted, dead: isLast ? first : [], isStarting: isStarting)
+            let rivals = try await roster.enter(own, dead: isLast ? first : [], isStarting: isStarting)
             if rivals.isEmpty { break }
             if poll == 0 { first = rivals }
             // After a shared control plane was wiped, its processes need a moment to learn its new identity.
@@ -125,15 +123,6 @@ final class OwnerHeartbeat: Sendable {
             try await Task.sleep(for: Self.pollInterval)
         }
         state.withLock { $0.lastBeat = .now }
-    }
-
-    private func unseenOwners() async throws -> [OwnerRoster.Entry] {
-        // The keys of an embedded store are those of an earlier run.
-        if !leases.isEmbedded {
-            let view = try await Deadline.within(Self.callTimeout) { try await self.leases.read() }
-            guard view.owners.isEmpty else { return [] }
-        }
-        return try await roster.unlistedOwners()
     }
 
     private func conflict(with rival: OwnerReport?) -> AppError {

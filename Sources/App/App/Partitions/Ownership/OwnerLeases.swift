@@ -22,7 +22,7 @@ struct OwnerLeases: Sendable {
 
     /// Returns a random text that is equal for all processes of this control plane.
     ///
-    /// Its key is beside the prefix, because 0.2.0 would take any further key below it for a candidate.
+    /// Its key is beside the prefix, because the keys below it are those of owners and candidates.
     func identity() async throws -> String {
         let key = Bytes(String(prefix.dropLast()))
         while true {

@@ -16,8 +16,6 @@ struct OwnerReport: Codable, Sendable, Equatable {
     /// Equal for all processes that share a control plane.
     var controlPlane: String = ""
     var partitions: [Int: Holding] = [:]
-    /// The holder of each partition's lease, which may be a process of 0.2.0. Those store no report.
-    var leases: [Int: String] = [:]
 
     var label: String { "\(process)@\(host)" }
 }

@@ -10,7 +10,7 @@ struct OwnerRoster: Sendable {
         let id: String
         /// The time of the last heartbeat in milliseconds, by the clock of the database.
         let beat: Int64
-        /// Nil for an owner of 0.2.0.
+        /// Nil if it cannot be decoded.
         let report: OwnerReport?
     }
 
@@ -29,7 +29,7 @@ struct OwnerRoster: Sendable {
     let set: PartitionSet
     private let id: String = UUID().uuidString
 
-    /// Returns each report with the time since its heartbeat, or nil if only 0.2.0 has run on the data.
+    /// Returns each report with the time since its heartbeat, or nil if the data has no roster yet.
     func reports() async throws -> [(report: OwnerReport, silence: Duration)]? {
         do {
             return try await set.control.read { [now] connection -> [(report: OwnerReport, silence: Duration)] in
@@ -54,15 +54,12 @@ struct OwnerRoster: Sendable {
     /// Lists this process, unless there are rivals: processes with another control plane that may be alive. Returns those.
     ///
     /// - Parameters:
-    ///   - unlisted: further rivals.
     ///   - dead: the entries that were unchanged for `maxSilence`.
     ///   - isStarting: whether an entry with this name and host is that of an earlier run.
-    func enter(_ report: OwnerReport, unlisted: [Entry], dead: [Entry], isStarting: Bool) async throws -> [Entry] {
+    func enter(_ report: OwnerReport, dead: [Entry], isStarting: Bool) async throws -> [Entry] {
         let text: String = try Self.text(of: report)
         @Sendable func rivals(among entries: [Entry]) -> [Entry] {
-            (entries + unlisted).filter {
-                $0.id != id && $0.report?.controlPlane != report.controlPlane && !dead.contains($0)
-            }
+            entries.filter { $0.id != id && $0.report?.controlPlane != report.controlPlane && !dead.contains($0) }
         }
         do {
             return try await set.control.transaction { [id, now] connection in
@@ -82,28 +79,12 @@ struct OwnerRoster: Sendable {
         } catch let error as SQLError where error.code == .readOnly || error.code == .full {
             // The other partitions can still be served. No rival can show that it is alive, so none counts as dead.
             let entries: [Entry] = try await set.control.read { try Self.entries($0) }
-            guard unlisted.isEmpty, entries.allSatisfy({ $0.report?.controlPlane == report.controlPlane }) else {
-                throw error
-            }
+            guard entries.allSatisfy({ $0.report?.controlPlane == report.controlPlane }) else { throw error }
             return []
         }
     }
 
     func leave() async throws { try await set.control.execute("DELETE FROM apus_partition_processes WHERE id = \(id)") }
-
-    /// Returns the owner of the first partition as PostgreSQL shows it. Version 0.2.0 has no heartbeat but this statement.
-    func unlistedOwners() async throws -> [Entry] {
-        guard !set.control.isFile else { return [] }
-        let name: String = set.layout.identifier(DataLayout.controlName)
-        let beat: Int64? = try await set.control.query(
-            """
-            SELECT (extract(epoch FROM max(query_start)) * 1000)::bigint FROM pg_stat_activity
-            WHERE datname = current_database() AND application_name = \(name)
-                AND query = 'SELECT owner_epoch FROM apus_partition'
-            """
-        )[0].decode(at: 0)
-        return beat.map { [Entry(id: "", beat: $0, report: nil)] } ?? []
-    }
 
     /// Files are used from one host. A server's clock is used so that those of the hosts need not agree.
     private var now: SQLQuery {

@@ -110,10 +110,7 @@ final class PartitionOwner: Service {
         state.withLock { state in
             body(&state)
             let holdings: [Int: OwnerReport.Holding] = state.holdings(at: time.now())
-            heartbeat?.update { [leases = state.leases] report in
-                report.partitions = holdings
-                report.leases = leases ?? [:]
-            }
+            heartbeat?.update { $0.partitions = holdings }
         }
     }
 

@@ -50,24 +50,6 @@ struct OwnerRosterTests {
         await first.stop()
     }
 
-    @Test(.tags(.system)) func `an owner of 0.2.0 is noticed by its check of the epoch`() async throws {
-        let bank = try await PartitionedBank(onServer: true)
-        try await bank.run { _ in }
-        let old = try await StoredDatabase(
-            bank.layout.controlSchema, of: bank.layout, at: bank.settings.location, for: .serving)
-        defer { old.close() }
-        try await old.database.execute("DELETE FROM apus_partition_processes")
-        let check: SQLQuery = "SELECT owner_epoch FROM apus_partition"
-        _ = try await old.database.query(check)
-        let process = try await BankProcess.start("a", of: bank)
-        try await eventually {
-            _ = try await old.database.query(check)
-            return process.error != nil || !process.epochs.isEmpty
-        }
-        #expect(process.error?.contains("APUS_ENDPOINTS is not set") == true)
-        await process.kill()
-    }
-
     @Test func `a process that was taken for dead stops`() async throws {
         let bank = try await PartitionedBank(onServer: false)
         let process = try await BankProcess.start("a", of: bank)
@@ -78,7 +60,7 @@ struct OwnerRosterTests {
         let rival = OwnerReport(process: "rival", host: "elsewhere", isEmbedded: false, controlPlane: "other")
         var seen: [OwnerRoster.Entry] = []
         try await eventually {
-            seen = try await roster.enter(rival, unlisted: [], dead: seen, isStarting: true)
+            seen = try await roster.enter(rival, dead: seen, isStarting: true)
             return seen.isEmpty
         }
         try await eventually { try await roster.beat(rival) && process.error != nil }

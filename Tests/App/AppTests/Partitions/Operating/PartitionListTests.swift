@@ -60,14 +60,11 @@ struct PartitionListTests {
         await runtime.close()
     }
 
-    @Test func `a silent owner is named, and so is one of 0.2.0`() {
+    @Test func `a silent owner is named`() {
         var report = OwnerReport(process: "a", host: "one", isEmbedded: false)
         report.partitions = [1: .init(epoch: 4)]
-        report.leases = [1: "a", 2: "old"]
         let silent = PartitionOwnership(of: 1, in: [(report, .seconds(12))])
         #expect(silent.owner == "a@one" && silent.cause == "its owner has been silent for 12 s")
-        let old = PartitionOwnership(of: 2, in: [(report, .zero)])
-        #expect(old.owner == "old" && old.cause == nil)
         #expect(PartitionOwnership(of: 3, in: [(report, .zero)]).cause == "no owner")
         #expect(PartitionOwnership(of: 1, in: nil).cause == nil)
         report.partitions[1]?.problem = "it is full"

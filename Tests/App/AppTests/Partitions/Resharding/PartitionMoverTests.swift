@@ -56,12 +56,6 @@ struct PartitionMoverTests {
             try await eventually { bank.output.contains("receipts-old was started before") }
             await expectAppError("another resharding") { try await bank.reshard("--to", "3") }
 
-            // A target of 0.2.0 sends no `arriving`.
-            let source = MoveSource(first, registry: runtime.store)
-            try await source.begin(first.set.catalog)
-            let failure = await source.respond(to: MoveRequest(version: first.set.catalog.version, target: 2)).failure
-            #expect(failure == "the owner of partition 2 runs an earlier release; upgrade it")
-
             try await bank.query("INSERT INTO deposits VALUES (7, \(staying))", at: 2)
             try await bank.write(["INSERT INTO deposits VALUES (7, \(moving))"], for: moving)
             try await eventually { bank.output.contains("another key has the ID \"7\" in deposits") }
@@ -94,15 +88,6 @@ struct PartitionMoverTests {
         }
         try await bank.reshard()
         #expect(bank.output == "Nothing to do. The partitions are: 1.\n")
-    }
-
-    @Test func `the messages begin with the fields of release 0.2.0, which are sent by position`() {
-        func fields(_ value: Any) -> [String?] { Mirror(reflecting: value).children.map(\.label) }
-        #expect(
-            fields(MoveRequest(version: 1)).starts(with: [
-                "version", "target", "arrived", "release", "delayMilliseconds",
-            ]))
-        #expect(fields(MoveRequest.Response()).starts(with: ["left", "published", "isFinished", "failure"]))
     }
 
     @Test func `a plan is even, and no partition both gives and takes`() {

@@ -20,10 +20,6 @@ struct PartitionOwnership: Sendable {
             cause = report.partitions[number]?.problem.map { "its owner cannot use its database: \($0)" }
             isFailure = cause != nil
             isServed = cause == nil
-        } else if let name = living.compactMap({ $0.leases[number] }).first,
-            !reports.contains(where: { $0.report.process == name })
-        {
-            owner = name
         } else if let report = living.first(where: { $0.partitions[number]?.problem != nil }) {
             owner = report.label
             cause = report.partitions[number]?.problem.map { "its owner cannot take it over: \($0)" }

@@ -50,14 +50,10 @@ struct ReshardCanceller {
 
     /// Returns the catalog once it is halted, or once the resharding has ended by itself.
     private func halt() async throws -> PartitionCatalog {
-        let found: [Int: PartitionSnapshot] = try await partitions.readSnapshots(
-            partitions.catalog.members.map(\.number))
+        // A snapshot may have a newer copy of the catalog than the first partition.
+        _ = try await partitions.readSnapshots(partitions.catalog.members.map(\.number))
         var catalog: PartitionCatalog = try await partitions.refresh()
         guard catalog.isResharding else { return catalog }
-        for number in found.keys.sorted() {
-            guard let report = found[number]?.report, report.isRecent, report.format == nil else { continue }
-            throw AppError("the owner of partition \(number) is too old to cancel a resharding; upgrade it first")
-        }
         if catalog.isHalted { return catalog }
         let running: PartitionCatalog = catalog
         catalog.halt()
@@ -103,7 +99,7 @@ struct ReshardCanceller {
         }
         repeat {
             let found: PartitionSnapshot = try await snapshot()
-            if let report = found.report, report.format != nil, report.version >= halted.version { return found }
+            if let report = found.report, report.version >= halted.version { return found }
             try await Task.sleep(for: Self.pollInterval)
         } while ContinuousClock.now < deadline
         // With this copy, the next owner finds the catalog halted even if the first partition loses its last commits.

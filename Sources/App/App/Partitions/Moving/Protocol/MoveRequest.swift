@@ -1,6 +1,4 @@
 /// The only message of a resharding. It describes the caller's state, so a stale or duplicated one is harmless.
-///
-/// Fields are sent by their position, so a new one must be optional and come last.
 struct MoveRequest: Codable, Sendable, Equatable {
     struct Response: Codable, Sendable, Equatable {
         /// All slots that are `left` to the target. The log has their last change.
@@ -12,7 +10,7 @@ struct MoveRequest: Codable, Sendable, Equatable {
         /// The reason why the request has failed. As an error, it would open the breaker that the component's calls share.
         var failure: String?
         /// The slots in `arriving` whose rows the source no longer has, because the target had confirmed them.
-        var lost: Set<Int>?
+        var lost: Set<Int> = []
     }
 
     /// The version of the catalog. An owner rejects any but the one that it is carrying out.
@@ -25,8 +23,8 @@ struct MoveRequest: Codable, Sendable, Equatable {
     var release: Set<Int> = []
     /// How long the source may hold new work on these back.
     var delayMilliseconds: Int = 0
-    /// The slots that are `arriving` at the target; nil from release 0.2.0.
-    var arriving: Set<Int>?
+    /// The slots that are `arriving` at the target.
+    var arriving: Set<Int> = []
 
     var delay: Duration { .milliseconds(delayMilliseconds) }
 }

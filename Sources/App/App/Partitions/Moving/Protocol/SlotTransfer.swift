@@ -70,7 +70,7 @@ struct SlotTransfer: Sendable {
     }
 
     func becomingStopped(_ states: States, on response: MoveRequest.Response) -> Set<Int> {
-        slots(.arriving, in: states).intersection(response.lost ?? [])
+        slots(.arriving, in: states).intersection(response.lost)
     }
 
     /// Returns whether the target has got slots that the source still serves, so that the source has lost commits.
@@ -88,12 +88,12 @@ struct SlotTransfer: Sendable {
     ///
     /// The request may just be late. The source stores `left` for those that the target's database has as `arriving`.
     func askedAgain(_ states: States, on request: MoveRequest) -> Set<Int> {
-        Self.haveGone(given, states) ? [] : slots(.gone, in: states).intersection(request.arriving ?? [])
+        Self.haveGone(given, states) ? [] : slots(.gone, in: states).intersection(request.arriving)
     }
 
     /// Returns the slots that the target asks for, and whose rows the source has begun to delete.
     func lost(_ states: States, on request: MoveRequest) -> Set<Int> {
-        (Self.haveGone(given, states) ? slots : slots(nil, in: states)).intersection(request.arriving ?? [])
+        (Self.haveGone(given, states) ? slots : slots(nil, in: states)).intersection(request.arriving)
     }
 
     /// Returns whether the request is about further slots, and not only about those whose move is decided.
