@@ -46,7 +46,6 @@ extension Topic {
 }
 
 extension ConsumerGroup {
-    // Earlier releases declare a transient queue with the suffix `members`, so that name must stay free.
     var membersQueue: String { "\(topic):\(name):consumers" }
 
     func queue(_ partition: Int) -> String { "\(topic):\(name):\(partition)" }

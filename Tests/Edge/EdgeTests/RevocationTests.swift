@@ -166,7 +166,7 @@ struct RevocationTests {
         }
     }
 
-    @Test func `a node of the earlier release keeps syncing, and the status names it`() async throws {
+    @Test func `a node that lacks the revocations is sent them, and the status names it`() async throws {
         try await TestFleet.with { fleet in
             let center = try await fleet.center { $0.syncInterval = .milliseconds(200) }
             let admin = try fleet.admin(center)
@@ -177,9 +177,9 @@ struct RevocationTests {
             try await eventually {
                 var response = try await old.call(.sync, timeout: .seconds(60)) { $0.write(count: 0) }
                 _ = try (response.readSpan(), FleetOffer(from: &response))
-                #expect(response.remaining == 0)
+                #expect(try RevocationList(from: &response).entries.count == 1)
                 let census = try await admin.status().census
-                return census.current == 1 && census.troubles == ["old: it needs an upgrade to enforce revocations"]
+                return census.current == 1 && census.troubles == ["old: it lacks the latest revocations"]
             }
         }
     }

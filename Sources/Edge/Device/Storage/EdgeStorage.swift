@@ -20,7 +20,7 @@ final class EdgeStorage: Sendable {
     private let thread = BlockingQueue("apus.edge.disk")
     private let counts: Locked<(queued: Int, dropped: Int)>
 
-    /// - Parameter fingerprint: identifies the credential. It is saved after the `FleetCopy`, where 0.1.0 ignores it.
+    /// - Parameter fingerprint: identifies the credential. It is saved after the `FleetCopy`.
     init(_ path: String, fingerprint: [UInt8], settings: UplinkSettings) throws(EdgeError) {
         self.fingerprint = fingerprint
         guard !path.isEmpty else { throw EdgeError(.invalid, "the path of the data directory is empty") }

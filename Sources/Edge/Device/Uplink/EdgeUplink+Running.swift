@@ -65,7 +65,7 @@ extension EdgeUplink {
         let interval = min(max(try response.readSpan(), Self.intervals.lowerBound), Self.intervals.upperBound)
         var offer = try FleetOffer(from: &response)
         if !settings.holdsModel { offer.updates = [] }
-        // The revocation list comes after the offer, so that release 0.1.0 ignores it.
+        // The revocation list follows only if this node lacks the latest.
         if tier == .edge, response.remaining > 0 { enforce(try RevocationList(from: &response)) }
         await accept(offer)
         // Sync again sooner after a model update, so that the center learns the result.

@@ -5,7 +5,7 @@ import ApusResilience
 import Logging
 
 extension EdgeCenter {
-    /// Returns the stored revocation list. It has its own key, as a 0.1.0 center would drop it from the fleet's state.
+    /// Returns the stored revocation list.
     static func revocations(in store: any CoordinationStore, prefix: String, enforcedBy listener: EdgeListener)
         -> StoredValue<RevocationList>
     {
@@ -30,7 +30,7 @@ extension EdgeCenter {
     /// Returns the bytes to append to the response to a sync: the list if the node needs it, and otherwise none.
     func revocationUpdate(for node: NodeHealth) async -> [UInt8] {
         let known: RevocationList = revocations.value
-        guard node[.revocationDigest] != 0, !known.isEnforced(by: node) else { return [] }
+        guard !known.isEnforced(by: node) else { return [] }
         if node[.revocationVersion] < known.version { return known.bytes }
         // Either this center lags, or the store was restored from a backup. Reading the store settles which.
         do {

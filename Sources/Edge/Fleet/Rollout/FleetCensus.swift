@@ -62,8 +62,7 @@ public struct FleetCensus: Equatable, Sendable, Codable {
         guard !revocations.isEnforced(by: health) else { return }
         current = currentBefore
         guard troubles.count < Self.maxListed else { return }
-        let isTooOld: Bool = health[.revocationDigest] == 0
-        troubles.append("\(node): \(isTooOld ? "it needs an upgrade to enforce" : "it lacks the latest") revocations")
+        troubles.append("\(node): it lacks the latest revocations")
     }
 
     package mutating func add(_ other: FleetCensus) {

@@ -8,7 +8,7 @@ package struct NodeHealth: Equatable, Sendable {
         /// The canary version during which `outcomes` and `errors` were counted.
         case tallyTrial, outcomes, errors
         case revocationVersion
-        /// The `RevocationList.digest` that a node enforces; 0 from a device, and from a node of release 0.1.0.
+        /// The `RevocationList.digest` that a node enforces; 0 from a device.
         case revocationDigest
     }
 

@@ -12,7 +12,7 @@ package struct RevocationList: Equatable, Sendable {
     /// The number of changes so far. It goes back when the store is restored from a backup.
     package private(set) var version: Int = 0
     package private(set) var bytes: [UInt8] = []
-    /// Identifies the contents. It is never 0, which is what a node without support for revocations reports.
+    /// Identifies the contents. It is never 0, which is what a device reports.
     package private(set) var digest: Int = 0
     private var bySubject: [String: Revocation] = [:]
 
@@ -58,9 +58,7 @@ package struct RevocationList: Equatable, Sendable {
         encode()
     }
 
-    package func isEnforced(by node: NodeHealth) -> Bool {
-        node[.revocationDigest] == digest || (node[.revocationDigest] == 0 && bySubject.isEmpty)
-    }
+    package func isEnforced(by node: NodeHealth) -> Bool { node[.revocationDigest] == digest }
 
     private mutating func encode() {
         var writer = ByteWriter()

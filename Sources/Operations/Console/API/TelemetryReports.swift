@@ -75,10 +75,9 @@ struct SpanReport: Codable, Sendable {
     var isSampled: Bool
     var attributes: [String: String]
     var events: [Event]
-    /// These four are optional so that the responses of an earlier release can be read.
-    var kind: String?
-    var links: [Link]?
-    var resource: [String: String]?
+    var kind: String
+    var links: [Link]
+    var resource: [String: String]
     var scope: ScopeReport?
 
     init(_ span: SpanRecord) {

@@ -58,7 +58,7 @@ extension ConsoleClient {
     private static func notes(of row: TraceReport.Row) -> [String] {
         var lines: [String] = row.span.error.map { TerminalText.record("> FAILED \($0)") } ?? []
         for event in row.span.events { lines += TerminalText.record("> event \(event.name)", event.attributes) }
-        for link in row.span.links ?? [] {
+        for link in row.span.links {
             lines += TerminalText.record("> link \(link.traceID) span \(link.spanID)", link.attributes)
         }
         for log in row.logs {
@@ -70,8 +70,8 @@ extension ConsoleClient {
     /// Returns a line for each distinct resource, because all spans of a process share one.
     private static func resources(of trace: TraceReport) -> [String] {
         let lines: [String] = trace.rows.compactMap { row in
-            guard let resource = row.span.resource, !resource.isEmpty else { return nil }
-            return "Resource of \(row.span.service.visible):\(TerminalText.pairs(resource))"
+            guard !row.span.resource.isEmpty else { return nil }
+            return "Resource of \(row.span.service.visible):\(TerminalText.pairs(row.span.resource))"
         }
         return lines.isEmpty ? [] : [""] + Set(lines).sorted()
     }

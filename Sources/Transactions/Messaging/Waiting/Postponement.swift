@@ -22,7 +22,7 @@ package enum Postponement: String, Sendable, CaseIterable {
         min(max(age / 4, Self.minDelay), self == .unreadable ? .seconds(10) : .seconds(30))
     }
 
-    /// Returns a nack with a marker in its reason. The broker of an earlier release treats it as an ordinary nack.
+    /// Returns a nack with a marker in its reason.
     package func verdict(delay: Duration, reason: String) -> Verdict { .nack(delay: delay, reason: prefix + reason) }
 
     fileprivate var prefix: String { "apus-\(rawValue): " }

@@ -37,8 +37,6 @@ struct CatalogStream: Sendable {
             try await broker.send(entries, toQueue: Self.name)
             // Readers stop at the first entry of the last chunk, so a later chunk must follow.
             try await broker.send([RabbitCatalog.marker()], toQueue: Self.name)
-            // Earlier releases read the stream only if this exchange exists.
-            try await channel.declare(exchange: Self.name, type: "fanout")
         }
     }
 

@@ -53,7 +53,7 @@ extension RabbitMQBroker {
 
     /// Completes the stream and its copy from each other and from this process's cache, and returns the result.
     ///
-    /// Either may have been deleted or recreated from definitions, and earlier releases write only the stream.
+    /// Either may have been deleted or recreated from definitions.
     private func repair(
         _ stream: CatalogStream, holding stored: RabbitCatalog, _ copy: CatalogCopy, cached: RabbitCatalog,
         updatesCopy: Bool
