@@ -4,7 +4,7 @@ import ApusTelemetryStore
 import Foundation
 import Testing
 
-/// Delta temporality, exponential histograms and former names.
+/// Delta temporality, exponential histograms and namespaces.
 struct DeltaTests {
     private let bench: StoreBench
 
@@ -82,23 +82,18 @@ struct DeltaTests {
         #expect(try values("took_count") == [30, 1])
     }
 
-    @Test func `a former name or job keeps matching, together with the samples stored under it`() async throws {
-        try await bench.push(bench.metric("heat", [:], .gauge(1)))
-        var record: MetricRecord = bench.metric("heat_celsius", [:], .gauge(2))
-        record.formerName = "heat"
-        record.namespace = "shop"
-        try await bench.push(record)
-        try await bench.reopen()
-        func found(_ matchers: LabelMatcher...) throws -> [String] {
-            try bench.store.series(matching: matchers, from: 0, to: .max).map {
-                "\($0.labels.name) \($0.labels["job"]) \($0.samples.map(\.value))"
-            }
+    @Test func `a series with a namespace continues after a restart, and only its whole job matches`() async throws {
+        for value in [1.0, 2.0] {
+            var record: MetricRecord = bench.metric("heat_celsius", [:], .gauge(value))
+            record.namespace = "shop"
+            try await bench.push(record)
+            try await bench.reopen()
         }
-        let (old, new) = (LabelMatcher("__name__", equals: "heat"), LabelMatcher("__name__", equals: "heat_celsius"))
-        #expect(try found(new) == ["heat_celsius shop/order [2.0]"])
-        #expect(try found(old, LabelMatcher("job", equals: "order")) == ["heat order [1.0, 2.0]"])
-        #expect(try found(LabelMatcher("__name__", .regex, "heat.*")).count == 2)
-        #expect(try found(new, LabelMatcher("job", .notEqual, "order")) == [])
-        #expect(try found(new, LabelMatcher("job", .notEqual, "shop/order")) == [])
+        func samples(ofJob job: String) throws -> [[Double]] {
+            let matchers = [LabelMatcher("__name__", equals: "heat_celsius"), LabelMatcher("job", equals: job)]
+            return try bench.store.series(matching: matchers, from: 0, to: .max).map { $0.samples.map(\.value) }
+        }
+        #expect(try samples(ofJob: "shop/order") == [[1, 2]])
+        #expect(try samples(ofJob: "order") == [])
     }
 }

@@ -56,8 +56,6 @@ public struct MetricRecord: Hashable, Sendable {
     package var isForeign: Bool = false
     /// The `service.namespace` of a foreign process.
     package var namespace: String = ""
-    /// The name that earlier releases gave the metric, if it differs. Queries may use either.
-    package var formerName: String?
     /// Whether the bounds are those of an exponential histogram, which change from point to point.
     package var isExponential: Bool = false
     /// The name of the summary whose count, sum or quantile this is.

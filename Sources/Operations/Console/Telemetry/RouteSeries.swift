@@ -1,6 +1,7 @@
 import ApusObservability
 import ApusPromQL
 import ApusTelemetryStore
+import Foundation
 
 /// The rate, errors and latency of routes over a period, from the metrics of HTTP routes, RPC methods and the gateway.
 struct RouteSeries {
@@ -68,12 +69,13 @@ struct RouteSeries {
         throws -> [Key: [Sample]]
     {
         var found: [Key: [Sample]] = own
-        let matchers: [String] = service.map { [LabelMatcher("job", equals: $0).description] } ?? []
+        // The job may begin with a namespace.
+        let pattern: String? = service.map { "([^/]*/)?" + NSRegularExpression.escapedPattern(for: $0) }
+        let matchers: [String] = try pattern.map { [try LabelMatcher("job", .regex, $0).description] } ?? []
         for convention in CallConvention.servers {
             let by: String = (["job"] + convention.routeLabels).joined(separator: ",")
             for series in try telemetry.range(query(convention, by, matchers), in: period) {
                 let (job, route) = (series.labels["job"], convention.route { series.labels[$0] })
-                // The job may begin with a namespace.
                 for name in [job, String(job.drop { $0 != "/" }.dropFirst())] where !name.isEmpty {
                     let key = Key(service: name, route: route)
                     found[key] = found[key] ?? series.samples

@@ -22,7 +22,7 @@ struct RecordLog {
         var services: Set<String> = []
     }
 
-    /// Format 2 adds contexts, links, former names, exponential histograms and runs of unchanged columns. Whatever is
+    /// Format 2 adds contexts, links, namespaces, exponential histograms and runs of unchanged columns. Whatever is
     /// valid in format 1 means the same in it, so older files are read as they are.
     static let formatVersion: UInt32 = 2
     static let maximumServices = 1000

@@ -59,16 +59,18 @@ extension TelemetryStore: SeriesSource {
         let onName = matchers.filter { $0.name == Labels.metricName }
         let onBound = matchers.filter { $0.name == "le" }
         let others = matchers.filter { $0.name != Labels.metricName && $0.name != "le" }
-        var found: [(stream: SampleStream, key: StreamKey)] = []
+        var found: [SampleStream] = []
         var usedColumns: [String: Set<Int>] = [:]
         for stream in metrics.withLock({ $0.table.streams(named: names) }) {
-            guard stream.firstTime <= to, stream.lastTime >= from, let key = stream.key.spelled(for: matchers),
+            let key: StreamKey = stream.key
+            guard stream.firstTime <= to, stream.lastTime >= from,
                 others.allSatisfy({ $0.matches(key.labels, version: settings.promQLVersion) })
             else { continue }
-            found.append((stream, key))
+            found.append(stream)
             if key.isExponential { usedColumns[key.labels.name, default: []].formUnion(stream.usedColumns) }
         }
-        return found.compactMap { stream, key in
+        return found.compactMap { stream in
+            let key: StreamKey = stream.key
             let all =
                 key.isExponential
                 ? ExponentialGrid.series(of: key, used: usedColumns[key.labels.name] ?? []) : key.series

@@ -30,7 +30,7 @@ struct MetricRecorder: Sendable {
             guard let seen = rows.last(where: { $0.values == [1] })?.time else { continue }
             var process = ProcessState(firstSeen: stream.firstTime, lastSeen: seen)
             process.isUp = rows.last?.values == [1]
-            process.formerJob = stream.key.former["job"]
+            process.serviceInNamespace = stream.key.serviceInNamespace
             processes[stream.key.origin] = process
         }
         for stream in table.streams(named: [Self.workerMetric]) where !stream.isEnded {
@@ -106,7 +106,7 @@ struct MetricRecorder: Sendable {
             if isSilent || isGone, !(hasEnded && process.isWorker) { table.end(origin, at: now) }
             func key(_ name: String) -> StreamKey {
                 let labels = Labels(name: name, ["job": origin.service, "instance": origin.instance])
-                return StreamKey(labels: labels, former: ["job": process.formerJob])
+                return StreamKey(labels: labels, serviceInNamespace: process.serviceInNamespace)
             }
             // These write only stale markers. If that fails, the series still goes stale by its age.
             if isGone || !process.isWorker { try? table.append(SampleRow(time: now), to: key(Self.workerMetric)) }

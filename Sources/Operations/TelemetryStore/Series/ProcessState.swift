@@ -12,8 +12,8 @@ struct ProcessState: Sendable {
     /// The arrival of its first export, by the store's clock.
     var firstSeen: Int64
     var lastSeen: Int64
-    /// The `job` label of earlier releases, if it differs.
-    var formerJob: String = ""
+    /// The `StreamKey.serviceInNamespace` of its series.
+    var serviceInNamespace: String = ""
     /// Whether the process is scraped, in which case the scraper writes `up`.
     var isScraped: Bool = false
     var isUp: Bool = true
@@ -74,7 +74,7 @@ struct ProcessState: Sendable {
         isUp = !record.isUp || record.value != .gauge(0) && record.value != .counter(0)
         isScraped = isScraped || record.isUp
         isForeign = record.isForeign
-        formerJob = record.namespace.isEmpty ? "" : record.origin.service
+        serviceInNamespace = record.namespace.isEmpty ? "" : record.origin.service
         if record.name == MetricRecord.stopTimeName { hasStopped = true }
         if !record.isDelta, !record.isAuxiliary { exportsWhenIdle = true }
         if let name = Self.serverProtocols[record.name] { protocols.insert(name) }

@@ -14,13 +14,15 @@ struct StreamKey: Hashable, Sendable {
     var bounds: [Double]?
     /// Whether it ends when its process falls silent, unlike `up` and the results of recording rules.
     var isOfProcess = false
-    /// The name and the `job` that earlier releases gave it, where they differ. Queries may use either.
-    var former: Labels = Labels()
+    /// The `service.name` if the `job` also has a namespace, and otherwise empty.
+    var serviceInNamespace: String = ""
     var isExponential: Bool = false
 
     func hash(into hasher: inout Hasher) { hasher.combine(labels) }
 
     var width: Int { bounds.map { $0.count + 2 } ?? 1 }
+    /// The `service.name`, which is the `job` without a namespace.
+    var service: String { serviceInNamespace.isEmpty ? labels["job"] : serviceInNamespace }
     var origin: TelemetryOrigin { TelemetryOrigin(service: labels["job"], instance: labels["instance"]) }
 
     var isWithinBounds: Bool {
@@ -47,11 +49,11 @@ struct StreamKey: Hashable, Sendable {
     }
 
     func write(to writer: inout ByteWriter) {
-        let hasFormer: Bool = !former.pairs.isEmpty
-        let flags: UInt8 = (isOfProcess ? 1 : 0) | (hasFormer ? 2 : 0)
+        let hasNamespace: Bool = !serviceInNamespace.isEmpty
+        let flags: UInt8 = (isOfProcess ? 1 : 0) | (hasNamespace ? 2 : 0)
         writer.write(raw: [flags, isExponential ? 2 : bounds == nil ? 0 : 1])
         writer.writeList(isExponential ? [] : bounds ?? []) { $0.write($1.bitPattern) }
-        for labels in hasFormer ? [labels, former] : [labels] {
+        for labels in hasNamespace ? [labels, ["job": serviceInNamespace]] : [labels] {
             writer.writeList(labels.pairs) { writer, pair in
                 writer.write(pair.name)
                 writer.write(pair.value)
@@ -75,8 +77,7 @@ extension StreamKey {
         }
         self.init(labels: Labels(values), bounds: bounds, isOfProcess: !record.isUp)
         isExponential = record.isExponential
-        if let name = record.formerName { former[Labels.metricName] = name }
-        if !record.namespace.isEmpty { former["job"] = record.origin.service }
+        if !record.namespace.isEmpty { serviceInNamespace = record.origin.service }
     }
 
     init(from reader: inout ByteReader) throws {
@@ -88,7 +89,7 @@ extension StreamKey {
         }
         try self.init(
             labels: readLabels(), bounds: flags[1] == 2 ? ExponentialGrid.bounds : flags[1] == 1 ? bounds : nil,
-            isOfProcess: flags[0] & 1 != 0, former: flags[0] & 2 != 0 ? readLabels() : Labels(),
+            isOfProcess: flags[0] & 1 != 0, serviceInNamespace: flags[0] & 2 != 0 ? readLabels()["job"] : "",
             isExponential: flags[1] == 2)
     }
 }

@@ -142,9 +142,7 @@ struct StreamTable: Sendable {
     private mutating func add(_ key: StreamKey) -> Int {
         nextID += 1
         (streams[nextID], ids[key]) = (SampleStream(key: key), nextID)
-        for name in [key.labels.name, key.former.name] where !name.isEmpty {
-            byMetric[name, default: []].insert(nextID)
-        }
+        byMetric[key.labels.name, default: []].insert(nextID)
         return nextID
     }
 
@@ -152,10 +150,9 @@ struct StreamTable: Sendable {
         guard let stream = streams.removeValue(forKey: id) else { return }
         if !stream.isEnded { account(id, stream.key, isLive: false) }
         ids[stream.key] = nil
-        for name in [stream.key.labels.name, stream.key.former.name] {
-            byMetric[name]?.remove(id)
-            if byMetric[name]?.isEmpty == true { byMetric[name] = nil }
-        }
+        let name: String = stream.key.labels.name
+        byMetric[name]?.remove(id)
+        if byMetric[name]?.isEmpty == true { byMetric[name] = nil }
     }
 
     private mutating func account(_ id: Int, _ key: StreamKey, isLive: Bool) {

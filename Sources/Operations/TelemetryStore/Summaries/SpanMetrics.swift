@@ -151,6 +151,6 @@ struct SpanMetrics: Sendable {
         labels[Labels.metricName] = series.isServed ? CallConvention.spanServerMetric : CallConvention.spanClientMetric
         labels[series.isServed ? "route" : "peer"] = series.name
         return StreamKey(
-            labels: labels, bounds: bounds, former: series.job == series.service ? [:] : ["job": series.service])
+            labels: labels, bounds: bounds, serviceInNamespace: series.job == series.service ? "" : series.service)
     }
 }

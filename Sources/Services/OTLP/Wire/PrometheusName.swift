@@ -13,17 +13,18 @@ struct PrometheusName {
     private static let periods: [String: String] = [
         "s": "second", "m": "minute", "h": "hour", "d": "day", "w": "week", "mo": "month", "y": "year",
     ]
-    /// The only units that earlier releases appended.
-    private static let formerUnits: [String] = ["ns", "us", "ms", "s", "By"]
+    /// The only units that Apus appends to the names of its own metrics.
+    private static let nativeUnits: [String] = ["ns", "us", "ms", "s", "By"]
 
-    let current: String
-    /// The name in earlier releases. Apus's own metrics keep it, because `/metrics` shows it.
-    let former: String
+    /// The name of a metric from another SDK.
+    let foreign: String
+    /// The name of one of Apus's own metrics, as `/metrics` shows it.
+    let native: String
     let unit: String
 
     init(_ name: String, unit given: String, kind: MetricKind) {
-        let suffix: String? = Self.formerUnits.contains(given) ? Self.units[given] : nil
-        former = MetricName.metric(suffix.map { name.contains($0) ? name : "\(name)_\($0)" } ?? name, kind: kind)
+        let suffix: String? = Self.nativeUnits.contains(given) ? Self.units[given] : nil
+        native = MetricName.metric(suffix.map { name.contains($0) ? name : "\(name)_\($0)" } ?? name, kind: kind)
 
         // An annotation such as `{request}` is not a unit.
         let parts: [String] = given.split(separator: "/", maxSplits: 1, omittingEmptySubsequences: false).map {
@@ -40,7 +41,7 @@ struct PrometheusName {
         if let last = kind == .counter ? "total" : kind == .gauge && given == "1" ? "ratio" : nil {
             words = words.filter { $0 != last } + [last]
         }
-        current = MetricName.metric(words.joined(separator: "_"), kind: .gauge)
+        foreign = MetricName.metric(words.joined(separator: "_"), kind: .gauge)
     }
 
     /// Returns the labels for the attributes of a data point or a resource, sorted by name.

@@ -13,14 +13,13 @@ extension TelemetryBatch {
         let given: String = MetricName.value(try metric.string((1, "name")) ?? "")
         let name = PrometheusName(given, unit: MetricName.value(try metric.string((3, "unit")) ?? ""), kind: data.kind)
         var common = MetricRecord(
-            origin: source.origin, name: source.isForeign ? name.current : name.former,
+            origin: source.origin, name: source.isForeign ? name.foreign : name.native,
             help: MetricName.value(try metric.string((2, "description")) ?? ""), value: .gauge(0), unixNanoseconds: 0)
         common.unit = name.unit
         common.isDelta = data.isDelta
         common.isExponential = data.form == .exponential
         common.isForeign = source.isForeign
         common.namespace = source.isForeign ? source.namespace : ""
-        if common.name != name.former, data.form != .summary { common.formerName = name.former }
 
         var scope: [TelemetryAttribute] = []
         if let first = scopeOfMetric[common.name], first != source.scope {

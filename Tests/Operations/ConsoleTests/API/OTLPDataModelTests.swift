@@ -70,17 +70,15 @@ struct OTLPDataModelTests {
 
     @Test(
         arguments: [
-            ("a.b", "By/s", "gauge", "a_b_bytes_per_second", "a_b"), ("a", "1", "gauge", "a_ratio", "a"),
-            ("a", "1", "counter", "a_total", "a_total"), ("a", "1", "sum", "a", "a"),
-            ("a", "{job}/s", "sum", "a_per_second", "a"),
-            ("a..total.b", "h", "counter", "a_b_hours_total", "a__total_b_total"),
-            ("a", "%", "gauge", "a_percent", "a"),
-            ("a.milliseconds", "s", "gauge", "a_milliseconds_seconds", "a_milliseconds"),
-            ("a.bytes.b", "By", "gauge", "a_bytes_b", "a_bytes_b"), ("1a", "apples", "gauge", "_1a_apples", "_1a"),
-        ] as [(String, String, String, String, String)])
-    func `a metric has the name that Prometheus gives it, and its former one`(
-        name: String, unit: String, kind: String, current: String, former: String
-    ) throws {
+            ("a.b", "By/s", "gauge", "a_b_bytes_per_second"), ("a", "1", "gauge", "a_ratio"),
+            ("a", "1", "counter", "a_total"), ("a", "1", "sum", "a"), ("a", "{job}/s", "sum", "a_per_second"),
+            ("a..total.b", "h", "counter", "a_b_hours_total"), ("a", "%", "gauge", "a_percent"),
+            ("a.milliseconds", "s", "gauge", "a_milliseconds_seconds"), ("a.bytes.b", "By", "gauge", "a_bytes_b"),
+            ("1a", "apples", "gauge", "_1a_apples"),
+        ] as [(String, String, String, String)])
+    func `a metric has the name that Prometheus gives it`(name: String, unit: String, kind: String, expected: String)
+        throws
+    {
         let data: String =
             kind == "gauge" ? #""gauge":{"# : #""sum":{"aggregationTemporality":2,"isMonotonic":\#(kind == "counter"),"#
         let json: String = """
@@ -89,7 +87,7 @@ struct OTLPDataModelTests {
             """
         let record: MetricRecord = try TelemetryBatch(otlp: Array(json.utf8), signal: .metrics, encoding: .json)
             .metrics[0]
-        #expect([record.name, record.formerName ?? record.name] == [current, former])
+        #expect(record.name == expected)
     }
 
     @Test func `summaries, ends of series, and labels and scopes that collide are kept`() async throws {
