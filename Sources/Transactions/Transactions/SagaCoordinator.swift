@@ -58,11 +58,11 @@ public final class SagaCoordinator: Service {
     /// They are tracked separately from the application's own migrations.
     public static let migrations: [SQLMigration] = SagaStore.migrations
 
-    /// An optional migration that stores progress compactly and needs fewer index entries. Apply it after `migrations`.
+    /// An optional migration that needs fewer index entries for each saga. Apply it after `migrations`.
     ///
     /// Apply this migration only to a new database, or once every program that uses the database includes it. A program
-    /// that lacks this migration can no longer migrate the database afterwards, and older releases of Apus cannot read
-    /// the compact sagas. The migration rebuilds an index, and blocks writes while it does so.
+    /// that lacks this migration can no longer migrate the database afterwards. The migration rebuilds an index, and blocks
+    /// writes while it does so.
     public static let compactMigration: SQLMigration = SagaStore.compactMigration
 
     public let owner: String

@@ -16,6 +16,8 @@ extension [SagaStepRecord] {
         self = try parts.dropFirst().map { try CompactSteps.step($0, base: base) }
     }
 
+    func storedText() throws -> String { try compactText() ?? json() }
+
     /// Encodes the steps in the compact format. Returns nil if they need JSON, for example because one has an error.
     func compactText() -> String? {
         guard let first else { return nil }

@@ -13,7 +13,7 @@ extension SagaStore {
         try connection.execute(
             """
             UPDATE apus_sagas SET phase = \(record.phase.rawValue), stuck_phase = \(record.stuckPhase?.rawValue),
-                error = \(record.error), steps = \(record.steps.json()), overdue_at_ms = \(record.overdueAt),
+                error = \(record.error), steps = \(record.steps.storedText()), overdue_at_ms = \(record.overdueAt),
                 ended_at_ms = \(record.endedAt), owner = NULL, run = NULL, due_at_ms = \(record.phase.isFinal ? never : due)
             WHERE id = \(record.id)
             """)

@@ -50,7 +50,7 @@ extension SagaStore {
             self.token = token
             self.writes = writes
             self.isOutdated = isOutdated
-            steps = try store.text(of: record.steps)
+            steps = try record.steps.storedText()
             let isPlain = record.steps.allSatisfy { $0.overdueAt == nil && !$0.awaitsSignal }
             shape = !isPlain ? .other : claim == .kept ? .kept : .released
             update = store.update(
@@ -70,7 +70,7 @@ extension SagaStore {
     }
 
     func newRow(_ record: SagaRecord, isClaimed: Bool) throws -> NewRow {
-        NewRow(record, steps: try text(of: record.steps), isClaimed: isClaimed)
+        NewRow(record, steps: try record.steps.storedText(), isClaimed: isClaimed)
     }
 
     /// Inserts new sagas. PostgreSQL pipelines the inserts, so a duplicate ID may be reported only by a later statement

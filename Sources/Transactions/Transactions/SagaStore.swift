@@ -63,8 +63,6 @@ final class SagaStore: Sendable {
     let saves: SQLBatch<Save.Call, Result<Bool, any Error>>
     let crashes: CrashLog
     let gating: Locked<Gating> = Locked(Gating())
-    /// Whether `compactMigration` had been applied when `takeOver` or `claim` last checked.
-    private let isCompact = Locked(false)
     private let window: Locked<DueWindow> = Locked(DueWindow())
 
     static let migrations = [
@@ -117,17 +115,6 @@ final class SagaStore: Sendable {
         saves = database.batched { try SagaStore.write($0, in: $1) }
     }
 
-    /// Encodes `steps` for storage. Older releases may share this database, and they can read only JSON. So the compact
-    /// format is used only after the application has opted in by applying `compactMigration`.
-    func text(of steps: [SagaStepRecord]) throws -> String {
-        try (isCompact.withLock { $0 } ? steps.compactText() : nil) ?? steps.json()
-    }
-
-    private func readFormat(in connection: any SQLConnection) throws {
-        let isApplied = try Self.compactMigration.isApplied(in: connection)
-        isCompact.withLock { $0 = isApplied }
-    }
-
     /// Claims up to `limit` due sagas of the types in `names`, oldest first, except those in `active`. It also retries
     /// sagas that are stuck only because another program version could not run them.
     ///
@@ -147,7 +134,6 @@ final class SagaStore: Sendable {
     ) async throws -> (sagas: [ClaimedSaga], nextDue: Int64?) {
         let times: ClosedRange<Int64> = hasBacklog ? window.withLock { $0.times(at: now) } : DueWindow.all
         return try await database.transaction { [self] connection in
-            if !isCompact.withLock({ $0 }) { try readFormat(in: connection) }
             func dueSagas(_ count: Int) throws -> [DueSaga] {
                 let columns: SQLQuery = "id, due_at_ms, octet_length(state) AS bytes"
                 // A running saga is due only once its claim has expired, so none is expected among the deferred ones.
@@ -279,7 +265,6 @@ final class SagaStore: Sendable {
         let taken: (Int, Int)? = try await database.transaction { [self] connection in
             try clock.synchronize(in: connection, isNeeded: false)
             try clock.markAsUsed(in: connection)
-            try readFormat(in: connection)
             guard gate == nil else { return nil }
             let claims = try connection.execute(
                 """

@@ -78,7 +78,7 @@ import Testing
                 try $0.queryOne("SELECT steps, token FROM apus_sagas WHERE id = \(context.sagaID)")
             }
             let row = try #require(found)
-            let records: [SagaStepRecord] = try SagaState.decode(Array(row.decode("steps", as: String.self).utf8))
+            let records = try [SagaStepRecord](stored: row.decode("steps", as: String.self))
             let record = try #require(records.first { $0.name == context.step })
             let isSaved =
                 isCompensation

@@ -10,7 +10,7 @@ struct OutboxRow {
     static let lanePrefix: [UInt8] = [0xFF]
     /// The maximum number of messages in a row. It also bounds the groups in the query of `Outbox.count`.
     static let maxMessages = 1000
-    /// Replaces the length of a message's ID, so that a relay of an earlier release fails instead of misreading.
+    /// Replaces the length of a message's ID, which distinguishes such a row from that of one message.
     private static let marker = -1
 
     private(set) var count = 0

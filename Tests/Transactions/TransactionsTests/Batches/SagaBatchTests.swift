@@ -104,7 +104,7 @@ struct SagaBatchTests {
     }
 
     @Test(.tags(.engines), arguments: Engine.inTier)
-    func `progress is JSON until the migration, and open sagas of both formats finish`(engine: Engine) async throws {
+    func `open sagas finish whether their progress is compact or JSON`(engine: Engine) async throws {
         let sagas = try await WatchedSagas(engine, isCompact: false)
         let (isOpen, begun) = (Locked(false), Locked(0))
         let second = SagaStep<Trip>("b") { _, _ in
@@ -116,13 +116,13 @@ struct SagaBatchTests {
             try await coordinator.start(saga, id: "old", state: Trip())
             try await eventually { begun.withLock { $0 } == 1 }
             try await sagas.database.base.migrate(WatchedSagas.migrations + [SagaCoordinator.compactMigration])
-            coordinator.wake()
-            try await eventually { try coordinator.store.text(of: saga.records).first != "[" }
             try await coordinator.start(saga, id: "new", state: Trip())
             try await eventually { begun.withLock { $0 } == 2 }
             #expect(try await coordinator.status(of: "old")?.steps == coordinator.status(of: "new")?.steps)
         }
-        let (old, new) = (try await sagas.storedSteps(of: "old"), try await sagas.storedSteps(of: "new"))
+        let old = try [SagaStepRecord](stored: await sagas.storedSteps(of: "old")).json()
+        try await sagas.database.base.execute("UPDATE apus_sagas SET steps = \(old) WHERE id = 'old'")
+        let new = try await sagas.storedSteps(of: "new")
         #expect(old.first == "[" && new.count * 4 < old.count, "\(old) \(new)")
         isOpen.withLock { $0 = true }
         try await sagas.run(saga) { coordinator in
@@ -134,6 +134,6 @@ struct SagaBatchTests {
         let error = await #expect(throws: SQLError.self) {
             try await sagas.database.base.migrate(WatchedSagas.migrations)
         }
-        #expect(error?.code == .unknownMigration, "a program that cannot read the format does not start")
+        #expect(error?.code == .unknownMigration, "a program without the migration does not start")
     }
 }
