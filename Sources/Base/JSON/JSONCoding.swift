@@ -16,7 +16,7 @@ public enum JSONCoding {
         try decode(type, from: Array(bytes), strictly: strictly, isStored: false)
     }
 
-    /// Decodes what `encode(forStorage:)` or an earlier release has stored. Unknown members are ignored.
+    /// Decodes stored JSON, such as that of `encode(forStorage:)`. Unknown members are ignored.
     ///
     /// - Throws: `Problem` as `decode`.
     package static func decode<Value: Decodable>(_ type: Value.Type, fromStored bytes: [UInt8]) throws -> Value {

@@ -19,7 +19,7 @@ final class JSONTokens {
     let tokens: [JSONToken]
     /// Set for text from Go's `encoding/json`. Its names match in any case, and `null` or missing values are zero.
     let zeros: (any ZeroValues.Type)?
-    /// Whether an earlier release may have stored the text; see `JulianDates`.
+    /// Whether the text was read from storage; see `JulianDates`.
     let isStored: Bool
 
     init(_ text: [UInt8], zeros: (any ZeroValues.Type)? = nil, isStored: Bool = false) throws(JSONScanner.Malformed) {

@@ -7,7 +7,7 @@ public enum ApusVersion {
     /// The header in which health routes return `text`.
     public static let headerName = "apus-version"
 
-    /// `0.3.0 (1a2b3c4)`. The commit is linked in by `make package`; other builds say `development`.
+    /// `NUMBER (COMMIT)`. The commit is linked in by `make package`; other builds say `development`.
     public static let text = {
         let commit = dlsym(nil, "apus_commit").map { String(cString: $0.assumingMemoryBound(to: CChar.self)) }
         return "\(number) (\(commit ?? "development"))"

@@ -2,7 +2,7 @@
 ///
 /// A start calls `check`, which changes nothing, then opens or creates its parts, and then calls `record`. A part is
 /// recorded after it is on disk and forgotten before it is removed, so a crash at any point leaves a directory that
-/// starts. Data without a record, as earlier releases left it, gets one from the first `record`. Several processes may
+/// starts. Data without a record gets one from the first `record`. Several processes may
 /// share a directory, each with its own parts. All methods block.
 ///
 /// To go on without a part, the operator creates the empty file `<part>.afresh`, which the next `record` of that part

@@ -11,7 +11,7 @@ package struct InstallationRecord: Equatable, Sendable {
         package var number: UInt64 = 0
     }
 
-    /// Formats 1 and 2 are those of the releases without a record.
+    /// Formats 1 and 2 had no record.
     static let format = 3
     private static let title = "apus installation, format "
     private static let idDigits = 32

@@ -14,7 +14,7 @@ struct FileEdit {
     private let access: ConfigAccess
     private let schema: ConfigSchema?
     private let wasSecret: Bool
-    /// Whether the store has an older release than the cache, as after a restore from a backup.
+    /// Whether the store is behind the cache, as after a restore from a backup.
     let isLost: Bool
 
     var path: ConfigPath { release.path }

@@ -9,7 +9,7 @@ public struct TopicStatus: Hashable, Codable, Sendable {
         public var consumers: Int
         /// The number of dead letters that wait for a replay.
         public var deadLetters: Int
-        /// The messages that an earlier release of the embedded log dropped before the group had finished them.
+        /// The messages that a stored log records as dropped before the group had finished them. It no longer grows.
         public var expired: Int
 
         public init(name: String, lag: Int, consumers: Int, deadLetters: Int, expired: Int) {

@@ -102,7 +102,7 @@ extension SagaStepRecord {
     /// Whether the step is marked as "may have run". A saga marks several upcoming steps in one database write, and
     /// then runs them with no further writes. After a crash, each marked step must be retried or undone.
     ///
-    /// The mark is stored as a failed step that never started, because older releases also retry or undo a failed step.
+    /// The mark is stored as a failed step that never started, since a failed step is retried or undone too.
     var isMarked: Bool { phase == .failed && attempts == 0 && startedAt == nil }
 
     /// Whether this step waits for an external signal, which had not arrived when the step last checked.

@@ -15,7 +15,7 @@ struct SagaRecord: Hashable, Sendable {
     var isSkipped: Bool = false
 }
 
-/// The stored record of a step. Members added after the first release are optional, so that old rows still decode.
+/// The stored record of a step. A new member must be optional, so that stored rows still decode.
 struct SagaStepRecord: Hashable, Sendable, Codable {
     struct Intervention: Hashable, Sendable, Codable {
         let kind: SagaIntervention.Kind

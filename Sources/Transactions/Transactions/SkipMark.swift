@@ -7,7 +7,7 @@ import ApusSQL
 /// and crowd out the runs that the process can execute.
 ///
 /// The mark is stored as `skipped PROCESS,PROCESS REASON` in the `run` column of a saga, or the `awaits` column of a
-/// workflow. Those columns are otherwise null for an unclaimed run. Earlier releases ignore the mark.
+/// workflow. Those columns are otherwise null for an unclaimed run.
 package struct SkipMark: Sendable {
     /// The maximum length of `processes`. Adding more drops the oldest process, which may then try the run again.
     static let maxProcesses: Int = 64

@@ -20,8 +20,7 @@ final class SteadyClock: Sendable {
         self.table = table
     }
 
-    /// Returns the migration that creates the clock's table. The migration is in a separate `group`, because older
-    /// releases ignore unknown groups but may reject an unknown migration in a group that they know.
+    /// Returns the migration that creates the clock's table, in a `group` of its own.
     static func migration(table: String) -> SQLMigration {
         SQLMigration(
             "1 clock", group: table,

@@ -1,6 +1,6 @@
 /// Records who has started a workflow's run or enqueued a job with a key, as a `CallerTag`.
 ///
-/// The column is NULL for other runs and for those of version 0.3.0 or earlier, which belong to every caller.
+/// The column is NULL for other runs and for those from before its migration, which belong to every caller.
 enum RunCaller {
     static let migration: SQLMigration = SQLMigration(
         "1 callers", group: "apus.app.workflow-callers",

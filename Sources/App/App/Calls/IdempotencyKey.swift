@@ -73,7 +73,7 @@ extension ComponentContext {
         }
         if earlier == nil, let output = result.withLock({ $0?.output }) { return output }
         guard let earlier, case let stored = try earlier.decode(at: 0, as: String.self),
-            try stored == fingerprint || stored == Fingerprint.of(json: Fingerprint.formerJSON(of: request))
+            try stored == fingerprint || Fingerprint.isFormer(stored, of: request)
         else {
             throw Problem.unprocessable("The idempotency key was used for another request.")
         }
@@ -83,8 +83,7 @@ extension ComponentContext {
 
 /// A digest by which a repeated request is recognized.
 enum Fingerprint {
-    /// Follows the digest where it is stored. A fingerprint without it is from version 0.3.0 or earlier, and is the
-    /// digest of `formerJSON`.
+    /// Follows the digest where it is stored.
     static let separator: String = "."
 
     static func of(_ value: some Encodable) throws -> String {
@@ -92,11 +91,4 @@ enum Fingerprint {
     }
 
     static func of(json: String) -> String { Secrets.digest(json) }
-
-    /// Returns the JSON as version 0.3.0 wrote it, with dates in whole seconds and UUIDs in uppercase.
-    static func formerJSON(of value: some Encodable) throws -> String {
-        let encoder: JSONEncoder = JSONCoding.encoder()
-        encoder.dateEncodingStrategy = .iso8601
-        return String(decoding: try encoder.encode(value), as: UTF8.self)
-    }
 }

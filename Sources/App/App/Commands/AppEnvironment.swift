@@ -105,7 +105,7 @@ struct AppEnvironment: Sendable {
             } catch {
                 throw AppError.invalid("\(variables["APUS_JWKS"] == nil ? "APUS_JWT_ISSUER" : "APUS_JWKS"): \(error)")
             }
-            // Version 0.2.0 takes the whole text as one audience, which may have spaces and commas.
+            // The whole text counts as an audience too, because one may have spaces and commas.
             let whole: String = variables["APUS_JWT_AUDIENCE"] ?? application
             let listed: [String] = whole.split(separator: ",").map { $0.trimmingCharacters(in: .whitespaces) }
             let audiences: [String] = listed == [whole] ? listed : listed + [whole]

@@ -35,7 +35,7 @@ struct EventsCommand<A: App>: AsyncParsableCommand {
         func withOutboxes(_ body: (_ component: String, any SQLDatabase) async throws -> Void) async throws {
             try await A.layout.withStoredDatabases(AppEnvironment(for: A.self).data) { databases, _ in
                 for stored in databases where component == nil || stored.schema.name == component {
-                    // The data of an earlier release lacks the table until this version has started.
+                    // The table may be missing until this version has started on the data.
                     guard try await stored.database.read(Outbox.setAsideMigration.isApplied) else { continue }
                     try await body(stored.schema.name, stored.database)
                 }

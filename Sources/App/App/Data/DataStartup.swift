@@ -26,7 +26,7 @@ struct DataStartup {
             if let noted, record.givenUp.isEmpty, try await onServer?.isVacant() == true {
                 throw note.emptyDatabaseError(at: settings.location, insteadOf: noted)
             }
-            // Until the database has a record, only the directory of an earlier release knows what is missing.
+            // Until the database has a record, only the data directory knows what is missing.
             if onServer?.recorded.isEmpty == true, access(settings.directory.path, W_OK) == 0 {
                 record.isKept = try record.record.read() != nil
             }

@@ -42,7 +42,7 @@ extension StoredDatabase {
         DatabaseMark(table: layout.identifier("mark"), group: "\(layout.application)-installation")
     }
 
-    /// Returns nil for a database that is empty, out of use, or from a release without marks.
+    /// Returns nil for a database that is empty, out of use, or not marked yet.
     func readMark() async throws -> Installation.Mark? {
         try await database.read { [mark] in try self.tables($0).contains(mark.table) ? mark.read($0) : nil }
     }

@@ -28,7 +28,7 @@ extension ComponentContext {
 
     /// Runs `handler` for an event that a front has received.
     ///
-    /// - Parameter forwarded: nil if the front is of an earlier release.
+    /// - Parameter forwarded: nil if the front has sent no details of the delivery.
     func handle(_ message: Message, as forwarded: ForwardedDelivery?, by handler: EventHandler) async throws {
         guard let forwarded else { return try await handler.handle(message) }
         try await countingCrashes(of: handler)(

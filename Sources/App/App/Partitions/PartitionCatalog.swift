@@ -18,7 +18,7 @@ struct PartitionCatalog: Codable, Sendable, Equatable {
     var origin: [Int] = Array(repeating: 1, count: PartitionRoute.slotCount)
     /// The partition of each slot after it.
     var goal: [Int] = Array(repeating: 1, count: PartitionRoute.slotCount)
-    /// The version in which the latest resharding began; nil if release 0.2.0 has written the catalog since.
+    /// The version in which the latest resharding began; nil if none was recorded.
     var startVersion: Int?
     /// Nil unless the current resharding was cancelled.
     var cancellation: Cancellation?

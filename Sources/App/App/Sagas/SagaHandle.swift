@@ -71,8 +71,8 @@ public final class SagaHandle<State: Codable & Sendable>: Sendable {
                 return try await starts(work, writes)?.decode(at: 0, as: String.self)
             })
         guard let earlier, earlier != fingerprint else { return earlier == nil }
-        // A fingerprint of version 0.3.0 or earlier has no suffix, so only the state can be compared.
-        let isFormer: Bool = !earlier.contains(Fingerprint.separator)
+        // A former fingerprint has no suffix, so only the state can be compared.
+        let isFormer: Bool = Fingerprint.isFormer(earlier)
         let original: String = isFormer ? earlier + suffix : earlier
         let json: [UInt8] = try isFormer ? Array(Fingerprint.formerJSON(of: state).utf8) : JSONCoding.encode(state)
         if original == Fingerprint.of(json: String(decoding: json, as: UTF8.self)) + suffix { return false }

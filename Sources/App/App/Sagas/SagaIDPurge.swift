@@ -3,7 +3,7 @@ import ApusRuntime
 
 /// Forgets the IDs of sagas that ended long ago.
 ///
-/// Version 0.2.0 inserts into `apus_saga_ids` by position, so that table cannot gain a time. Instead, a walk along its primary key
+/// The table `apus_saga_ids` has no time. Instead, a walk along its primary key
 /// dates each ID whose saga is gone. That costs the start of a saga nothing, and no ID counts as older than it is.
 enum SagaIDPurge {
     static let migration: SQLMigration = SQLMigration(

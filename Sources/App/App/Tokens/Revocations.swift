@@ -10,7 +10,7 @@ public import ServiceLifecycle
 /// unavailable, the set last seen through the watch decides: tokens live for minutes, which bounds how long a missed logout
 /// matters. A session that this object knows stays ended until its tokens expire, even if the store loses its key.
 public final class Revocations: Service, Sendable {
-    /// The value of a key, before the seconds of its lease. Version 0.2.0 writes only the word.
+    /// The value of a key, before the seconds of its lease, which may be missing.
     private static let valuePrefix: String = "revoked "
     /// The longest time that a check waits for the store.
     private static let readTimeout: Duration = Duration.milliseconds(500)

@@ -57,7 +57,7 @@ struct CorruptionCheck: Service {
     }
 
     /// If a corrupt member reports first, the next member differs from it and gets an alarm although it is healthy.
-    /// This clears such alarms once a majority agrees. It uses ordinary commands, which older releases apply too.
+    /// This clears such alarms once a majority agrees.
     private func clearFalseAlarms() async throws(EtcdError) {
         let alarms: [AlarmTable.Alarm] = try await member.read(linearizable: false) { machine in
             machine.alarms.alarms.filter { alarm in

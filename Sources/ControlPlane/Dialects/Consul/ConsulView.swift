@@ -53,13 +53,9 @@ struct ConsulView: Sendable {
 extension CatalogTable {
     /// Returns the services that were registered with this ID through Consul's API.
     func consulServices(id: String, node: String = ConsulNode.agentName) -> [ConsulService] {
-        // Earlier releases stored an ID like `a%20b` as it is.
-        let given: String = ConsulService.instanceID(id, node: node)
-        return keysByID[ConsulName.stored(given), default: []].union(keysByID[given] ?? []).sorted().compactMap {
-            self[$0]
-        }
-        .filter { $0.dialect == ConsulDialect.name && $0.instance.service != ConsulNode.service }
-        .map(ConsulService.init).filter { $0.node == node && $0.id == id }
+        keys(ofConsulID: ConsulService.instanceID(id, node: node)).sorted().compactMap { self[$0] }
+            .filter { $0.dialect == ConsulDialect.name && $0.instance.service != ConsulNode.service }
+            .map(ConsulService.init).filter { $0.node == node && $0.id == id }
     }
 
     /// Returns the stored node with this name, ignoring case.

@@ -54,7 +54,7 @@ package struct SettingsFolder: Hashable, Codable, Sendable {
         for entry in Set(listed.keys).union(releases.keys).union(overrides.keys).union(stamps.keys) {
             let kv = listed[entry]
             if entry.hasPrefix(ConfigLayout.files) {
-                // A listing from before a known write also has an older release, but that does not indicate data loss.
+                // A listing from before a known write is behind too, but that does not indicate data loss.
                 if takeRelease(kv, at: entry), lostHistory || revision >= reached { held.insert(entry) }
                 continue
             }

@@ -26,7 +26,6 @@ extension CRDTStore {
 
 /// Locally updated keys are tracked in their own table until a peer has them, because merges also renumber a key.
 extension CRDTTables {
-    /// It has its own group, so that older programs can still open the database.
     static var uncopiedMigration: SQLMigration {
         SQLMigration(
             "uncopied", group: "apus-crdt-progress",

@@ -27,7 +27,7 @@ struct NoticeMachine: Codable {
     private struct LogEntry: Codable {
         var firing: Set<Labels>
         var time: Int64
-        /// The alerts that were due for the recipient, and have not reached it. Files of earlier releases lack it.
+        /// The alerts that were due for the recipient, and have not reached it. A stored entry may lack it.
         var missed: Set<Labels>?
 
         func hasMissed(_ labels: Labels) -> Bool { missed?.contains(labels) == true }
@@ -155,10 +155,7 @@ struct NoticeMachine: Codable {
             }
             let firing = Set(audible.filter { $0.state == .firing }.map(\.labels))
             for integration in routing.receivers[group.receiver] ?? [] {
-                // Earlier releases stored one entry for all recipients of a mail.
-                if let shared = group.notified.removeValue(forKey: integration.name) {
-                    for key in integration.logKeys { group.notified[key] = shared }
-                }
+                integration.splitSharedEntry(in: &group.notified)
                 for key in Self.logKeys(ofSupported: [integration]) {
                     group.notified[key, default: LogEntry(firing: [], time: now)].expect(firing)
                 }

@@ -34,7 +34,7 @@ struct Remediation: Hashable, Codable, Sendable {
     /// A description, such as "drain order-2".
     let words: String
     let steps: [HealingStep]
-    /// True if it replaces all instances of the service. Optional, because earlier releases did not store it.
+    /// True if it replaces all instances of the service. A stored one may lack it.
     var isRollout: Bool?
 
     var undoing: [HealingStep] { steps.reversed().compactMap(\.opposite) }

@@ -1,3 +1,4 @@
+import ApusObservability
 import ArgumentParser
 import Foundation
 
@@ -7,7 +8,7 @@ struct ApusDependency {
         var path: String?
         @Option(help: "A git repository of Apus, instead of a directory.")
         var url: String?
-        @Option(help: "With --url: this version or a later compatible one, such as 0.3.0.")
+        @Option(help: "With --url: this version or a later compatible one, such as \(ApusVersion.number).")
         var version: String?
         @Option(help: "With --url: this branch. Default: main.")
         var branch: String?
@@ -31,7 +32,7 @@ struct ApusDependency {
             throw ValidationError("give either --path, or --url with at most one of --version, --branch and --revision")
         }
         if let version = flags.version, version.wholeMatch(of: /[0-9]+(\.[0-9]+){2}([-+][0-9A-Za-z.+\-]+)?/) == nil {
-            throw ValidationError("--version: '\(version)' is not a version such as 0.3.0")
+            throw ValidationError("--version: '\(version)' is not a version such as \(ApusVersion.number)")
         }
         if let given = flags.url {
             guard given.contains(":") || FileManager.default.fileExists(atPath: given) else {

@@ -1,3 +1,4 @@
+import ApusObservability
 import ApusPrimitives
 import ApusText
 import ArgumentParser
@@ -13,7 +14,7 @@ struct NewCommand: ParsableCommand {
 
             Examples:
               apus new demo && cd demo && apus dev
-              apus new demo --url https://git.example.com/apus.git --version 0.3.0
+              apus new demo --url https://git.example.com/apus.git --version \(ApusVersion.number)
             """)
 
     @Argument(help: "The directory to create. The last part of its path names the application.")

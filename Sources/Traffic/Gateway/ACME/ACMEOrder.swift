@@ -11,8 +11,8 @@ struct ACMEOrder: Codable, Sendable {
     let createdAt: Int64
 
     /// Returns whether this order is obsolete, because the certificate on disk became valid between `createdAt` and
-    /// `now`. This can happen after a temporary downgrade: old gateway versions ignore stored orders and place their
-    /// own. `validity` is the validity period of the certificate on disk.
+    /// `now`. That certificate then came from another order.
+    /// `validity` is the validity period of the certificate on disk.
     func isSuperseded(by validity: ClosedRange<Int64>?, at now: Int64) -> Bool {
         validity.map { createdAt < $0.lowerBound && $0.lowerBound <= now } ?? false
     }

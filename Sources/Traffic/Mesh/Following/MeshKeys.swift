@@ -10,7 +10,7 @@ enum MeshKeys {
     static let policies: Bytes = "apus/mesh/policies/v1/"
     /// A random value that is written once. If it is missing or changes, the store has lost its data.
     static let marker: Bytes = TrustDomain.policyMarker
-    /// The `extensionProviders` of the mesh. Workloads of earlier releases do not read it.
+    /// The `extensionProviders` of the mesh.
     static let providers: Bytes = policies + "providers"
     /// The prefix of reports. It is followed by `NAMESPACE/NAME/INSTANCE`, and the value is a `WorkloadReport` in JSON.
     static let reports: Bytes = "apus/mesh/reports/v1/"

@@ -30,12 +30,6 @@ package struct GroupProgress {
         }
     }
 
-    mutating func expire(before offset: Int) {
-        expired -= finished.count
-        finish(0..<offset)
-        expired += finished.count
-    }
-
     mutating func seek(to offset: Int) {
         self = GroupProgress(group: group, expired: expired)
         finish(0..<offset)

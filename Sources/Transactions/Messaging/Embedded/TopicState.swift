@@ -54,7 +54,6 @@ struct TopicState {
         case .trimmed(let mark, let left):
             (first, bytes) = (mark, left)
             segments.removeAll { $0.position.segment <= mark.position.segment }
-            // The logs of earlier releases may have dropped unfinished messages.
             for name in groups.keys { groups[name]?.expire(before: mark.offset) }
         case .fenced(let lock, let number): fences[lock] = number
         }

@@ -8,7 +8,7 @@ struct MoveReport: Codable, Sendable {
     private static let maxAgeMilliseconds: Int64 = 10_000
 
     let version: Int
-    /// Nil from an owner of release 0.2.0, which knows neither cancellations nor generations.
+    /// Nil in a report whose owner stored no generations; see `PartitionSnapshot.lacksGenerations`.
     var format: Int? = 2
     var writtenAtMilliseconds: Int64 = 0
     /// The number of IDs that this owner has scanned at its sources.

@@ -16,10 +16,7 @@ extension Partition {
             others.merge(try await set.readSnapshots(rest.sorted())) { known, _ in known }
             asked.formUnion(rest)
         }
-        if own.report != nil, own.report?.format == nil {
-            // The generations were derived from the report, which this owner will replace.
-            try await control.transaction { [own] in try PartitionSnapshot.write(generations: own.generations, $0) }
-        }
+        try await own.storeDerivedGenerations(in: control)
         let repair = SlotRepair(of: number, own, others: others, in: set.catalog)
         for (state, entries) in Dictionary(grouping: repair.states, by: \.value) {
             let slots: Set<Int> = Set(entries.map(\.key))

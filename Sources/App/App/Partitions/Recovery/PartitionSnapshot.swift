@@ -52,12 +52,7 @@ struct PartitionSnapshot: Sendable {
             }
             snapshot.catalog = try PartitionCatalog.read(from: catalogTable, connection)
         }
-        // An owner of version 0.2.0 stores no generations, and may have received any of its slots in its last resharding.
-        if let report, report.format == nil {
-            for (slot, state) in snapshot.states where state.isServed {
-                snapshot.generations[slot] = max(snapshot.generation(of: slot), report.version)
-            }
-        }
+        snapshot.deriveMissingGenerations()
         return snapshot
     }
 

@@ -3,7 +3,7 @@ struct CopyCursors: Sendable, Equatable {
     /// The name of the row with the log's identity and position. The other rows have the name of a group.
     private static let logName: String = ""
 
-    /// The identity of the source's log, and the slots that are copied with it. It is nil in the cursors of 0.2.0.
+    /// The identity of the source's log, and the slots that are copied with it. Without it, the copy begins again.
     var log: String?
     var slots: Set<Int> = []
     /// The sequence number up to which the log was applied.
