@@ -4,7 +4,20 @@ extension TidyTests {
     static let platform = "Sources/Services/RPC/New.swift"
     private static let test = "Tests/Coordination/KVTests/NewTests.swift"
 
-    static let breaches = imports + clocks + concurrency + sizes + text + replaced + linuxOnly
+    static let breaches = imports + clocks + concurrency + sizes + text + replaced + linuxOnly + oldReleases
+
+    private static let oldReleases = [
+        Plant("old-release", platform, "/// Nil from version 0.2.0.\n"),
+        Plant("old-release", platform, "let message = \"stop v0.3.0 first\"\n"),
+        Plant("old-release", platform, "// The files of earlier\n// releases lack it.\n"),
+        Plant("old-release", "Sources/Services/RPC/Legacy/New.swift", "// Version 0.1.0 has no TLS.\n"),
+        Plant(
+            "old-release", line: 2, "Sources/Services/RPC/ApusVersion.swift",
+            "static let number = \"0.3.0\"\n// 0.2.0\n"),
+        Plant("deprecated", platform, "@available(*, deprecated, renamed: \"B\")\ntypealias A = B\n"),
+        Plant(
+            "deprecated", "Sources/Services/RPC/Migrations/New.swift", "@available(\n    *, deprecated)\nfunc a() {}\n"),
+    ]
 
     private static let replaced = [
         #"a.lastIndex(of: ":")"#, #"a.lastIndex(of: UInt8(ascii: ":"))"#, #"a.lastIndex { $0 == ":" }"#,
