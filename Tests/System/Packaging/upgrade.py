@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Upgrades running systems under load, one process at a time, from the package of the previous release to that in dist/. Needs root.
+"""Upgrades running systems under load, from the package of the previous release to that in dist/. Needs root.
 
 The other arguments are those of Upgrade/scenarios.py. Without any, it only builds the old package, which takes as long as `make package`.
 """
@@ -13,7 +13,8 @@ from pathlib import Path
 
 from support import ROOT, packed, run, workplace
 
-OLD_COMMIT: str = "29d6cb82"
+# Version 0.3.0.
+OLD_COMMIT: str = "5c61a155"
 OLD_TICKETS: Path = ROOT / f".build/upgrade/{OLD_COMMIT}-tickets"
 
 

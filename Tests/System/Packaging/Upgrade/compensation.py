@@ -1,6 +1,7 @@
 """Kills a shop that has charged an order, and lets the other release compensate that order, in both directions."""
 
 import contextlib
+import os
 import sqlite3
 import subprocess
 from collections.abc import Iterator
@@ -10,7 +11,7 @@ from customers import PLENTIFUL, Customer, Diary
 from machine import HOST, is_ready
 from network import Network
 from rollout import Release, Rollout
-from sites import CHEAP_HASHES, ask_dashboard, run
+from sites import CHEAP_HASHES, SECRET, ask_dashboard, run
 from support import CUSTOMERS, PATIENCE_SECONDS, PORT, check, eventually, say
 
 # The bank takes the money and never responds, so the order stays open until its charge has no attempts left.
@@ -21,7 +22,8 @@ UNANSWERED: str = "4000000000000341"
 def running(release: Release, data: Path, log: Path) -> Iterator[subprocess.Popen[bytes]]:
     """Runs the whole shop as one process, and kills it at the end."""
     with open(log, "wb") as file:
-        process = subprocess.Popen([release.shop, "run", "--data", data, "--port", str(PORT)], stdin=subprocess.DEVNULL, stdout=file, stderr=file)
+        process = subprocess.Popen([release.shop, "run", "--data", data, "--port", str(PORT)], env=os.environ | {"APUS_SECRET": SECRET},
+                                   stdin=subprocess.DEVNULL, stdout=file, stderr=file)
     try:
         eventually(lambda: check(process.poll() is None, f"{release.version} has ended") or is_ready(PORT), f"{release.version} is ready")
         yield process
@@ -45,7 +47,6 @@ def route() -> list[str]:
 
 def compensate(rollout: Rollout, directory: Path, network: Network) -> None:
     data, logs = directory / "shop-data", directory / "logs"
-    # The old release creates the data, whose formats the new one keeps.
     for name, charging, compensating in ("ada", rollout.old, rollout.new), ("grace", rollout.new, rollout.old):
         log = logs / f"{name}-charge.log"
         with running(charging, data, log):

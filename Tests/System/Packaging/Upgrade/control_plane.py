@@ -74,7 +74,6 @@ def upgrade(rollout: Rollout, directory: Path, network: Network) -> None:
     say("going back")
     roll(rollout, machine, rollout.old)
     say("upgrading again")
-    machine.prepare_second_upgrade(rollout.old)
     roll(rollout, machine, rollout.new)
 
     # This also shows that the renewed lease has outlived its time to live.

@@ -6,7 +6,7 @@ from pathlib import Path
 
 from network import Network
 from rollout import Release, Rollout
-from sites import Site, run
+from sites import Site
 from support import CUSTOMERS, PATIENCE_SECONDS, eventually, request
 
 HOST: str = "127.0.0.1"
@@ -26,11 +26,6 @@ class Machine(Site):
     def add(self, name: str, *command: object) -> None:
         self.commands[name] = list(command)
         self.start()
-
-    def prepare_second_upgrade(self, old: Release) -> None:
-        """Only 0.1.0 does not record the files that it removes. After any other release, this step would hide a wrong record."""
-        if old.is_0_1_0:
-            run("find", self.folder, "-name", "installation", "-exec", "touch", "{}.afresh", ";")
 
 
 def endpoints_of(site: Site) -> str:

@@ -1,5 +1,6 @@
-"""Restarts one process at a time with another release, while the loads run."""
+"""Restarts processes with another release, while the loads run."""
 
+import functools
 from collections.abc import Callable
 from pathlib import Path
 
@@ -21,8 +22,6 @@ class Release:
         # A package's version includes the commit, which distinguishes packages with the same number. Other builds have
         # no commit.
         self.version: str = run(self.apus, "--version").strip().replace("(development)", f"({self.programs.name})")
-        # Version 0.1.0, which --old can still name, needs steps of its own in docs/operations/upgrading.md.
-        self.is_0_1_0: bool = "0.1.0" in self.version.split()
 
 
 class Rollout:
@@ -46,27 +45,41 @@ class Rollout:
 
     def restart(self, site: Site, name: str, release: Release, is_ready: Callable[[], object],
                 while_down: Callable[[], object] = lambda: None) -> None:
-        """Returns once the process is ready, and every load has been acknowledged in the new mix of versions."""
-        def is_alive_and_ready() -> object:
-            site.check_alive()
-            return is_ready()
+        self.replace(site, {name: is_ready}, release, while_down)
 
-        began, before = now(), self.version_of(site, name)
-        process = site.processes.pop(name)
-        process.terminate()
-        status = process.wait(PATIENCE_SECONDS)
-        check(status == 0, f"{name} of {before} stopped with status {status}")
+    def replace(self, site: Site, probes: dict[str, Callable[[], object]], release: Release,
+                while_down: Callable[[], object] = lambda: None) -> None:
+        """Stops all processes of `probes` in order, and then starts them. Returns once they are ready, and every load has progressed."""
+        def is_alive_and_ready(name: str) -> object:
+            site.check_alive()
+            return probes[name]()
+
+        began, before = now(), {name: self.version_of(site, name) for name in probes}
+        for name in probes:
+            process = site.processes.pop(name)
+            process.terminate()
+            status = process.wait(PATIENCE_SECONDS)
+            check(status == 0, f"{name} of {before[name]} stopped with status {status}")
+            command = site.commands[name]
+            command[0] = release.programs / Path(command[0]).name
         while_down()
-        command = site.commands[name]
-        command[0] = release.programs / Path(command[0]).name
         site.start()
-        eventually(is_alive_and_ready, f"{name} is ready with {release.version}")
-        after = self.version_of(site, name)
-        check(after == release.version, f"{name} runs {after} instead of {release.version}")
+        for name in probes:
+            eventually(functools.partial(is_alive_and_ready, name), f"{name} is ready with {release.version}")
+            after = self.version_of(site, name)
+            check(after == release.version, f"{name} runs {after} instead of {release.version}")
         self.await_progress()
         site.check_alive()
-        self.restarts += 1
-        say(f"{name}: {before} -> {after} in {now() - began:.1f} s; {sum(load.acknowledged for load in self.loads)} acknowledged")
+        self.restarts += len(probes)
+        say(f"{', '.join(probes)}: now {release.version}, in {now() - began:.1f} s; {sum(load.acknowledged for load in self.loads)} acknowledged")
+
+    def expect_rejection(self, site: Site, program: str, *arguments: object, **variables: str) -> None:
+        """Checks that a process of the new release does not start beside the old ones, and does not disturb them."""
+        with site.network.inside(site.name):
+            output = run(self.new.programs / program, *arguments, statuses=(1,), env=site.environment | variables)
+        check("stop all processes of that release first" in output, f"the start has failed for another reason:\n{output}")
+        self.await_progress()
+        say(f"{self.new.version} does not start beside {self.old.version}")
 
     def version_of(self, site: Site, name: str) -> str:
         """Looks at the executable that the process runs, whatever it was meant to run."""

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""Follows the upgrade steps of docs/operations/upgrading.md under load, and checks that no acknowledged write is lost. Needs root.
+"""Follows the upgrade steps of docs/operations/upgrading.md and CHANGELOG.md under load, and checks that no acknowledged write is lost.
 
-It runs in the namespaces of Tests/System/SiteLab, so it changes nothing outside them, and all its processes end with it.
+It needs root, and runs in the namespaces of Tests/System/SiteLab, so it changes nothing outside them, and all its processes end with it.
 """
 
 import argparse

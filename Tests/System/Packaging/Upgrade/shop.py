@@ -12,10 +12,10 @@ from network import Network
 from postgres import URL, Postgres
 from rollout import Release, Rollout
 from shoppers import Shoppers
-from sites import CHEAP_HASHES, run
+from sites import CHEAP_HASHES, SECRET, run
 from support import CUSTOMERS, PATIENCE_SECONDS, PORT, address, check, eventually, request, say
 
-# The manual prescribes no order among the services. Callers come first here, so that new callers meet old services.
+# Callers come first, so that they stop before the services that they call.
 SERVICES: list[str] = ["dashboard", "order", "mail", "cart", "auth", "payment", "inventory", "user"]
 NUMBERS: list[int] = [1, 2]
 
@@ -25,7 +25,7 @@ class Cluster(Machine):
         super().__init__(directory, network)
         self.flags: tuple[str, ...] = ("--data", str(self.data), "--endpoints", self.endpoints, *flags)
         self.hosts: list[str] = [address(CUSTOMERS, number) for number in NUMBERS]
-        # By process, in the order of the upgrade: the port and the host of /readyz.
+        # By process, the port and the host of /readyz.
         self.probes: dict[str, tuple[int, str]] = {}
         for number in NUMBERS:
             for service in SERVICES:
@@ -43,18 +43,23 @@ class Cluster(Machine):
         self.add(f"{part}-{number}", "shop", "run", "--only", part, "--number", number, *self.flags, *flags)
 
     def dashboard(self, method: str, path: str, body: object = None) -> Any:
-        # With --mesh, the dashboard's port needs the operator's token since 0.2.0.
+        # With --mesh, the dashboard's port needs the operator's token.
         file = self.data / "mesh/operator.token"
-        token = file.read_text().strip() if file.exists() else None
+        token = file.read_text().strip() if file.exists() else SECRET
         return request(HOST, method, path, body, token, port=self.probes["dashboard-1"][0])
 
-    def restart(self, rollout: Rollout, name: str, release: Release) -> None:
-        rollout.restart(self, name, release, functools.partial(is_ready, *self.probes[name]))
-
-    def roll(self, rollout: Rollout, release: Release) -> None:
+    def switch(self, rollout: Rollout, release: Release) -> None:
+        """Restarts the members one at a time, and then all processes of the shop together."""
         restart_members(rollout, self, release)
-        for name in self.probes:
-            self.restart(rollout, name, release)
+        if release is rollout.new:
+            rollout.expect_rejection(self, "shop", "run", "--only", "cart", "--number", len(NUMBERS) + 1, *self.flags)
+        names = sorted(self.probes, key=lambda name: ["gateway", *SERVICES].index(name.partition("-")[0]))
+        rollout.replace(self, {name: functools.partial(is_ready, *self.probes[name]) for name in names}, release)
+
+    def verify_private_port(self) -> None:
+        stranger = request(HOST, "GET", "/internal/settings", port=self.probes["dashboard-1"][0])
+        check(stranger.status in (401, 403), f"a request without the secret got {stranger}")
+        eventually(lambda: self.dashboard("GET", "/internal/settings").status == 200, "the dashboard admits its operator")
 
     def stop(self) -> None:
         self.check_alive()
@@ -87,19 +92,13 @@ def upgrade(rollout: Rollout, directory: Path, network: Network, goes_back: bool
     rollout.await_progress()
     run(rollout.old.shop, "backup", "--data", cluster.data, "--to", directory / "before-upgrade")
 
-    cluster.roll(rollout, rollout.new)
+    cluster.switch(rollout, rollout.new)
     if goes_back:
         say("going back")
-        cluster.roll(rollout, rollout.old)
+        cluster.switch(rollout, rollout.old)
         say("upgrading again")
-        cluster.prepare_second_upgrade(rollout.old)
-        cluster.roll(rollout, rollout.new)
-    else:
-        # If the old release has already written the current formats, the flag must do no harm.
-        say("switching to the current data formats")
-        run(rollout.new.shop, "backup", "--data", cluster.data, "--to", directory / "before-upgrade-data")
-        cluster.commands["order-1"].append("--upgrade-data")
-        cluster.restart(rollout, "order-1", rollout.new)
+        cluster.switch(rollout, rollout.new)
+    cluster.verify_private_port()
 
     rollout.stop_loads()
     shoppers.verify_accounts_and_cart()

@@ -1,5 +1,6 @@
-"""Upgrades three sites, one site and one process at a time, while customers buy at all of them."""
+"""Upgrades three sites, one at a time, while customers buy at all of them."""
 
+import functools
 from pathlib import Path
 
 import verdict
@@ -13,8 +14,8 @@ from support import NAMES, PORT, check, eventually, say, side_by_side
 from times import Times
 
 
-def operate(scene: Scene, release: Release, *words: str, statuses: tuple[int, ...] = (0,), file: Path | None = None) -> str:
-    return run(release.apus, "site", *words, "--sites", file or scene.map, statuses=statuses)
+def operate(scene: Scene, release: Release, *words: str, statuses: tuple[int, ...] = (0,)) -> str:
+    return run(release.apus, "site", *words, "--sites", scene.map, statuses=statuses)
 
 
 def drill(scene: Scene, release: Release, command: str, site: Site) -> None:
@@ -29,8 +30,8 @@ def drill(scene: Scene, release: Release, command: str, site: Site) -> None:
 
 
 def restart_shop_and_dns(rollout: Rollout, scene: Scene, site: Site) -> None:
-    for name, host in zip(site.shops, site.hosts, strict=True):
-        rollout.restart(site, name, rollout.new, lambda host=host: is_ready(PORT, host))
+    hosts = zip(site.shops, site.hosts, strict=True)
+    rollout.replace(site, {name: functools.partial(is_ready, PORT, host) for name, host in hosts}, rollout.new)
     rollout.restart(site, "dns", rollout.new, lambda: scene.named_by(site))
 
 
@@ -47,49 +48,8 @@ def verify_replication(scene: Scene) -> None:
     say("settings and logouts from every site reach the others")
 
 
-def await_warnings(rollout: Rollout, scene: Scene, present: list[str], absent: list[str]) -> None:
-    def status() -> str:
-        return operate(scene, rollout.new, "status", statuses=(0, 1))
-
-    def matches(text: str) -> bool:
-        return all(part in text for part in present) and not any(part in text for part in absent)
-
-    eventually(lambda: matches(status()), lambda: f"the status has {present} and none of {absent}:\n{status()}", pause=0.5)
-
-
-def await_handshakes(rollout: Rollout, scene: Scene, done: list[str], waiting: list[str]) -> None:
-    """Only 0.1.0 has no TLS. With any other release, no link may fall back to the legacy handshake."""
-    if not rollout.old.is_0_1_0:
-        await_warnings(rollout, scene, NAMES, ["legacy", "earlier release"])
-        return
-    await_warnings(rollout, scene, [f"{name} has the legacy handshake on" for name in done]
-                   + [f"{caller} calls {name} with the legacy handshake" for caller in done for name in waiting]
-                   + [f"{name} runs an earlier release" for name in waiting],
-                   [text for name in done for text in (f"calls {name} with the legacy handshake", f"{name} runs an earlier release")])
-
-
-def reached_by_old_tool(rollout: Rollout, scene: Scene, file: Path) -> list[str]:
-    status = operate(scene, rollout.old, "status", statuses=(0, 1), file=file)
-    return [name for name in NAMES if f"{name}: unknown" not in status]
-
-
-def turn_legacy_handshake_off(rollout: Rollout, scene: Scene) -> None:
-    say("turning the legacy handshake off")
-    unchanged = scene.map.with_name("unchanged.yaml")
-    unchanged.write_text(scene.map.read_text())
-    eventually(lambda: reached_by_old_tool(rollout, scene, unchanged) == NAMES, "the old tool reaches all sites")
-    scene.map.write_text(f"legacyHandshake: false\n{unchanged.read_text()}")
-    for site in scene.sites:
-        say(f"restarting {site.name}")
-        restart_shop_and_dns(rollout, scene, site)
-    await_warnings(rollout, scene, NAMES, ["legacy", "earlier release"])
-    verify_replication(scene)
-    check(not reached_by_old_tool(rollout, scene, unchanged), "a site still accepts the legacy handshake")
-    say("all links use TLS, and the old tool reaches no site")
-
-
 def upgrade(rollout: Rollout, directory: Path, network: Network) -> None:
-    # The first site has two processes of the shop, so that it has both versions for a while.
+    # The first site has two processes of the shop, which must stop together.
     scene = Scene(1, directory, network, Times(), doubled=NAMES[:1], with_members=[])
     scene.heal()
     for key, value in CHEAP_HASHES.items():
@@ -102,23 +62,17 @@ def upgrade(rollout: Rollout, directory: Path, network: Network) -> None:
         shoppers.add_buyer(scene.customer(f"buyer-{site.name}", site))
     rollout.await_progress()
 
-    for count, site in enumerate(scene.sites, 1):
+    for site in scene.sites:
         say(f"upgrading {site.name}")
         shoppers.sites = scene.others(site)
         drill(scene, rollout.new, "drain", site)
-        # Some customers come regardless, so that the site has requests in every mix of versions.
+        # Some customers come regardless, so that the site has requests while it restarts.
         shoppers.sites = scene.sites
         restart_members(rollout, site, rollout.new)
         restart_shop_and_dns(rollout, scene, site)
         drill(scene, rollout.new, "return", site)
-        await_handshakes(rollout, scene, NAMES[:count], NAMES[count:])
         verify_replication(scene)
         rollout.await_progress()
-
-    if rollout.old.is_0_1_0:
-        turn_legacy_handshake_off(rollout, scene)
-    else:
-        eventually(lambda: reached_by_old_tool(rollout, scene, scene.map) == NAMES, "the old tool reaches all sites")
 
     rollout.stop_loads()
     shoppers.verify_accounts_and_cart()

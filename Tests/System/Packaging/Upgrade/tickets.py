@@ -93,12 +93,12 @@ def verify_bookings(acknowledged: set[str], rows: Rows) -> None:
 
 
 def upgrade(rollout: Rollout, directory: Path, network: Network, on_postgres: bool = False) -> None:
-    """Changes the release of Apus under an unchanged application."""
+    """Changes the release of Apus under an unchanged application, whose replicas all stop first."""
     replicas = Replicas(rollout, directory, network, on_postgres)
     restart_members(rollout, replicas, rollout.new)
+    rollout.expect_rejection(replicas, "tickets", "run", PORT=str(max(PORTS.values()) + 1), APUS_INSTANCE=str(len(PORTS) + 1))
     for release in rollout.new, rollout.old, rollout.new:
-        for name in PORTS:
-            replicas.replace(name, release)
+        rollout.replace(replicas, {name: functools.partial(is_ready, port) for name, port in PORTS.items()}, release)
     replicas.verify()
 
 
