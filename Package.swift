@@ -40,8 +40,8 @@ let publicModules: Set<String> = [
     "App", "Testing", "Cluster", "Primitives", "Channels", "Resilience", "Placement", "Observability", "JSON", "HTTP",
     "GRPC", "Security", "KV", "Coordination", "Config", "Etcd", "Hosting", "RPC", "OTLP", "SQL", "Postgres",
     "PostgresStore", "Sharding", "Cache", "Redis", "Consistency", "CRDT", "Cassandra", "Transactions", "Participants",
-    "Messaging", "RabbitMQ", "PostgresBroker", "ConfigBus", "Sites", "Raft", "Node", "Agreement", "Dialects", "Anomaly",
-    "Deployment", "Kubernetes", "Gateway", "Mesh", "Identity", "Fleet", "Device", "Edge",
+    "Messaging", "RabbitMQ", "PostgresBroker", "ConfigBus", "Sites", "Raft", "Node", "ControlPlane", "Agreement",
+    "Dialects", "Anomaly", "Deployment", "Kubernetes", "Gateway", "Mesh", "Identity", "Fleet", "Device", "Edge",
 ]
 
 /// A product of a package that Apus uses; docs/internals/dependencies.md says why each is there.
