@@ -1,10 +1,10 @@
 public import ApusPrimitives
 public import ApusResilience
 
-/// Fast state that instances share and that may be lost: the shared tier of caches, locks, rate limits, sessions.
+/// Fast state that instances share and that may be lost: the shared tier of caches, locks, rate limits, revocations.
 ///
-/// `EmbeddedCacheStore` and `RedisStore` implement it for `Cache`, `BestEffortLockClient`, `SharedRateLimiter`,
-/// `SessionStore` and `RevokedTokens`. Each call is atomic, and throws `CacheError` or `CancellationError`.
+/// `EmbeddedCacheStore` and `RedisStore` implement it for `Cache`, `BestEffortLockClient`, `SharedRateLimiter` and
+/// `RevokedTokens`. Each call is atomic, and throws `CacheError` or `CancellationError`.
 public protocol CacheStore: Sendable {
     func get(_ key: String) async throws -> Bytes?
 

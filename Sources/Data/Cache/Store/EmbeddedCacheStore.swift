@@ -26,7 +26,7 @@ public final class EmbeddedCacheStore: CacheStore {
 
     /// - Parameters:
     ///   - maxCacheBytes: for the entries of all caches, which are evicted.
-    ///   - maxKeys: for locks, sessions and revoked tokens together, and as many for rate limits; none is evicted.
+    ///   - maxKeys: for locks and revoked tokens together, and as many for rate limits; none is evicted.
     public init(maxCacheBytes: Int = 64 << 20, maxKeys: Int = 1_000_000, time: TimeSource = .continuous) {
         self.time = time
         entries = LocalCache(maxWeight: maxCacheBytes, time: time)

@@ -5,7 +5,7 @@ public import ApusResilience
 /// The `CacheStore` on Redis: one server, a primary with sentinels, or a cluster.
 ///
 /// Redis replies before a write reaches its replicas, and by default its disk, so a failover or a restart can lose
-/// locks, sessions, revocations and counts. Cache entries from before either event are ignored.
+/// locks, revocations and counts. Cache entries from before either event are ignored.
 public struct RedisStore: CacheStore {
     static let replicaTimeout = Duration.seconds(1)
 
@@ -16,7 +16,7 @@ public struct RedisStore: CacheStore {
     /// - Parameters:
     ///   - client: the caller runs and closes it.
     ///   - prefix: the prefix of all keys and channels, which separates them from those of other programs.
-    ///   - replicas: how many must have a lock, a session or a revocation before it counts as written. That makes a
+    ///   - replicas: how many must have a lock or a revocation before it counts as written. That makes a
     ///     loss rare, not impossible. If fewer are reachable, such writes fail.
     public init(_ client: RedisClient, prefix: String = "apus:", replicas: Int = 0) {
         (self.client, keys, self.replicas) = (client, StoreKeys(prefix: prefix), replicas)

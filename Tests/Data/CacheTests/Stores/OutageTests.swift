@@ -102,7 +102,7 @@ import Testing
         }
     }
 
-    @Test func `without Redis a limit is local, and locks and sessions say so`() async throws {
+    @Test func `without Redis a limit is local, and locks and revocations say so`() async throws {
         try await outage { server, stage in
             let store = try stage.store(timeout: .milliseconds(100))
             let limiter = SharedRateLimiter(
@@ -112,7 +112,6 @@ import Testing
             let before = try await lock.withLock { $0.token.number }
             try await server.kill()
             #expect(await limiter.admitted(of: 50) == 4 && limiter.localDecisions == 50)
-            await expectError(.unavailable) { try await SessionStore<Int>("s", store: store).begin(1) }
             await expectError(.unavailable) { try await RevokedTokens(store: store).contains("t") }
             try await server.start()
             #expect(try await lock.withLock { $0.token.number } > before)

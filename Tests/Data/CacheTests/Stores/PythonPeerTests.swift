@@ -20,13 +20,12 @@ struct PythonPeerTests {
             }
             let cache = try await stage.cache { $0.staleIfError = .seconds(600) }
             let (mutex, limiter) = (try stage.locks("swift").mutex(stage.name), try stage.limiter(permits: 10))
-            let session = try await SessionStore<String>(stage.name, store: stage.store()).begin("ada")
             try await cache.warm()
             #expect(await limiter.admitted(of: 3) == 3)
             let first = try await mutex.withLock { _ in
-                try await python("get k", "set k 7", "lock", "holder", "take 4", "revoke t", "session \(session)")
+                try await python("get k", "set k 7", "lock", "holder", "take 4", "revoke t")
             }
-            #expect(first == ["1", "True", "False", "swift", "4", "True", "ada"])
+            #expect(first == ["1", "True", "False", "swift", "4", "True"])
             try await eventually { try await cache.value(for: "k") == 7 }
             #expect(try await RevokedTokens(stage.name, store: stage.store()).contains("t"))
             #expect(await limiter.admitted(of: 9) == 3)

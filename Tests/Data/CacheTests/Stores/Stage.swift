@@ -72,7 +72,7 @@ struct Stage: Sendable {
 
 /// What must hold on every engine.
 struct StoreCheck: Sendable, CustomStringConvertible {
-    static let all = caches + locks + limits + sessions
+    static let all = caches + locks + limits + revocations
 
     let description: String
     let run: @Sendable (Stage) async throws -> Void

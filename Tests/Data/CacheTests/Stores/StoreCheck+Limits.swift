@@ -42,37 +42,7 @@ extension StoreCheck {
         },
     ]
 
-    static let sessions = [
-        StoreCheck("a session is seen everywhere until it ends, and an update does not revive it") { stage in
-            let (here, there) = (
-                SessionStore<[Int]>(stage.name, store: try stage.store()),
-                SessionStore<[Int]>(stage.name, store: try stage.store())
-            )
-            let id = try await here.begin([1])
-            #expect(try await there.update(id, to: [1, 2]))
-            #expect(
-                try await [here.session(id), here.session(String(id.reversed())), here.session("")] == [
-                    [1, 2], nil, nil,
-                ])
-            try await there.end(id)
-            #expect(try await !here.update(id, to: [3]))
-            #expect(try await here.session(id) == nil)
-
-            let idle = try await SessionStore<Int>(stage.name, store: try stage.store(), idleTimeout: .milliseconds(5))
-                .begin(1)
-            let store = try stage.store()
-            try await eventually { try await store.get("session:\(stage.name):\(idle)") == nil }
-            let brief = SessionStore<Int>(stage.name, store: store, lifetime: .milliseconds(30))
-            let busy = try await brief.begin(1)
-            try await eventually { try await brief.session(busy) == nil }
-        },
-        StoreCheck("a session never has more than its lifetime left") { stage in
-            let store = try stage.store()
-            // As if it had begun before the clock was set back by two hours.
-            let id = try await SessionStore<Int>(stage.name, store: store, lifetime: .seconds(7_200)).begin(1)
-            let brief = SessionStore<Int>(stage.name, store: store, lifetime: .milliseconds(30))
-            try await eventually { try await brief.session(id) == nil }
-        },
+    static let revocations = [
         StoreCheck("a revoked token is known everywhere for its lifetime") { stage in
             let (here, there) = (
                 RevokedTokens(stage.name, store: try stage.store()), RevokedTokens(stage.name, store: try stage.store())
@@ -81,6 +51,6 @@ extension StoreCheck {
             try await here.revoke("short", for: .milliseconds(5))
             try await eventually { try await !there.contains("short") }
             #expect(try await [there.contains("long"), there.contains("other")] == [true, false])
-        },
+        }
     ]
 }

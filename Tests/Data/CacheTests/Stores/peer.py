@@ -40,8 +40,6 @@ def answer(verb, *words):
         return sum(client.eval(reserve, 1, f"apus:limit:{name}:", 1, 10, 8_640_000_000, 0) == 0 for _ in range(int(words[0])))
     if verb == "revoke":
         return client.set(f"apus:revoked:{name}:{words[0]}", 1, ex=600)
-    if verb == "session":
-        return json.loads(client.get(f"apus:session:{name}:{words[0]}"))["session"]
     raise ValueError(verb)
 
 
