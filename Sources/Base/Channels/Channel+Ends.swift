@@ -46,7 +46,7 @@ public struct SendChannel<Element: ~Copyable>: Sendable {
 
     public var capacity: Int { channel.capacity }
     public var count: Int { channel.count }
-    public var isClosed: Bool { channel.isClosed }
+    package var isClosed: Bool { channel.isClosed }
 }
 
 /// The end of a channel that only receives (Go's `<-chan T`); it cannot close it.
@@ -72,5 +72,5 @@ public struct ReceiveChannel<Element: ~Copyable>: Sendable {
 
     public var capacity: Int { channel.capacity }
     public var count: Int { channel.count }
-    public var isClosed: Bool { channel.isClosed }
+    package var isClosed: Bool { channel.isClosed }
 }

@@ -41,7 +41,7 @@ extension ReceiveAttempt {
 }
 
 extension ReceiveAttempt where Element: ~Copyable {
-    public var isClosed: Bool {
+    package var isClosed: Bool {
         switch self {
         case .closed: true
         default: false

@@ -1,7 +1,7 @@
-public import ApusPrimitives
+package import ApusPrimitives
 import Foundation
 
 extension HTTPDate {
     /// The current wall-clock time, as for the `Date` header of a response.
-    public static var now: HTTPDate { HTTPDate(unixSeconds: Int64(time(nil))) }
+    package static var now: HTTPDate { HTTPDate(unixSeconds: Int64(time(nil))) }
 }

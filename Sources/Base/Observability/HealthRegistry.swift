@@ -8,7 +8,7 @@ public enum HealthStatus: Hashable, Sendable {
     /// Unhealthy, with a reason for operators. Any client of the health routes can read it.
     case down(String)
 
-    public var isUp: Bool { self == .up }
+    package var isUp: Bool { self == .up }
 }
 
 /// The health checks of one service: `/livez` asks whether to restart it, `/readyz` whether to send it requests.
@@ -61,12 +61,12 @@ public final class HealthRegistry: Sendable {
         state.withLock { $0.checks[name] = Check(name: name, kind: .readiness, body: check, isDiagnostic: true) }
     }
 
-    public func unregister(_ name: String) {
+    package func unregister(_ name: String) {
         state.withLock { $0.checks[name] = nil }
     }
 
     /// Marks the service as not ready from now on, regardless of its checks, because it is stopping.
-    public func beginDraining() {
+    package func beginDraining() {
         state.withLock { $0.isDraining = true }
     }
 

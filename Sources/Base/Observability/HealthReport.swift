@@ -10,10 +10,10 @@ public struct HealthReport: Sendable {
     /// Sorted by name.
     public let entries: [Entry]
 
-    public var isUp: Bool { entries.allSatisfy { $0.status.isUp } }
+    package var isUp: Bool { entries.allSatisfy { $0.status.isUp } }
 
     /// 200 or 503.
-    public var httpStatus: Int { isUp ? 200 : 503 }
+    package var httpStatus: Int { isUp ? 200 : 503 }
 
     /// `{"status":"up","checks":[{"name":"store","status":"down","detail":"…"}]}`
     public var json: String { json(withReasons: true) }

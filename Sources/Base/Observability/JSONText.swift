@@ -1,16 +1,16 @@
 /// Writes JSON text (RFC 8259) straight into bytes, where `Codable` costs too much.
 ///
 /// It escapes strings and truncates them after 16,384 Unicode scalars. It does not check the order of keys and values.
-public struct JSONText {
+package struct JSONText {
     /// The text so far, in UTF-8.
-    public private(set) var bytes: [UInt8] = []
+    package private(set) var bytes: [UInt8] = []
     private var needsComma = false
 
     /// Longer strings are truncated, so that one log line stays bounded.
     static let maxStringBytes = 16 * 1024
 
     /// Creates an empty text.
-    public init() {
+    package init() {
         bytes.reserveCapacity(512)
     }
 
@@ -22,21 +22,21 @@ public struct JSONText {
     }
 
     /// Writes an object, whose members `body` writes.
-    public mutating func object(_ body: (inout JSONText) -> Void) {
+    package mutating func object(_ body: (inout JSONText) -> Void) {
         open(UInt8(ascii: "{"))
         body(&self)
         close(UInt8(ascii: "}"))
     }
 
     /// Writes an array; `body` writes one value for each element.
-    public mutating func array<Element>(_ elements: [Element], _ body: (inout JSONText, Element) -> Void) {
+    package mutating func array<Element>(_ elements: [Element], _ body: (inout JSONText, Element) -> Void) {
         open(UInt8(ascii: "["))
         for element in elements { body(&self, element) }
         close(UInt8(ascii: "]"))
     }
 
     /// Writes the name of a member, whose value must follow.
-    public mutating func key(_ name: String) {
+    package mutating func key(_ name: String) {
         separate()
         quote(name)
         bytes.append(UInt8(ascii: ":"))
@@ -44,13 +44,13 @@ public struct JSONText {
     }
 
     /// Writes a member that is a string.
-    public mutating func member(_ name: String, _ value: String) {
+    package mutating func member(_ name: String, _ value: String) {
         key(name)
         string(value)
     }
 
     /// Writes a member that is an integer.
-    public mutating func member(_ name: String, _ value: Int64) {
+    package mutating func member(_ name: String, _ value: Int64) {
         key(name)
         literal(String(value))
     }
@@ -62,7 +62,7 @@ public struct JSONText {
     }
 
     /// Writes a number, `true`, `false` or `null`, without checking or escaping it.
-    public mutating func literal(_ value: String) {
+    package mutating func literal(_ value: String) {
         separate()
         var value = value
         value.withUTF8 { bytes.append(contentsOf: $0) }

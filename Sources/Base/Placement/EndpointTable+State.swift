@@ -3,7 +3,7 @@ import ApusResilience
 
 extension EndpointTable {
     /// Returns the best kind of endpoint that is left for a call that has tried these, or nil if none is.
-    public func alternative(to tried: [ID], at now: MonotonicTime) -> Alternative? {
+    package func alternative(to tried: [ID], at now: MonotonicTime) -> Alternative? {
         var best: Alternative?
         for entry in entries where entry.takesCalls(at: now) && !tried.contains(entry.id) {
             if detector.weight(of: entry.id.number, at: now) > 0 { return .healthy }

@@ -78,19 +78,19 @@ extension EndpointTable {
         /// The transition of the called endpoint's breaker.
         public var breaker: CircuitBreaker.Transition?
         /// The endpoints that were just ejected.
-        public var ejected: [Ejection] = []
+        package var ejected: [Ejection] = []
 
         public init() {}
     }
 
-    public struct Ejection: Sendable {
-        public let endpoint: Endpoint
-        public let until: MonotonicTime
-        public let reason: EjectionReason
+    package struct Ejection: Sendable {
+        package let endpoint: Endpoint
+        package let until: MonotonicTime
+        package let reason: EjectionReason
     }
 
     /// The kind of endpoint that is left for another attempt.
-    public enum Alternative: Hashable, Sendable {
+    package enum Alternative: Hashable, Sendable {
         /// An endpoint that is expected to respond.
         case healthy
         /// Only ejected ones.

@@ -75,7 +75,7 @@ public struct HashRing<Node: Hashable & Comparable & Sendable>: Sendable {
     }
 
     /// The maximum number of points of one node (1.6 MB), however large its weight is.
-    public static var maximumPoints: Int { 100_000 }
+    package static var maximumPoints: Int { 100_000 }
 
     private static func merge(_ left: [Point], _ right: [Point]) -> [Point] {
         var merged: [Point] = []

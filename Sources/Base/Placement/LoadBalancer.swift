@@ -1,5 +1,5 @@
 /// Picks the endpoint of the next call. A pure value: the candidates and the randomness are passed in.
-public protocol LoadBalancer<ID>: Sendable {
+package protocol LoadBalancer<ID>: Sendable {
     associatedtype ID: Hashable & Sendable
 
     /// The index of the pick; nil when no candidate has a weight above 0.

@@ -2,16 +2,16 @@
 ///
 /// The cost is that of Finagle's `P2CPeakEwma` balancer; the `EndpointTable` measures the latencies. An endpoint that
 /// has not responded yet gets one call at a time, as long as the others cost less.
-public struct LowestLatency<ID: Hashable & Sendable>: LoadBalancer {
+package struct LowestLatency<ID: Hashable & Sendable>: LoadBalancer {
     /// The cost of each call in flight to an endpoint that has never responded.
     @inlinable
-    public static var unknownLatencySeconds: Double { 1 }
+    package static var unknownLatencySeconds: Double { 1 }
 
     @inlinable
-    public init() {}
+    package init() {}
 
     @inlinable
-    public mutating func pick(
+    package mutating func pick(
         from candidates: [Candidate<ID>], using random: inout some RandomNumberGenerator
     ) -> Int? {
         PowerOfTwoChoices.pick(from: candidates, using: &random, by: Self.cost)

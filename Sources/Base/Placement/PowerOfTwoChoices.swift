@@ -2,12 +2,12 @@
 ///
 /// M. Mitzenmacher, "The Power of Two Choices in Randomized Load Balancing" (IEEE TPDS, 2001). Load is
 /// `(inFlight + 1) / weight`; of two equally loaded the first drawn is taken.
-public struct PowerOfTwoChoices<ID: Hashable & Sendable>: LoadBalancer {
+package struct PowerOfTwoChoices<ID: Hashable & Sendable>: LoadBalancer {
     @inlinable
-    public init() {}
+    package init() {}
 
     @inlinable
-    public mutating func pick(
+    package mutating func pick(
         from candidates: [Candidate<ID>], using random: inout some RandomNumberGenerator
     ) -> Int? {
         Self.pick(from: candidates, using: &random, by: Self.load)

@@ -1,12 +1,12 @@
 /// Picks the endpoints with a positive weight in rotation. It starts at a random one, to spread the clients.
-public struct RoundRobin<ID: Hashable & Sendable>: LoadBalancer {
+package struct RoundRobin<ID: Hashable & Sendable>: LoadBalancer {
     @usableFromInline var last: Int?
 
     @inlinable
-    public init() {}
+    package init() {}
 
     @inlinable
-    public mutating func pick(
+    package mutating func pick(
         from candidates: [Candidate<ID>], using random: inout some RandomNumberGenerator
     ) -> Int? {
         guard !candidates.isEmpty else { return nil }

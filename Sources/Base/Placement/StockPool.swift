@@ -37,7 +37,7 @@ public struct StockPool: Sendable, Equatable {
     /// The number of the home partition.
     public static let home: Int = 1
     /// The smallest share that is lent ahead of orders. Stock is scarce below twice this number for each partition.
-    public static let minShare: Int64 = 8
+    package static let minShare: Int64 = 8
 
     /// The number of the partition that stores this pool.
     public let partition: Int

@@ -2,19 +2,19 @@
 ///
 /// nginx's smooth weighted round robin (`ngx_http_upstream_round_robin.c`, commit 52327e0627f4): each pick adds every
 /// weight to its endpoint's credit, takes the largest credit, and subtracts the sum of the weights from it.
-public struct WeightedRoundRobin<ID: Hashable & Sendable>: LoadBalancer {
+package struct WeightedRoundRobin<ID: Hashable & Sendable>: LoadBalancer {
     /// Weights above this count as this, so that credits cannot overflow.
     @inlinable
-    public static var maximumWeight: Int { 1_000_000 }
+    package static var maximumWeight: Int { 1_000_000 }
 
     /// Keyed by endpoint, so that reordering the list or adding an endpoint does not disturb the interleaving.
     @usableFromInline var credits: [ID: Int] = [:]
 
     @inlinable
-    public init() {}
+    package init() {}
 
     @inlinable
-    public mutating func pick(
+    package mutating func pick(
         from candidates: [Candidate<ID>], using random: inout some RandomNumberGenerator
     ) -> Int? {
         var total = 0

@@ -1,20 +1,20 @@
 /// A day of the Gregorian calendar, by H. Hinnant's "chrono-compatible low-level date algorithms" (`days_from_civil` and
 /// `civil_from_days`). For the years 0 to 9999 and a few more.
-public struct CivilDate: Hashable, Sendable {
-    public var year: Int64
+package struct CivilDate: Hashable, Sendable {
+    package var year: Int64
     /// 1 to 12.
-    public var month: Int64
+    package var month: Int64
     /// 1 to 31.
-    public var day: Int64
+    package var day: Int64
 
-    public init(year: Int64, month: Int64, day: Int64) {
+    package init(year: Int64, month: Int64, day: Int64) {
         self.year = year
         self.month = month
         self.day = day
     }
 
     /// - Parameter days: since the first of January 1970; negative before it.
-    public init(daysSince1970 days: Int64) {
+    package init(daysSince1970 days: Int64) {
         let shifted = days + Self.daysTo1970 + Self.daysPerEra
         let era = shifted / Self.daysPerEra
         let dayOfEra = shifted - era * Self.daysPerEra
@@ -26,7 +26,7 @@ public struct CivilDate: Hashable, Sendable {
         year = yearOfEra + (era - 1) * 400 + (month <= 2 ? 1 : 0)
     }
 
-    public var daysSince1970: Int64 {
+    package var daysSince1970: Int64 {
         // The year begins in March, so that the leap day is its last. Adding an era keeps the dividend positive.
         let shifted = (month <= 2 ? year - 1 : year) + 400
         let era = shifted / 400
@@ -37,7 +37,7 @@ public struct CivilDate: Hashable, Sendable {
     }
 
     /// Whether the date is valid, unlike the 30th of February.
-    public var exists: Bool {
+    package var exists: Bool {
         (1...12).contains(month) && (1...31).contains(day) && CivilDate(daysSince1970: daysSince1970) == self
     }
 

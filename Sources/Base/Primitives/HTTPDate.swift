@@ -1,10 +1,10 @@
 /// A point in time as HTTP writes it, to the second (RFC 9110, section 5.6.7).
-public struct HTTPDate: Hashable, Comparable, Sendable, CustomStringConvertible {
+package struct HTTPDate: Hashable, Comparable, Sendable, CustomStringConvertible {
     /// Seconds since the first of January 1970, UTC.
-    public let unixSeconds: Int64
+    package let unixSeconds: Int64
 
     /// - Parameter unixSeconds: clamped to the years 1 to 9999.
-    public init(unixSeconds: Int64) {
+    package init(unixSeconds: Int64) {
         self.unixSeconds = min(max(unixSeconds, Self.first), Self.last)
     }
 
@@ -15,7 +15,7 @@ public struct HTTPDate: Hashable, Comparable, Sendable, CustomStringConvertible 
     ///
     /// - Parameter now: seconds since 1970. A two-digit year means the latest such year that puts the time at most 50
     ///   years after `now`.
-    public init?(_ text: String, now: Int64) {
+    package init?(_ text: String, now: Int64) {
         let text = Array(text.utf8.prefix(Self.longest + 1))
         guard let end = text.firstIndex(where: { $0 == UInt8(ascii: ",") || $0 == UInt8(ascii: " ") }) else {
             return nil
@@ -37,7 +37,7 @@ public struct HTTPDate: Hashable, Comparable, Sendable, CustomStringConvertible 
     }
 
     /// `Sun, 06 Nov 1994 08:49:37 GMT`, the only form that is sent.
-    public var description: String {
+    package var description: String {
         let days = (unixSeconds - Self.first) / Self.secondsPerDay + Self.first / Self.secondsPerDay
         let second = unixSeconds - days * Self.secondsPerDay
         let date = CivilDate(daysSince1970: days)
@@ -74,7 +74,7 @@ public struct HTTPDate: Hashable, Comparable, Sendable, CustomStringConvertible 
         }
     }
 
-    public static func < (left: HTTPDate, right: HTTPDate) -> Bool { left.unixSeconds < right.unixSeconds }
+    package static func < (left: HTTPDate, right: HTTPDate) -> Bool { left.unixSeconds < right.unixSeconds }
 
     /// `Wednesday, 06-Nov-94 08:49:37 GMT`
     private static let longest = 33

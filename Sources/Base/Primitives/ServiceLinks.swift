@@ -1,12 +1,12 @@
 /// The environment variables that Kubernetes sets in every container for each service of the namespace, and Docker for
 /// each link. They are named after the service, so that one called `shop` sets `SHOP_PORT=tcp://10.96.0.12:8080`, and
 /// Docker `ETCD_NAME=/web/etcd`, too, for one called `etcd`.
-public enum ServiceLinks {
+package enum ServiceLinks {
     /// Returns `environment` without these variables.
     ///
     /// A variable `X_PORT` is a link when it holds an address with its protocol, and with it go `X_PORT_80_TCP…`,
     /// `X_SERVICE_HOST`, `X_SERVICE_PORT…`, `X_ENV_…`, and an `X_NAME` that begins with a slash.
-    public static func removed(from environment: [String: String]) -> [String: String] {
+    package static func removed(from environment: [String: String]) -> [String: String] {
         var links: Set<Substring> = []
         for (name, value) in environment {
             if name.hasSuffix("_PORT"), isAddress(value) { links.insert(name.dropLast(5)) }

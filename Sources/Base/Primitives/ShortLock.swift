@@ -14,19 +14,20 @@ public import Synchronization
 /// Locking it uncontended costs one atomic exchange, and unlocking a plain store. A contender spins a few times, then
 /// yields the processor, and then sleeps with a backoff of up to a millisecond, so that a preempted owner can run even
 /// if the waiters have a higher priority.
-public struct ShortLock: ~Copyable, Sendable {
+@usableFromInline
+package struct ShortLock: ~Copyable, Sendable {
     @usableFromInline let taken = Atomic<Bool>(false)
 
     @inlinable
-    public init() {}
+    package init() {}
 
     @inlinable @inline(__always)
-    public func lock() {
+    package func lock() {
         if taken.exchange(true, ordering: .acquiring) { wait() }
     }
 
     @inlinable @inline(__always)
-    public func unlock() {
+    package func unlock() {
         taken.store(false, ordering: .releasing)
     }
 

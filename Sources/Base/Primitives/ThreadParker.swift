@@ -10,12 +10,12 @@
 ///
 /// It is for dedicated threads; a task waits with a continuation.
 // Safe: `permit` is reached only while `mutex` is held.
-public final class ThreadParker: @unchecked Sendable {
+package final class ThreadParker: @unchecked Sendable {
     private let mutex = UnsafeMutablePointer<pthread_mutex_t>.allocate(capacity: 1)
     private let condition = UnsafeMutablePointer<pthread_cond_t>.allocate(capacity: 1)
     private var permit = false
 
-    public init() {
+    package init() {
         pthread_mutex_init(mutex, nil)
         #if canImport(Darwin)
             pthread_cond_init(condition, nil)
@@ -36,7 +36,7 @@ public final class ThreadParker: @unchecked Sendable {
     }
 
     /// Sleeps until it is woken.
-    public func park() {
+    package func park() {
         pthread_mutex_lock(mutex)
         while !permit { pthread_cond_wait(condition, mutex) }
         permit = false
@@ -46,7 +46,7 @@ public final class ThreadParker: @unchecked Sendable {
     /// Sleeps until it is woken, or for `nanoseconds`, at most a second.
     ///
     /// - Returns: false if it was not woken.
-    public func park(nanoseconds: Int) -> Bool {
+    package func park(nanoseconds: Int) -> Bool {
         pthread_mutex_lock(mutex)
         defer { pthread_mutex_unlock(mutex) }
         if !permit { waitOnce(nanoseconds: min(nanoseconds, 1_000_000_000)) }
@@ -54,7 +54,7 @@ public final class ThreadParker: @unchecked Sendable {
         return permit
     }
 
-    public func unpark() {
+    package func unpark() {
         pthread_mutex_lock(mutex)
         let wakes = !permit
         permit = true

@@ -13,13 +13,13 @@ public struct ResilienceError: Error, Sendable {
         /// The deadline passed, or would have passed before the next attempt.
         public static let deadlineExceeded = Code(rawValue: "deadline-exceeded")
         /// One attempt had no response within its timeout; the deadline of the call has not passed.
-        public static let attemptTimedOut = Code(rawValue: "attempt-timed-out")
+        package static let attemptTimedOut = Code(rawValue: "attempt-timed-out")
         /// A circuit breaker rejected the call; nothing was sent.
-        public static let circuitOpen = Code(rawValue: "circuit-open")
+        package static let circuitOpen = Code(rawValue: "circuit-open")
         /// The call failed and no further retry is allowed; `cause` is the error of the last attempt.
-        public static let retriesExhausted = Code(rawValue: "retries-exhausted")
+        package static let retriesExhausted = Code(rawValue: "retries-exhausted")
         /// The retry budget is used up; `cause` is the error of the last attempt.
-        public static let retryBudgetExhausted = Code(rawValue: "retry-budget-exhausted")
+        package static let retryBudgetExhausted = Code(rawValue: "retry-budget-exhausted")
         /// An adaptive breaker rejected the call; nothing was sent.
         public static let throttled = Code(rawValue: "throttled")
     }

@@ -1,5 +1,5 @@
-public import Logging
-public import ServiceLifecycle
+package import Logging
+package import ServiceLifecycle
 import UnixSignals
 
 /// Runs `body`, which does not end by itself, until graceful shutdown, and then returns.
@@ -18,7 +18,7 @@ package func runUntilShutdown(_ body: @Sendable @escaping () async throws -> Voi
 /// - Parameters:
 ///   - shutdownTimeout: the time after which a graceful shutdown becomes a cancellation; nil for no limit.
 ///   - cancellationTimeout: the further time after which the process aborts; nil for no limit.
-public func runUntilSignal(
+package func runUntilSignal(
     _ services: [any Service], shutdownTimeout: Duration? = nil, cancellationTimeout: Duration? = nil, logger: Logger
 ) async throws {
     var configuration = ServiceGroupConfiguration(

@@ -37,14 +37,14 @@ public struct Decision: Hashable, Sendable {
 }
 
 /// How long nodes wait, in ticks.
-public enum Timing {
+package enum Timing {
     /// The interval at which a request without a response is resent.
-    public static let resend = 4
+    package static let resend = 4
     /// A node that has not responded for this long is presumed dead.
-    public static let timeout = 20
+    package static let timeout = 20
     /// A live node responds within `timeout`, by the fourth request at the latest, if no message takes longer than this
     /// and no link loses two consecutive messages of one kind. Only three-phase commit depends on it.
-    public static let maxTimelyDelay = (timeout - 3 * resend - 1) / 2
+    package static let maxTimelyDelay = (timeout - 3 * resend - 1) / 2
 }
 
 /// A request to several nodes, and those that have not responded yet.

@@ -12,18 +12,18 @@ public struct NodeError: Error, Sendable {
         }
 
         /// The cluster has no leader; a majority may be down.
-        public static let noLeader = Code(rawValue: "no leader")
+        package static let noLeader = Code(rawValue: "no leader")
         /// Only the leader can serve this request; `leader` names it.
-        public static let notLeader = Code(rawValue: "not leader")
+        package static let notLeader = Code(rawValue: "not leader")
         /// The request did not complete within the configured time.
         public static let timeout = Code(rawValue: "timeout")
         /// Too many requests are waiting.
         public static let overloaded = Code(rawValue: "overloaded")
         /// The request is malformed, too large or not applicable, such as the promotion of a node that is not a
         /// learner.
-        public static let invalidRequest = Code(rawValue: "invalid request")
+        package static let invalidRequest = Code(rawValue: "invalid request")
         /// Another membership change, or a leadership transfer, is in progress.
-        public static let changeUnderWay = Code(rawValue: "change under way")
+        package static let changeUnderWay = Code(rawValue: "change under way")
         /// The command took effect, but its result is unknown: this node restored a snapshot that already included it.
         public static let answerLost = Code(rawValue: "answer lost")
         /// The disk is full; reads still work.
@@ -33,13 +33,13 @@ public struct NodeError: Error, Sendable {
         /// The stored data is damaged.
         public static let corrupt = Code(rawValue: "corrupt")
         /// The peer is not the expected node, sent invalid data, or rejected this node's connection.
-        public static let wrongPeer = Code(rawValue: "wrong peer")
+        package static let wrongPeer = Code(rawValue: "wrong peer")
         /// This node, or the one named in the request, was removed from its cluster: its ID cannot be reused.
         public static let removed = Code(rawValue: "removed")
         /// A learner has to catch up before it can vote.
-        public static let learnerBehind = Code(rawValue: "learner behind")
+        package static let learnerBehind = Code(rawValue: "learner behind")
         /// The node is stopping or has stopped.
-        public static let stopped = Code(rawValue: "stopped")
+        package static let stopped = Code(rawValue: "stopped")
         /// The caller's task was cancelled. This code is internal: `async` callers receive a `CancellationError`.
         static let cancelled = Code(rawValue: "cancelled")
     }

@@ -1,5 +1,5 @@
 /// The outcome of a proposal.
-public enum Proposed: Hashable, Sendable {
+package enum Proposed: Hashable, Sendable {
     /// This node is the leader, and appended the commands in `term`, starting at index `first`. A command succeeded if
     /// the entry later applied at its index has this term. Any other term means that another leader overwrote it.
     case appended(term: Term, first: LogIndex)

@@ -1,4 +1,4 @@
-public import ApusPrimitives
+package import ApusPrimitives
 import DequeModule
 
 /// One Raft node as a pure state machine: inputs produce a `Ready`. It has no I/O, clock or randomness of its own.
@@ -8,9 +8,9 @@ import DequeModule
 ///
 /// The owner calls `tick()` at a fixed interval and `step(_:)` for each message. After any input, it takes and
 /// processes the `Ready` if `hasReady` is true. Late, duplicated and lost inputs are safe.
-public struct Raft: Sendable {
-    public let id: NodeID
-    public let options: RaftOptions
+package struct Raft: Sendable {
+    package let id: NodeID
+    package let options: RaftOptions
     var random: SeededRandom
 
     // The persistent state (Raft paper, figure 2), and how much of it is on disk. See Raft+Storage.swift.
@@ -38,8 +38,8 @@ public struct Raft: Sendable {
     var votes: [(voter: NodeID, isGranted: Bool)] = []
 
     // How much of the log is committed and applied. See Raft+Ready.swift.
-    public internal(set) var commitIndex: LogIndex
-    public internal(set) var appliedIndex: LogIndex
+    package internal(set) var commitIndex: LogIndex
+    package internal(set) var appliedIndex: LogIndex
     var handedIndex: LogIndex
     var pendingRestore: SnapshotMetadata?
 
@@ -78,7 +78,7 @@ public struct Raft: Sendable {
     ///   - applied: The index that the state machine has already applied. If it is behind `state.snapshot`, the first
     ///     `Ready` asks to restore that snapshot.
     ///   - random: The source of election timeouts and read IDs. Outside simulations, use a new seed at every start.
-    public init(
+    package init(
         id: NodeID, state: PersistentState, applied: LogIndex, options: RaftOptions = RaftOptions(),
         random: SeededRandom
     ) {
@@ -112,28 +112,28 @@ public struct Raft: Sendable {
 }
 
 extension Raft {
-    public var standing: Standing { Standing(role: role, term: term, leader: leader) }
-    public var lastIndex: LogIndex { log.lastIndex }
+    package var standing: Standing { Standing(role: role, term: term, leader: leader) }
+    package var lastIndex: LogIndex { log.lastIndex }
     /// The index of the first entry that is in memory.
-    public var firstIndex: LogIndex { log.firstIndex }
+    package var firstIndex: LogIndex { log.firstIndex }
     /// The index of the last log entry that is on this node's disk.
-    public var durableIndex: LogIndex { writes.durableIndex }
+    package var durableIndex: LogIndex { writes.durableIndex }
     /// The configuration in effect: the last in the log, committed or not (Ongaro's dissertation, section 4.1).
-    public var configuration: Configuration { log.configuration }
-    public var hardState: HardState { HardState(term: term, votedFor: votedFor, commitIndex: commitIndex) }
+    package var configuration: Configuration { log.configuration }
+    package var hardState: HardState { HardState(term: term, votedFor: votedFor, commitIndex: commitIndex) }
     package var logBytes: Int { log.bytes }
 
     /// Returns the term of the entry at `index`, or nil if it is compacted or not yet appended.
-    public func term(at index: LogIndex) -> Term? { log.term(at: index) }
+    package func term(at index: LogIndex) -> Term? { log.term(at: index) }
 
     /// Returns as many entries as fit in `bytes`, starting at `first`. The entry at `first` is included even if it is
     /// larger. The result is empty if `first` is not in the log.
-    public func entries(from first: LogIndex, upTo bytes: Int = .max) -> [Entry] {
+    package func entries(from first: LogIndex, upTo bytes: Int = .max) -> [Entry] {
         guard first >= log.firstIndex, first <= log.lastIndex else { return [] }
         return log.copy(from: first, through: log.last(from: first, through: log.lastIndex, upTo: bytes))
     }
 
-    public var status: Status {
+    package var status: Status {
         Status(
             id: id, standing: standing, commitIndex: commitIndex, appliedIndex: appliedIndex,
             firstIndex: firstIndex, lastIndex: lastIndex, durableIndex: durableIndex, configuration: configuration,

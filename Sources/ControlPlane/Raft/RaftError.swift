@@ -8,17 +8,17 @@ public struct RaftError: Error, Hashable, Sendable, CustomStringConvertible {
         }
 
         /// No leader is known. Retry after an election.
-        public static let noLeader = Code(rawValue: "noLeader")
+        package static let noLeader = Code(rawValue: "noLeader")
         /// The request must go to the leader, which `leader` names if it is known.
-        public static let notLeader = Code(rawValue: "notLeader")
+        package static let notLeader = Code(rawValue: "notLeader")
         /// A leadership transfer is in progress. Retry once there is a new leader.
-        public static let transferring = Code(rawValue: "transferring")
+        package static let transferring = Code(rawValue: "transferring")
         /// The limit on uncommitted bytes, log bytes or pending reads was reached. Retry later.
         public static let busy = Code(rawValue: "busy")
         /// The leader's disk is full.
         public static let storage = Code(rawValue: "storage")
         /// Another membership change is in progress. Retry when it is committed.
-        public static let changeUnderWay = Code(rawValue: "changeUnderWay")
+        package static let changeUnderWay = Code(rawValue: "changeUnderWay")
         /// The request is invalid, so a retry cannot succeed.
         public static let invalid = Code(rawValue: "invalid")
     }

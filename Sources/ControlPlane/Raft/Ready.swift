@@ -4,50 +4,50 @@
 /// It is safe to send `messages` before `write` is on disk. `Raft` itself waits for `Raft.persisted(through:)` before
 /// it emits a vote or an acknowledgement, or counts its own copy of an entry towards a majority. A leader can therefore
 /// replicate entries while it is still writing them (Ongaro's dissertation, section 10.2.1).
-public struct Ready: Hashable, Sendable {
+package struct Ready: Hashable, Sendable {
     /// The messages to send. Raft tolerates lost and reordered messages, but is faster if each node gets them in order.
-    public var messages: [Message] = []
+    package var messages: [Message] = []
     /// A write to persist and then acknowledge with `Raft.persisted(through:)`. Several may be in flight.
-    public var write: Write?
+    package var write: Write?
     /// A snapshot to load from disk into the state machine, replacing all its state. Load it before applying the
     /// entries in `committed`, and then call `Raft.applied(through:)`.
-    public var restore: SnapshotMetadata?
+    package var restore: SnapshotMetadata?
     /// Committed entries to apply in order and then acknowledge with `Raft.applied(through:)`.
-    public var committed: [Entry] = []
+    package var committed: [Entry] = []
     /// Confirmed reads. Each may be served once the state machine has applied the log through its `Read.index`.
-    public var reads: [Read] = []
+    package var reads: [Read] = []
     /// Reads that failed because the leader changed or is unknown. Retry them.
-    public var refusedReads: [ReadID] = []
+    package var refusedReads: [ReadID] = []
     /// Snapshot chunks to read from disk. Respond to each with `Raft.chunkRead` or `Raft.chunkUnavailable(_:)`.
-    public var chunkRequests: [ChunkRequest] = []
+    package var chunkRequests: [ChunkRequest] = []
     /// Whether a follower needs entries that are neither in memory nor in a snapshot. If so, take a snapshot and call
     /// `Raft.snapshotTaken(_:)`. Until then, the flag is set again whenever the leader retries that follower.
-    public var needsSnapshot = false
+    package var needsSnapshot = false
     /// The node's new role, term and known leader, or nil if none of them changed since the previous `Ready`.
-    public var standing: Standing?
+    package var standing: Standing?
 
-    public init() {}
+    package init() {}
 
-    public struct Read: Hashable, Sendable {
-        public let id: ReadID
-        public let index: LogIndex
+    package struct Read: Hashable, Sendable {
+        package let id: ReadID
+        package let index: LogIndex
 
-        public init(id: ReadID, index: LogIndex) {
+        package init(id: ReadID, index: LogIndex) {
             self.id = id
             self.index = index
         }
     }
 
-    public struct ChunkRequest: Hashable, Sendable {
+    package struct ChunkRequest: Hashable, Sendable {
         /// The follower that needs the chunk.
-        public let to: NodeID
-        public let snapshot: SnapshotMetadata
+        package let to: NodeID
+        package let snapshot: SnapshotMetadata
         /// Where to start reading. If this is already the end of the file, respond with an empty chunk marked as last.
-        public let offset: UInt64
+        package let offset: UInt64
         /// The maximum number of bytes to read.
-        public let maximumBytes: Int
+        package let maximumBytes: Int
 
-        public init(to: NodeID, snapshot: SnapshotMetadata, offset: UInt64, maximumBytes: Int) {
+        package init(to: NodeID, snapshot: SnapshotMetadata, offset: UInt64, maximumBytes: Int) {
             self.to = to
             self.snapshot = snapshot
             self.offset = offset

@@ -10,7 +10,7 @@ extension ConfigAccess {
 
     /// Validates a text and saves it as the file's draft. If it replaces a draft, it keeps that draft's base version,
     /// unless `write` expects the current version.
-    public func saveDraft(
+    package func saveDraft(
         _ text: String, of path: ConfigPath, format: ConfigFormat? = nil, secret: Bool = false,
         _ write: ConfigWrite = ConfigWrite()
     ) async throws {
@@ -36,19 +36,19 @@ extension ConfigAccess {
     }
 
     /// Returns the changes that publishing the draft would make.
-    public func diffDraft(of path: ConfigPath) async throws -> [ConfigDifference] {
+    package func diffDraft(of path: ConfigPath) async throws -> [ConfigDifference] {
         var edit = try await rehearse(path, needing: [.read])
         let draft = try await takeDraft(in: &edit)
         return try diff(path, edit.release.document, draft.document)
     }
 
-    public func discardDraft(of path: ConfigPath, _ write: ConfigWrite = ConfigWrite()) async throws {
+    package func discardDraft(of path: ConfigPath, _ write: ConfigWrite = ConfigWrite()) async throws {
         _ = try await edit(path, .discard, needing: [.edit], write) { try await takeDraft(in: &$0) }
     }
 
     /// - Throws: `.conflict` if another version was published since the draft was begun.
     @discardableResult
-    public func publishDraft(of path: ConfigPath, gray: GrayRule? = nil, _ write: ConfigWrite = ConfigWrite())
+    package func publishDraft(of path: ConfigPath, gray: GrayRule? = nil, _ write: ConfigWrite = ConfigWrite())
         async throws -> Int
     {
         try await edit(path, .publish, needing: [.publish], write) { edit in

@@ -65,13 +65,13 @@ extension ConfigAccess {
 
     /// Promotes the canary release to all readers.
     @discardableResult
-    public func promoteGray(_ path: ConfigPath, _ write: ConfigWrite = ConfigWrite()) async throws -> Int {
+    package func promoteGray(_ path: ConfigPath, _ write: ConfigWrite = ConfigWrite()) async throws -> Int {
         try await edit(path, .promote, needing: [.publish], write) { try $0.publish(canaryDocument(of: $0.release)) }
     }
 
     /// Aborts the canary release.
     @discardableResult
-    public func abortGray(_ path: ConfigPath, _ write: ConfigWrite = ConfigWrite()) async throws -> Int {
+    package func abortGray(_ path: ConfigPath, _ write: ConfigWrite = ConfigWrite()) async throws -> Int {
         try await edit(path, .abort, needing: [.publish], write) { edit in
             _ = try canaryDocument(of: edit.release)
             return try edit.publish(edit.release.document)

@@ -10,7 +10,7 @@ extension ConfigAccess {
     }
 
     /// Returns the file of the canary release in progress.
-    public func grayFile(_ path: ConfigPath) throws -> ConfigFile? {
+    package func grayFile(_ path: ConfigPath) throws -> ConfigFile? {
         try file(path, gray: true)
     }
 
@@ -39,12 +39,12 @@ extension ConfigAccess {
     }
 
     /// The values of `ConfigCenter.set`, by key.
-    public func overrides(in scope: ConfigScope) throws -> [ConfigItem] {
+    package func overrides(in scope: ConfigScope) throws -> [ConfigItem] {
         try folder(of: scope).overrideItems[scope.environment] ?? []
     }
 
     /// Returns the `ConfigFile.serial` of a file, even a deleted one, or 0 if it never existed.
-    public func serial(of path: ConfigPath) throws -> Int64 {
+    package func serial(of path: ConfigPath) throws -> Int64 {
         try folder(of: path.scope).release(at: path)?.serial ?? 0
     }
 

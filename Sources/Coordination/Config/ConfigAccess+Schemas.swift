@@ -11,7 +11,7 @@ extension ConfigAccess {
     /// Sets or (nil) removes the schema of an application.
     ///
     /// - Throws: `.invalid` if a published file does not fit it.
-    public func setSchema(_ schema: ConfigSchema?, of scope: ConfigScope, _ write: ConfigWrite = ConfigWrite())
+    package func setSchema(_ schema: ConfigSchema?, of scope: ConfigScope, _ write: ConfigWrite = ConfigWrite())
         async throws
     {
         try require([.edit, .publish], in: scope.namespace)

@@ -14,14 +14,14 @@ public struct ConfigError: Error, Hashable, Sendable, CustomStringConvertible {
         /// A file, value, key or name is invalid.
         public static let invalid = Code(rawValue: "invalid")
         /// A valid token is required.
-        public static let unauthenticated = Code(rawValue: "unauthenticated")
+        package static let unauthenticated = Code(rawValue: "unauthenticated")
         /// The token lacks the permission.
         public static let denied = Code(rawValue: "denied")
         public static let notFound = Code(rawValue: "not found")
         /// The file was changed concurrently; read it again.
         public static let conflict = Code(rawValue: "conflict")
         /// This process lacks the key of a secret.
-        public static let noKey = Code(rawValue: "no key")
+        package static let noKey = Code(rawValue: "no key")
     }
 
     public var code: Code

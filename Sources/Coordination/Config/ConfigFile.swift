@@ -21,7 +21,7 @@ public struct ConfigFile: Hashable, Sendable, CustomStringConvertible {
     /// The content of a `.text` file in its original encoding, and of any other in UTF-8.
     public var bytes: [UInt8] { original ?? Array(text.utf8) }
     /// Whether the content is not Unicode, so that only `bytes` has it.
-    public var isBinary: Bool { original != nil && text.isEmpty }
+    package var isBinary: Bool { original != nil && text.isEmpty }
 
     public var description: String { "\(path), version \(version)" }
 

@@ -1,5 +1,5 @@
-public import ApusCoordination
-public import ApusText
+package import ApusCoordination
+package import ApusText
 import Foundation
 
 /// Imports a directory of settings files into a namespace. The path of a file determines its scope:
@@ -8,40 +8,40 @@ import Foundation
 ///     order/db.yml        application order, the default environment
 ///     order-prod.yml      as in a Spring Cloud Config repository: order/prod/application.yml
 ///     logback.xml         shared by all applications: application/default/logback.xml
-public struct ConfigImport: Sendable {
+package struct ConfigImport: Sendable {
     /// The result for one file.
-    public struct Outcome: Hashable, Encodable, Sendable {
-        public enum State: String, Encodable, Sendable { case new, changed, unchanged, skipped }
+    package struct Outcome: Hashable, Encodable, Sendable {
+        package enum State: String, Encodable, Sendable { case new, changed, unchanged, skipped }
 
         /// The path relative to the imported directory.
-        public var file: String
+        package var file: String
         /// The path in the config center; nil if the file was skipped.
-        public var path: ConfigPath?
-        public var state: State
+        package var path: ConfigPath?
+        package var state: State
         /// Why the file was skipped.
-        public var warning: String?
+        package var warning: String?
     }
 
-    public static let usualEnvironments = [
+    package static let usualEnvironments = [
         "dev", "development", "local", "test", "qa", "uat", "staging", "prod", "production",
     ]
     private static let maximumEntries = 10_000
     /// Spring's name for the application that all others inherit from, and for a settings file.
     private static let shared: String = "application"
 
-    public var folder: String
-    public var namespace: String
+    package var folder: String
+    package var namespace: String
     /// The file name suffixes that denote environments, as in `order-prod.yml` but not `order-service.yml`. Spring's
     /// clients get either file both as a profile and as an application.
-    public var environments = usualEnvironments
+    package var environments = usualEnvironments
     /// The encoding of the YAML, JSON and properties files that have no byte-order mark.
-    public var encoding: TextEncoding = .utf8
+    package var encoding: TextEncoding = .utf8
     /// Encrypts all files.
-    public var isSecret = false
+    package var isSecret = false
     /// Checks and compares, but publishes nothing.
-    public var isDryRun = false
+    package var isDryRun = false
 
-    public init(folder: String, namespace: String = ConfigScope.standard) {
+    package init(folder: String, namespace: String = ConfigScope.standard) {
         self.folder = folder
         self.namespace = namespace
     }
@@ -49,7 +49,7 @@ public struct ConfigImport: Sendable {
     /// Checks all files, then publishes those that differ, one by one.
     ///
     /// - Throws: `ConfigError` `.invalid` with a line for each bad file; then nothing is published.
-    public func run(as access: ConfigAccess, note: String = "") async throws -> [Outcome] {
+    package func run(as access: ConfigAccess, note: String = "") async throws -> [Outcome] {
         var (outcomes, errors) = ([Outcome](), [String]())
         var sources: [ConfigPath: String] = [:]
         var changes: [(path: ConfigPath, content: ConfigFileContent, version: Int)] = []

@@ -7,7 +7,7 @@ import Foundation
 
 extension ConfigKeyring {
     /// A random key: 32 bytes in Base64.
-    public static func newKey() -> String {
+    package static func newKey() -> String {
         SymmetricKey(size: .bits256).withUnsafeBytes { Data($0).base64EncodedString() }
     }
 

@@ -26,7 +26,7 @@ struct ConfigTransaction {
 
 extension ConfigAccess {
     /// The number of audit records that are kept for each namespace.
-    public static let keptAuditRecords = 10_000
+    package static let keptAuditRecords = 10_000
     private static let attempts = 32
     private static let maximumNoteBytes = 1_000
     private static let maximumNameBytes = 255

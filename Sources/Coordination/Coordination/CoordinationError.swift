@@ -18,15 +18,15 @@ public struct CoordinationError: Error, Sendable {
         /// The revision was compacted; `compactRevision` is the oldest readable one.
         public static let compacted = Code(rawValue: "compacted")
         /// The revision does not exist yet.
-        public static let futureRevision = Code(rawValue: "future revision")
+        package static let futureRevision = Code(rawValue: "future revision")
         /// The lease expired, was revoked or never existed.
-        public static let leaseNotFound = Code(rawValue: "lease not found")
+        package static let leaseNotFound = Code(rawValue: "lease not found")
         /// A lease with this ID already exists.
-        public static let leaseExists = Code(rawValue: "lease exists")
+        package static let leaseExists = Code(rawValue: "lease exists")
         /// The request is inconsistent or exceeds a limit; retrying is useless.
-        public static let invalidRequest = Code(rawValue: "invalid request")
+        package static let invalidRequest = Code(rawValue: "invalid request")
         /// The request needs a key that does not exist.
-        public static let keyNotFound = Code(rawValue: "key not found")
+        package static let keyNotFound = Code(rawValue: "key not found")
         /// Too many requests are waiting.
         public static let overloaded = Code(rawValue: "overloaded")
         /// The disk is full. Reads work; writes work again once there is space.

@@ -90,7 +90,7 @@ public final class ServiceDirectory: Sendable, Service {
     }
 
     /// Whether the instances are current.
-    public var freshness: StoreFreshness {
+    package var freshness: StoreFreshness {
         state.withLock { $0.freshness }
     }
 

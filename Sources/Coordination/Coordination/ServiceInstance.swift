@@ -39,7 +39,7 @@ public struct ServiceInstance: Hashable, Sendable {
     public var isAvailable: Bool { health != .critical && !isDraining }
 
     /// The prefix of the keys of all instances.
-    public static let keyPrefix: Bytes = "apus/services/"
+    package static let keyPrefix: Bytes = "apus/services/"
 
     /// `apus/services/<service>/<id>`
     public var key: Bytes { Self.keyPrefix + Bytes("\(service)/\(id)") }

@@ -1,5 +1,5 @@
 /// How current a local copy of a coordination store's data is.
-public enum StoreFreshness: Hashable, Sendable {
+package enum StoreFreshness: Hashable, Sendable {
     /// The store has not been reached yet.
     case neverSynced
     /// Changes arrive as they happen.

@@ -1,12 +1,12 @@
-public import ApusPrimitives
-public import Foundation
+package import ApusPrimitives
+package import Foundation
 
 extension Bytes {
     /// Copies a protobuf `bytes` field.
-    public init(_ data: Data) {
+    package init(_ data: Data) {
         self.init(data.isEmpty ? [] : [UInt8](data))
     }
 
     /// The bytes as a protobuf `bytes` field.
-    public var data: Data { Data(array) }
+    package var data: Data { Data(array) }
 }

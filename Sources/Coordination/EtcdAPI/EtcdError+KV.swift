@@ -1,9 +1,9 @@
 import ApusGRPC
-public import ApusKV
+package import ApusKV
 
 extension EtcdError {
     /// Maps an error of the key-value core to etcd's.
-    public init(_ error: KVError) {
+    package init(_ error: KVError) {
         self =
             switch error.code {
             case .emptyKey: .emptyKey

@@ -1,20 +1,20 @@
-public import ApusGRPC
+package import ApusGRPC
 
 /// An error of etcd's API. Clients in every language compare both the code and the message.
-public struct EtcdError: Error, Hashable, Sendable, CustomStringConvertible {
-    public let code: GRPCCode
+package struct EtcdError: Error, Hashable, Sendable, CustomStringConvertible {
+    package let code: GRPCCode
     /// etcd's message, including the prefix "etcdserver: ".
-    public let message: String
+    package let message: String
 
-    public init(_ code: GRPCCode, _ message: String) {
+    package init(_ code: GRPCCode, _ message: String) {
         self.code = code
         self.message = message
     }
 
-    public var description: String { message }
+    package var description: String { message }
 
     /// The error as a gRPC status.
-    public var status: GRPCError { GRPCError(code, message) }
+    package var status: GRPCError { GRPCError(code, message) }
 
     private static func invalid(_ text: String) -> EtcdError { EtcdError(.invalidArgument, "etcdserver: \(text)") }
     private static func precondition(_ text: String) -> EtcdError {
@@ -22,66 +22,66 @@ public struct EtcdError: Error, Hashable, Sendable, CustomStringConvertible {
     }
     private static func unavailable(_ text: String) -> EtcdError { EtcdError(.unavailable, "etcdserver: \(text)") }
 
-    public static let emptyKey = invalid("key is not provided")
-    public static let keyNotFound = invalid("key not found")
-    public static let valueProvided = invalid("value is provided")
-    public static let leaseProvided = invalid("lease is provided")
-    public static let tooManyOperations = invalid("too many operations in txn request")
-    public static let duplicateKey = invalid("duplicate key given in txn request")
-    public static let invalidSortOption = invalid("invalid sort option")
-    public static let compacted = EtcdError(.outOfRange, "etcdserver: mvcc: required revision has been compacted")
-    public static let futureRevision = EtcdError(
+    package static let emptyKey = invalid("key is not provided")
+    package static let keyNotFound = invalid("key not found")
+    package static let valueProvided = invalid("value is provided")
+    package static let leaseProvided = invalid("lease is provided")
+    package static let tooManyOperations = invalid("too many operations in txn request")
+    package static let duplicateKey = invalid("duplicate key given in txn request")
+    package static let invalidSortOption = invalid("invalid sort option")
+    package static let compacted = EtcdError(.outOfRange, "etcdserver: mvcc: required revision has been compacted")
+    package static let futureRevision = EtcdError(
         .outOfRange, "etcdserver: mvcc: required revision is a future revision")
-    public static let noSpace = EtcdError(.resourceExhausted, "etcdserver: mvcc: database space exceeded")
+    package static let noSpace = EtcdError(.resourceExhausted, "etcdserver: mvcc: database space exceeded")
 
-    public static let leaseNotFound = EtcdError(.notFound, "etcdserver: requested lease not found")
-    public static let leaseExists = precondition("lease already exists")
-    public static let leaseTTLTooLarge = EtcdError(.outOfRange, "etcdserver: too large lease TTL")
+    package static let leaseNotFound = EtcdError(.notFound, "etcdserver: requested lease not found")
+    package static let leaseExists = precondition("lease already exists")
+    package static let leaseTTLTooLarge = EtcdError(.outOfRange, "etcdserver: too large lease TTL")
 
-    public static let memberExists = precondition("member ID already exist")
-    public static let peerURLExists = precondition("Peer URLs already exists")
+    package static let memberExists = precondition("member ID already exist")
+    package static let peerURLExists = precondition("Peer URLs already exists")
     /// etcd intends FAILED_PRECONDITION, but the code does not reach its clients.
-    public static let notEnoughStartedMembers = EtcdError(
+    package static let notEnoughStartedMembers = EtcdError(
         .unknown, "etcdserver: re-configuration failed due to not enough started members")
-    public static let badMemberURLs = invalid("given member URLs are invalid")
-    public static let memberNotFound = EtcdError(.notFound, "etcdserver: member not found")
-    public static let memberNotLearner = precondition("can only promote a learner member")
-    public static let learnerNotReady = precondition("can only promote a learner member which is in sync with leader")
-    public static let tooManyLearners = precondition("too many learner members in cluster")
+    package static let badMemberURLs = invalid("given member URLs are invalid")
+    package static let memberNotFound = EtcdError(.notFound, "etcdserver: member not found")
+    package static let memberNotLearner = precondition("can only promote a learner member")
+    package static let learnerNotReady = precondition("can only promote a learner member which is in sync with leader")
+    package static let tooManyLearners = precondition("too many learner members in cluster")
 
-    public static let requestTooLarge = invalid("request is too large")
-    public static let tooManyRequests = EtcdError(.resourceExhausted, "etcdserver: too many requests")
+    package static let requestTooLarge = invalid("request is too large")
+    package static let tooManyRequests = EtcdError(.resourceExhausted, "etcdserver: too many requests")
 
-    public static let rootUserMissing = precondition("root user does not exist")
-    public static let rootRoleMissing = precondition("root user does not have root role")
-    public static let userExists = precondition("user name already exists")
-    public static let userEmpty = invalid("user name is empty")
-    public static let userNotFound = precondition("user name not found")
-    public static let roleExists = precondition("role name already exists")
-    public static let roleNotFound = precondition("role name not found")
-    public static let roleEmpty = invalid("role name is empty")
-    public static let authenticationFailed = invalid("authentication failed, invalid user ID or password")
-    public static let permissionNotGiven = invalid("permission not given")
-    public static let permissionDenied = EtcdError(.permissionDenied, "etcdserver: permission denied")
-    public static let roleNotGranted = precondition("role is not granted to the user")
-    public static let permissionNotGranted = precondition("permission is not granted to the role")
-    public static let authNotEnabled = precondition("authentication is not enabled")
-    public static let invalidAuthToken = EtcdError(.unauthenticated, "etcdserver: invalid auth token")
-    public static let invalidAuthManagement = invalid("invalid auth management")
-    public static let oldAuthRevision = invalid("revision of auth store is old")
+    package static let rootUserMissing = precondition("root user does not exist")
+    package static let rootRoleMissing = precondition("root user does not have root role")
+    package static let userExists = precondition("user name already exists")
+    package static let userEmpty = invalid("user name is empty")
+    package static let userNotFound = precondition("user name not found")
+    package static let roleExists = precondition("role name already exists")
+    package static let roleNotFound = precondition("role name not found")
+    package static let roleEmpty = invalid("role name is empty")
+    package static let authenticationFailed = invalid("authentication failed, invalid user ID or password")
+    package static let permissionNotGiven = invalid("permission not given")
+    package static let permissionDenied = EtcdError(.permissionDenied, "etcdserver: permission denied")
+    package static let roleNotGranted = precondition("role is not granted to the user")
+    package static let permissionNotGranted = precondition("permission is not granted to the role")
+    package static let authNotEnabled = precondition("authentication is not enabled")
+    package static let invalidAuthToken = EtcdError(.unauthenticated, "etcdserver: invalid auth token")
+    package static let invalidAuthManagement = invalid("invalid auth management")
+    package static let oldAuthRevision = invalid("revision of auth store is old")
 
-    public static let requestCancelled = EtcdError(.cancelled, "etcdserver: request canceled")
-    public static let noLeader = unavailable("no leader")
-    public static let notLeader = precondition("not leader")
-    public static let leaderChanged = unavailable("leader changed")
-    public static let stopped = unavailable("server stopped")
-    public static let timeout = unavailable("request timed out")
-    public static let timeoutDueToLeaderFailure = unavailable(
+    package static let requestCancelled = EtcdError(.cancelled, "etcdserver: request canceled")
+    package static let noLeader = unavailable("no leader")
+    package static let notLeader = precondition("not leader")
+    package static let leaderChanged = unavailable("leader changed")
+    package static let stopped = unavailable("server stopped")
+    package static let timeout = unavailable("request timed out")
+    package static let timeoutDueToLeaderFailure = unavailable(
         "request timed out, possibly due to previous leader failure")
-    public static let timeoutDueToLostConnection = unavailable("request timed out, possibly due to connection lost")
-    public static let unhealthy = unavailable("unhealthy cluster")
-    public static let corrupt = EtcdError(.dataLoss, "etcdserver: corrupt cluster")
+    package static let timeoutDueToLostConnection = unavailable("request timed out, possibly due to connection lost")
+    package static let unhealthy = unavailable("unhealthy cluster")
+    package static let corrupt = EtcdError(.dataLoss, "etcdserver: corrupt cluster")
     /// Makes clients try another member.
-    public static let notSupportedForLearner = unavailable("rpc not supported for learner")
-    public static let badLeaderTransferee = precondition("bad leader transferee")
+    package static let notSupportedForLearner = unavailable("rpc not supported for learner")
+    package static let badLeaderTransferee = precondition("bad leader transferee")
 }

@@ -5,7 +5,7 @@ extension RangeRequest {
     /// Converts an etcd request. An unknown sort order sorts by key regardless of the target, as in etcd 3.5.
     ///
     /// - Throws: `.invalidSortOption` for an unknown sort target, as in etcd 3.6; etcd 3.5 exits on such a request.
-    public init(_ request: EtcdRangeRequest) throws(EtcdError) {
+    package init(_ request: EtcdRangeRequest) throws(EtcdError) {
         let order = SortOrder(request.sortOrder)
         guard let target = order == nil ? .key : SortTarget(request.sortTarget) else { throw .invalidSortOption }
         self.init(

@@ -16,7 +16,7 @@ extension EtcdKeyValue {
 }
 
 extension KeyValue {
-    public init(_ kv: EtcdKeyValue) {
+    package init(_ kv: EtcdKeyValue) {
         self.init(
             key: Bytes(kv.key), value: Bytes(kv.value), createRevision: Revision(kv.createRevision),
             modRevision: Revision(kv.modRevision), version: kv.version, lease: LeaseID(kv.lease))
@@ -41,7 +41,7 @@ extension EtcdEvent {
 }
 
 extension Event {
-    public init(_ event: EtcdEvent) {
+    package init(_ event: EtcdEvent) {
         self.init(
             kind: event.type == .delete ? .delete : .put, kv: KeyValue(event.kv),
             previous: event.hasPrevKv ? KeyValue(event.prevKv) : nil)
@@ -59,7 +59,7 @@ extension EtcdRangeResponse {
 }
 
 extension RangeResponse {
-    public init(_ response: EtcdRangeResponse) {
+    package init(_ response: EtcdRangeResponse) {
         self.init(
             revision: Revision(response.header.revision), kvs: response.kvs.map(KeyValue.init), more: response.more,
             count: Int(response.count))
@@ -74,7 +74,7 @@ extension EtcdPutResponse {
 }
 
 extension PutResponse {
-    public init(_ response: EtcdPutResponse) {
+    package init(_ response: EtcdPutResponse) {
         self.init(
             revision: Revision(response.header.revision),
             previous: response.hasPrevKv ? KeyValue(response.prevKv) : nil)
@@ -90,7 +90,7 @@ extension EtcdDeleteRangeResponse {
 }
 
 extension DeleteRangeResponse {
-    public init(_ response: EtcdDeleteRangeResponse) {
+    package init(_ response: EtcdDeleteRangeResponse) {
         self.init(
             revision: Revision(response.header.revision), deleted: Int(response.deleted),
             previous: response.prevKvs.map(KeyValue.init))
@@ -108,7 +108,7 @@ extension EtcdTxnResponse {
 
 extension TxnResponse {
     /// - Throws: an error with the code `.internalError` if an operation has no response.
-    public init(_ response: EtcdTxnResponse) throws(EtcdError) {
+    package init(_ response: EtcdTxnResponse) throws(EtcdError) {
         var responses: [OperationResponse] = []
         for operation in response.responses { responses.append(try OperationResponse(operation)) }
         self.init(

@@ -3,7 +3,7 @@ import ApusPrimitives
 
 extension TxnRequest {
     /// - Throws: `.keyNotFound` for an empty operation, as in etcd; `.invalidSortOption`.
-    public init(_ request: EtcdTxnRequest) throws(EtcdError) {
+    package init(_ request: EtcdTxnRequest) throws(EtcdError) {
         self.init()
         for compare in request.compare { compares.append(Compare(compare)) }
         for operation in request.success { success.append(try Operation(operation)) }

@@ -3,7 +3,7 @@ import ApusPrimitives
 
 extension WatchRequest {
     /// As in etcd, an empty key means the first possible key. Unknown filters are ignored.
-    public init(_ request: EtcdWatchCreateRequest) {
+    package init(_ request: EtcdWatchCreateRequest) {
         let key = request.key.isEmpty ? Bytes([0]) : Bytes(request.key)
         self.init(
             KeyRange(key: key, rangeEnd: Bytes(request.rangeEnd)), start: Revision(request.startRevision),

@@ -2,7 +2,7 @@ public import ApusKV
 import ApusPrimitives
 
 extension PutRequest {
-    public init(_ request: EtcdPutRequest) {
+    package init(_ request: EtcdPutRequest) {
         self.init(
             key: Bytes(request.key), value: Bytes(request.value), lease: LeaseID(request.lease),
             previous: request.prevKv, ignoreValue: request.ignoreValue, ignoreLease: request.ignoreLease)
@@ -22,7 +22,7 @@ extension EtcdPutRequest {
 }
 
 extension DeleteRangeRequest {
-    public init(_ request: EtcdDeleteRangeRequest) {
+    package init(_ request: EtcdDeleteRangeRequest) {
         self.init(
             KeyRange(key: Bytes(request.key), rangeEnd: Bytes(request.rangeEnd)), previous: request.prevKv)
     }

@@ -8,20 +8,20 @@ public struct KVError: Error, Hashable, Sendable, CustomStringConvertible {
             self.rawValue = rawValue
         }
 
-        public static let emptyKey = Code(rawValue: "emptyKey")
+        package static let emptyKey = Code(rawValue: "emptyKey")
         /// `ignoreValue` or `ignoreLease` on a key that is absent.
-        public static let keyNotFound = Code(rawValue: "keyNotFound")
-        public static let valueProvided = Code(rawValue: "valueProvided")
-        public static let leaseProvided = Code(rawValue: "leaseProvided")
-        public static let tooManyOperations = Code(rawValue: "tooManyOperations")
-        public static let duplicateKey = Code(rawValue: "duplicateKey")
+        package static let keyNotFound = Code(rawValue: "keyNotFound")
+        package static let valueProvided = Code(rawValue: "valueProvided")
+        package static let leaseProvided = Code(rawValue: "leaseProvided")
+        package static let tooManyOperations = Code(rawValue: "tooManyOperations")
+        package static let duplicateKey = Code(rawValue: "duplicateKey")
         public static let compacted = Code(rawValue: "compacted")
-        public static let futureRevision = Code(rawValue: "futureRevision")
-        public static let leaseNotFound = Code(rawValue: "leaseNotFound")
-        public static let leaseExists = Code(rawValue: "leaseExists")
-        public static let leaseTTLTooLarge = Code(rawValue: "leaseTTLTooLarge")
+        package static let futureRevision = Code(rawValue: "futureRevision")
+        package static let leaseNotFound = Code(rawValue: "leaseNotFound")
+        package static let leaseExists = Code(rawValue: "leaseExists")
+        package static let leaseTTLTooLarge = Code(rawValue: "leaseTTLTooLarge")
         /// A watch on an empty range.
-        public static let emptyRange = Code(rawValue: "emptyRange")
+        package static let emptyRange = Code(rawValue: "emptyRange")
         /// The bytes are not a command or snapshot of a known version.
         public static let malformed = Code(rawValue: "malformed")
     }

@@ -3,7 +3,7 @@ extension KVStore {
     ///
     /// Takes O(log n) for each discarded change.
     /// - Throws: `compacted` if that has been done already, `futureRevision`.
-    public mutating func compact(at revision: Revision) throws(KVError) {
+    package mutating func compact(at revision: Revision) throws(KVError) {
         let main = revision.rawValue
         guard main > compacted else { throw .compacted(compactedRevision) }
         guard main <= current else { throw .futureRevision }
@@ -24,7 +24,7 @@ extension KVStore {
     ///
     /// - Parameter changes: the maximum number of changes to discard, unless a single revision has more.
     /// - Returns: `target` if it is within one step, or if a compaction there would be rejected.
-    public func compactionStep(towards target: Revision, changes: Int) -> Revision {
+    package func compactionStep(towards target: Revision, changes: Int) -> Revision {
         guard target.rawValue > compacted, target.rawValue <= current else { return target }
         var cursor = log.cursor(at: changes)
         guard let next = cursor.next()?.key.main else { return target }

@@ -7,7 +7,7 @@ public struct KeyVersion: Sendable {
     /// The index of the change within its revision, from 0.
     public let place: Int64
 
-    public var isDeletion: Bool { kv.version == 0 }
+    package var isDeletion: Bool { kv.version == 0 }
 
     /// - Parameter kv: has version 0 for a deletion.
     public init(kv: KeyValue, place: Int64) {
@@ -84,9 +84,9 @@ extension KVStore {
 }
 
 /// A record of etcd's "key" bucket.
-public enum EtcdRecord {
+package enum EtcdRecord {
     /// Returns the key of a record: the revision, "_", the index within the revision, and "t" for a deletion.
-    public static func key(main: Int64, sub: Int64, isDeletion: Bool = false) -> [UInt8] {
+    package static func key(main: Int64, sub: Int64, isDeletion: Bool = false) -> [UInt8] {
         var key: [UInt8] = []
         key.reserveCapacity(18)
         withUnsafeBytes(of: main.bigEndian) { key.append(contentsOf: $0) }
@@ -97,7 +97,7 @@ public enum EtcdRecord {
     }
 
     /// The value of the record: the key-value as protobuf writes `mvccpb.KeyValue`.
-    public static func value(_ kv: KeyValue) -> [UInt8] {
+    package static func value(_ kv: KeyValue) -> [UInt8] {
         var writer = ByteWriter(reservingCapacity: kv.key.count + kv.value.count + 48)
         write(kv, to: &writer)
         return writer.bytes

@@ -50,7 +50,7 @@ extension KVStore {
     /// Renews a lease, and returns its time to live in seconds. It need not be logged, as it changes only the expiry.
     /// - Throws: `leaseNotFound`, also for a lease that has expired and only waits to be revoked.
     @discardableResult
-    public mutating func keepAlive(_ id: LeaseID, at now: MonotonicTime) throws(KVError) -> Int64 {
+    package mutating func keepAlive(_ id: LeaseID, at now: MonotonicTime) throws(KVError) -> Int64 {
         guard let lease = leaseTable[id], !lease.hasExpired(at: now) else { throw .leaseNotFound }
         expiries.remove(Expiry(time: lease.expires, lease: id))
         return setExpiry(of: id, ttlSeconds: lease.grantedTTLSeconds, from: now).grantedTTLSeconds
@@ -61,7 +61,7 @@ extension KVStore {
     }
 
     /// The number of leases.
-    public var leaseCount: Int { leaseTable.count }
+    package var leaseCount: Int { leaseTable.count }
 
     /// All leases, in the order of their ids.
     public var leases: [Lease] {
@@ -80,7 +80,7 @@ extension KVStore {
     }
 
     /// Returns up to `limit` expired leases, earliest expiry first. They remain until they are revoked.
-    public func expiredLeases(at now: MonotonicTime, limit: Int) -> [LeaseID] {
+    package func expiredLeases(at now: MonotonicTime, limit: Int) -> [LeaseID] {
         var expired: [LeaseID] = []
         var cursor = expiries.cursor()
         while expired.count < limit, let entry = cursor.next(), entry.key.time <= now {
@@ -90,11 +90,11 @@ extension KVStore {
     }
 
     /// When the next lease expires, unless it is renewed.
-    public var nextLeaseExpiry: MonotonicTime? { expiries.first?.key.time }
+    package var nextLeaseExpiry: MonotonicTime? { expiries.first?.key.time }
 
     /// Gives every lease its full time to live from `now` on. After a restart or a change of leader the elapsed time is
     /// unknown, and a lease must never end early.
-    public mutating func extendAllLeases(at now: MonotonicTime) {
+    package mutating func extendAllLeases(at now: MonotonicTime) {
         expiries = PersistentMap()
         for lease in leases { setExpiry(of: lease.id, ttlSeconds: lease.grantedTTLSeconds, from: now) }
     }

@@ -6,7 +6,7 @@ extension KVStore {
     /// `SnapshotDecoder` reads their concatenation. Equal stores give equal bytes; the remaining time of leases is not
     /// included. There is no checksum, so the caller must detect corruption on disk.
     /// - Parameter chunkBytes: the approximate size of a chunk, which holds at least one item.
-    public func snapshotChunks(chunkBytes: Int = 1 << 18) -> SnapshotChunks {
+    package func snapshotChunks(chunkBytes: Int = 1 << 18) -> SnapshotChunks {
         SnapshotChunks(of: self, chunkBytes: chunkBytes)
     }
 }
@@ -25,7 +25,7 @@ enum SnapshotFormat {
     }
 }
 
-public struct SnapshotChunks: Sequence, IteratorProtocol, Sendable {
+package struct SnapshotChunks: Sequence, IteratorProtocol, Sendable {
     private enum Stage {
         case header
         case leases
@@ -48,7 +48,7 @@ public struct SnapshotChunks: Sequence, IteratorProtocol, Sendable {
         records = RecordCursor(of: store)
     }
 
-    public mutating func next() -> [UInt8]? {
+    package mutating func next() -> [UInt8]? {
         switch stage {
         case .header:
             stage = .leases

@@ -6,7 +6,7 @@ import ApusPrimitives
 /// an O(1) snapshot that shares structure with the original; each can be used on any thread independently of the other.
 public struct KVStore: Sendable {
     /// The longest time to live a lease can be granted: about 285 years.
-    public static let maximumLeaseTTLSeconds: Int64 = 9_000_000_000
+    package static let maximumLeaseTTLSeconds: Int64 = 9_000_000_000
     /// The maximum number of operations in a transaction. Nested ones share it with enclosing ones.
     public static let maximumOperationsPerTransaction = 128
 
@@ -43,12 +43,12 @@ public struct KVStore: Sendable {
     public var revision: Revision { Revision(current) }
 
     /// The first revision that can be read; `.zero` before the first compaction.
-    public var compactedRevision: Revision { Revision(max(0, compacted)) }
+    package var compactedRevision: Revision { Revision(max(0, compacted)) }
     /// Whether there has been a compaction, even one at revision 0, which discards nothing.
-    public var hasBeenCompacted: Bool { compacted >= 0 }
+    package var hasBeenCompacted: Bool { compacted >= 0 }
 
     /// The size that counts against a quota: every retained version of every key, unpacked, and the leases.
-    public var storedBytes: Int64 { recordBytes + Int64(leaseTable.count) * Record.overheadBytes }
+    package var storedBytes: Int64 { recordBytes + Int64(leaseTable.count) * Record.overheadBytes }
 
     /// The number of existing keys.
     public var count: Int { live.count }

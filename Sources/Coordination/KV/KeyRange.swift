@@ -51,7 +51,7 @@ public struct KeyRange: Hashable, Sendable {
     /// The end in etcd's form, as `init(key:rangeEnd:)` takes it.
     ///
     /// That form cannot express an empty range at the first key, so check `isEmpty` before sending a range.
-    public var rangeEnd: Bytes {
+    package var rangeEnd: Bytes {
         switch end {
         case .single: .empty
         case .before(let key): key <= Self.first ? start : key

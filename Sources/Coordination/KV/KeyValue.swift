@@ -13,7 +13,7 @@ public struct KeyValue: Hashable, Sendable {
     /// The lease that the key is attached to, or `.none`.
     public var lease: LeaseID
 
-    public init(
+    package init(
         key: Bytes, value: Bytes, createRevision: Revision, modRevision: Revision, version: Int64,
         lease: LeaseID = .none
     ) {

@@ -8,18 +8,18 @@ public struct Lease: Hashable, Sendable {
     /// The expiry time, on the clock of the store's owner.
     public let expires: MonotonicTime
 
-    public init(id: LeaseID, grantedTTLSeconds: Int64, expires: MonotonicTime) {
+    package init(id: LeaseID, grantedTTLSeconds: Int64, expires: MonotonicTime) {
         self.id = id
         self.grantedTTLSeconds = grantedTTLSeconds
         self.expires = expires
     }
 
     /// Whole seconds left, rounded down; 0 once it has ended.
-    public func remainingSeconds(at now: MonotonicTime) -> Int64 {
+    package func remainingSeconds(at now: MonotonicTime) -> Int64 {
         max(0, (expires - now).nanoseconds / 1_000_000_000)
     }
 
-    public func hasExpired(at now: MonotonicTime) -> Bool {
+    package func hasExpired(at now: MonotonicTime) -> Bool {
         expires <= now
     }
 }

@@ -3,7 +3,7 @@ public import ApusPrimitives
 /// Builds a store from the bytes of a snapshot, which may arrive in chunks of any size.
 ///
 /// It validates all input: the result is either a store that operations could have produced, or an error.
-public struct SnapshotDecoder: Sendable {
+package struct SnapshotDecoder: Sendable {
     private var pending: [UInt8] = []
     private var store: KVStore?
     private var log: [VersionKey] = []
@@ -13,10 +13,10 @@ public struct SnapshotDecoder: Sendable {
     private var hasEnded = false
     private var items: UInt64 = 0
 
-    public init() {}
+    package init() {}
 
     /// - Throws: `malformed`, after which the decoder is unusable.
-    public mutating func append(_ bytes: some Collection<UInt8>) throws(KVError) {
+    package mutating func append(_ bytes: some Collection<UInt8>) throws(KVError) {
         pending += bytes
         do {
             try decodeWholeChunks()
@@ -29,7 +29,7 @@ public struct SnapshotDecoder: Sendable {
 
     /// Returns the store. Every lease has its full time to live from `now` on.
     /// - Throws: `malformed` if the snapshot is truncated.
-    public consuming func finish(at now: MonotonicTime) throws(KVError) -> KVStore {
+    package consuming func finish(at now: MonotonicTime) throws(KVError) -> KVStore {
         guard var store, hasEnded else { throw .malformed("the snapshot is truncated") }
         self.store = nil
         log.sort { $0.point < $1.point }

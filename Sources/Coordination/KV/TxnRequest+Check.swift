@@ -12,7 +12,7 @@ extension TxnRequest {
 
     /// A key may change at most once on a path through the transaction.
     /// - Throws: `duplicateKey`.
-    public func checkOverlaps() throws(KVError) {
+    package func checkOverlaps() throws(KVError) {
         _ = try Changes(of: success)
         _ = try Changes(of: failure)
     }

@@ -11,7 +11,7 @@ public struct TxnRequest: Hashable, Sendable {
     }
 
     /// Whether no operation in either branch, at any depth, can change a key.
-    public var isReadOnly: Bool {
+    package var isReadOnly: Bool {
         (success + failure).allSatisfy { operation in
             switch operation {
             case .range: true

@@ -29,7 +29,7 @@ public struct WatchRequest: Hashable, Sendable {
 }
 
 /// The result of polling a watcher.
-public enum WatchOutput: Hashable, Sendable {
+package enum WatchOutput: Hashable, Sendable {
     /// Events of one or more whole revisions, in order. The watcher has now seen everything through `revision`.
     case events(WatchBatch)
     /// The scanned part of the history had no events for the watcher; poll again for the rest.

@@ -1,19 +1,19 @@
 import ApusPrimitives
 import DequeModule
 
-public struct WatcherID: RawRepresentable, Hashable, Comparable, Sendable {
-    public let rawValue: Int64
+package struct WatcherID: RawRepresentable, Hashable, Comparable, Sendable {
+    package let rawValue: Int64
 
-    public init(rawValue: Int64) {
+    package init(rawValue: Int64) {
         self.rawValue = rawValue
     }
 
-    public static func < (left: Self, right: Self) -> Bool {
+    package static func < (left: Self, right: Self) -> Bool {
         left.rawValue < right.rawValue
     }
 
     /// A small number that is unique among the set's current watchers, for use as an array index.
-    public var slot: Int { Int(rawValue & 0xFFFF_FFFF) }
+    package var slot: Int { Int(rawValue & 0xFFFF_FFFF) }
 
     /// The ID of the next watcher to use this slot.
     fileprivate var successor: WatcherID { WatcherID(rawValue: rawValue &+ 1 << 32) }
@@ -25,13 +25,13 @@ public struct WatcherID: RawRepresentable, Hashable, Comparable, Sendable {
 /// `idle`. A single-threaded server can call `serve` instead, which goes round-robin. A slow watcher keeps a bounded
 /// backlog, and reads the rest from the store's history. If that has been compacted, it gets `compacted`, so no event
 /// is silently skipped.
-public struct WatcherSet: Sendable {
+package struct WatcherSet: Sendable {
     /// The maximum number of events in one watcher's backlog.
-    public let backlogLimit: Int
+    package let backlogLimit: Int
     /// The approximate maximum size of the keys and values in one watcher's backlog.
-    public let backlogBytes: Int
+    package let backlogBytes: Int
     /// The maximum number of changes that one `take` or `advance` scans, except that a revision is never split.
-    public let scanLimit: Int
+    package let scanLimit: Int
 
     private struct Slot {
         /// The ID of the slot's watcher, or of its next one while it is free.
@@ -50,7 +50,7 @@ public struct WatcherSet: Sendable {
     private var published: Revision
 
     /// - Parameter revision: the current revision of the watched store.
-    public init(at revision: Revision, backlogLimit: Int = 1_000, backlogBytes: Int = 4 << 20, scanLimit: Int = 10_000)
+    package init(at revision: Revision, backlogLimit: Int = 1_000, backlogBytes: Int = 4 << 20, scanLimit: Int = 10_000)
     {
         published = revision
         self.backlogLimit = max(1, backlogLimit)
@@ -58,7 +58,7 @@ public struct WatcherSet: Sendable {
         self.scanLimit = max(1, scanLimit)
     }
 
-    public var count: Int { slots.count - freeSlots.count }
+    package var count: Int { slots.count - freeSlots.count }
 
     private subscript(_ id: WatcherID) -> Watcher? {
         _read {
@@ -80,7 +80,7 @@ public struct WatcherSet: Sendable {
 
     /// Registers a watcher. One that starts in the past can be polled immediately.
     /// - Throws: `emptyRange`; `compacted` when the start has been compacted (or is negative, as in etcd).
-    public mutating func add(_ request: WatchRequest, to store: KVStore) throws(KVError) -> WatcherID {
+    package mutating func add(_ request: WatchRequest, to store: KVStore) throws(KVError) -> WatcherID {
         if request.range.start.isEmpty || request.range.isEmpty { throw .emptyRange }
         let start = request.start == .zero ? store.revision.next : request.start
         guard start > .zero, start >= store.compactedRevision else { throw .compacted(store.compactedRevision) }
@@ -99,7 +99,7 @@ public struct WatcherSet: Sendable {
         return id
     }
 
-    public mutating func remove(_ id: WatcherID) {
+    package mutating func remove(_ id: WatcherID) {
         guard let watcher = self[id] else { return }
         slots[id.slot] = Slot(id: id.successor, watcher: nil)
         freeSlots.append(id.slot)
@@ -110,7 +110,7 @@ public struct WatcherSet: Sendable {
 
     /// Returns the revision up to which a watcher has taken all its events, as in etcd's progress notifications.
     /// Returns nil while it has pending events, or if it is unknown.
-    public func progress(of id: WatcherID) -> Revision? {
+    package func progress(of id: WatcherID) -> Revision? {
         guard let watcher = self[id], !watcher.hasWork else { return nil }
         return published
     }
@@ -118,7 +118,7 @@ public struct WatcherSet: Sendable {
 
 extension WatcherSet {
     /// Distributes the changes since the last call. Returns the watchers that were idle and now have pending events.
-    public mutating func advance(to store: KVStore) -> [WatcherID] {
+    package mutating func advance(to store: KVStore) -> [WatcherID] {
         guard store.revision > published else { return [] }
         let from = published.next
         published = store.revision
@@ -161,7 +161,7 @@ extension WatcherSet {
 
     /// The next events for a watcher.
     /// - Parameter limit: the approximate maximum number of events; a revision is never split.
-    public mutating func take(_ id: WatcherID, from store: KVStore, limit: Int = 1_000) -> WatchOutput {
+    package mutating func take(_ id: WatcherID, from store: KVStore, limit: Int = 1_000) -> WatchOutput {
         let (scanLimit, published, limitBytes) = (scanLimit, published, backlogBytes)
         do throws(KVError) {
             return try self[id]?.take(
@@ -175,7 +175,7 @@ extension WatcherSet {
     /// Takes the events of the next watcher in the queue. Returns nil if all are idle.
     ///
     /// A watcher with more events goes to the end of the queue, so none waits for more than one round.
-    public mutating func serve(from store: KVStore, limit: Int = 1_000) -> (id: WatcherID, output: WatchOutput)? {
+    package mutating func serve(from store: KVStore, limit: Int = 1_000) -> (id: WatcherID, output: WatchOutput)? {
         while let id = nextTurn() {
             let output = take(id, from: store, limit: limit)
             returnTurn(id)
@@ -187,7 +187,7 @@ extension WatcherSet {
     /// Dequeues the next watcher with pending events, if any. For callers that cannot serve every watcher right away.
     ///
     /// It is not queued again, even for new events, until it has taken all its events or `returnTurn` is called.
-    public mutating func nextTurn() -> WatcherID? {
+    package mutating func nextTurn() -> WatcherID? {
         while let id = readyQueue.popFirst() {
             guard isThere(id) else {
                 removedInQueue -= 1
@@ -200,7 +200,7 @@ extension WatcherSet {
     }
 
     /// Puts a watcher at the end of the queue if it has pending events.
-    public mutating func returnTurn(_ id: WatcherID) {
+    package mutating func returnTurn(_ id: WatcherID) {
         if self[id]?.hasWork == true { enqueue(to: id) }
     }
 

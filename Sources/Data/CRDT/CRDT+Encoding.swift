@@ -10,8 +10,8 @@ public struct CRDTDecodingError: Error, Hashable, Sendable, CustomStringConverti
 
         public static let damaged = Code(rawValue: "damaged")
         /// A newer program wrote the bytes.
-        public static let unknownVersion = Code(rawValue: "unknown version")
-        public static let otherType = Code(rawValue: "other type")
+        package static let unknownVersion = Code(rawValue: "unknown version")
+        package static let otherType = Code(rawValue: "other type")
     }
 
     public var code: Code

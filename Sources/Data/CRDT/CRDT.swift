@@ -31,7 +31,7 @@ extension CRDT {
     }
 
     /// Returns the changes since `old`, an earlier state of this value. Merging them into `old` gives this value.
-    public func delta(since old: Self) -> Self {
+    package func delta(since old: Self) -> Self {
         var delta = Self()
         delta.dots = dots.delta(since: old.dots)
         return delta

@@ -11,7 +11,7 @@ public struct DotStore<Payload: CRDTElement>: Hashable, Sendable {
     public init() {}
 
     /// The payloads of the live changes, in the same order at every replica.
-    public var payloads: [Payload] { alive.sorted { $0.key < $1.key }.map(\.value) }
+    package var payloads: [Payload] { alive.sorted { $0.key < $1.key }.map(\.value) }
 
     public mutating func add(_ payload: Payload, at replica: ReplicaID) {
         let dot = context.next(of: replica)

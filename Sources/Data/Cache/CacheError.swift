@@ -17,7 +17,7 @@ public struct CacheError: Error, Sendable, CustomStringConvertible {
         /// The origin's load limit is reached, and there is no stale value to serve.
         public static let overloaded = Code(rawValue: "overloaded")
         /// Even the origin has an older version than the reader asked for.
-        public static let tooOld = Code(rawValue: "too old")
+        package static let tooOld = Code(rawValue: "too old")
     }
 
     public var code: Code

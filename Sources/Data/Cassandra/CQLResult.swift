@@ -2,13 +2,13 @@
 public struct CQLResult: Hashable, Sendable {
     public internal(set) var rows: [CQLRow] = []
     /// Nil on the last page. A page that is not the last may be short, or empty.
-    public internal(set) var pagingState: [UInt8]?
+    package internal(set) var pagingState: [UInt8]?
     /// The server's warnings, such as for a large batch or many tombstones.
     public internal(set) var warnings: [String] = []
     var changedSchema = false
 
     /// False if the statement had a condition that did not hold; the first row then has the values that were found.
-    public var wasApplied: Bool { rows.first?["[applied]"] != .boolean(false) }
+    package var wasApplied: Bool { rows.first?["[applied]"] != .boolean(false) }
 }
 
 /// One row of a result.

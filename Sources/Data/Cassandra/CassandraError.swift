@@ -23,9 +23,9 @@ public struct CassandraError: Error, Sendable, CustomStringConvertible {
         /// The login is missing or wrong, or the user lacks a permission.
         public static let denied = Code(rawValue: "denied")
         /// The keyspace or table is there already.
-        public static let alreadyExists = Code(rawValue: "already exists")
+        package static let alreadyExists = Code(rawValue: "already exists")
         /// The reply is not of the protocol, or is too large.
-        public static let unexpectedReply = Code(rawValue: "unexpected reply")
+        package static let unexpectedReply = Code(rawValue: "unexpected reply")
         /// The client was closed.
         public static let closed = Code(rawValue: "closed")
     }

@@ -9,13 +9,13 @@ public struct ConsistencyError: Error, Sendable, CustomStringConvertible {
         public init(rawValue: String) { self.rawValue = rawValue }
 
         /// The engine never offers this level. The call fails even with `Shortfall.degrade`.
-        public static let unsupported = Code(rawValue: "unsupported")
+        package static let unsupported = Code(rawValue: "unsupported")
         /// The replicas that the level needs do not respond.
         public static let unavailable = Code(rawValue: "unavailable")
         /// The replicas that respond are behind the session's token, or not known to be within the bound.
         public static let tooStale = Code(rawValue: "too stale")
         /// The key, the value or the bound is outside the limits.
-        public static let invalidRequest = Code(rawValue: "invalid request")
+        package static let invalidRequest = Code(rawValue: "invalid request")
     }
 
     public var code: Code

@@ -3,7 +3,7 @@ import ApusPrimitives
 /// The levels that an engine can give.
 public struct ConsistencyOffer: Hashable, Sendable {
     /// The maximum length of a key, in UTF-8 bytes.
-    public static let maxKeyBytes = 1024
+    package static let maxKeyBytes = 1024
 
     /// The engine's name in messages, such as "the control plane".
     public var engine: String

@@ -3,7 +3,7 @@
 /// Its text (`description`) fits a header or a cookie, so a session can go on in another process.
 public struct SessionToken: Hashable, Sendable, LosslessStringConvertible {
     /// The maximum number of sources in the text of a token.
-    public static let maxSources = 512
+    package static let maxSources = 512
 
     /// By the name of the source: letters, digits and `-`. Positions are not negative.
     public private(set) var positions: [String: Int64]

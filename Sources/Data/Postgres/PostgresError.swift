@@ -2,11 +2,11 @@ import ApusSQL
 import Foundation
 
 /// An error that the server reported. It is the `cause` of an `SQLError`.
-public struct PostgresError: Error, Sendable, Hashable {
+package struct PostgresError: Error, Sendable, Hashable {
     /// Five characters, from appendix A of PostgreSQL's manual.
-    public let sqlState: String
+    package let sqlState: String
     /// The name of the constraint that was violated.
-    public let constraint: String?
+    package let constraint: String?
     /// The function of the server that raised it. Unlike the message, it is never translated.
     let routine: String?
     /// The place of the error in the statement's text, in characters from 1.

@@ -17,11 +17,11 @@ public struct RedisError: Error, Sendable, CustomStringConvertible {
         /// The URL or the command cannot be used; nothing was sent.
         public static let invalid = Code(rawValue: "invalid")
         /// The reply is not RESP, is too large, or has another type than the command gives.
-        public static let unexpectedReply = Code(rawValue: "unexpected reply")
+        package static let unexpectedReply = Code(rawValue: "unexpected reply")
         /// The client was closed.
         public static let closed = Code(rawValue: "closed")
         /// The server has reached its `maxmemory`.
-        public static let outOfMemory = Code(rawValue: "OOM")
+        package static let outOfMemory = Code(rawValue: "OOM")
     }
 
     public var code: Code

@@ -32,5 +32,5 @@ public protocol PreparingDatabase: SQLDatabase {
 
 extension SQLError.Code {
     /// The engine has no prepared transactions, or the server has them turned off.
-    public static let cannotPrepare = Self(rawValue: "cannotPrepare")
+    package static let cannotPrepare = Self(rawValue: "cannotPrepare")
 }

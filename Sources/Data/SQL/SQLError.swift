@@ -13,10 +13,10 @@ public struct SQLError: Error, Sendable, CustomStringConvertible {
         /// A row with this primary key, or these values of unique columns, already exists.
         public static let uniqueViolation = Code(rawValue: "uniqueViolation")
         public static let foreignKeyViolation = Code(rawValue: "foreignKeyViolation")
-        public static let checkViolation = Code(rawValue: "checkViolation")
-        public static let notNullViolation = Code(rawValue: "notNullViolation")
+        package static let checkViolation = Code(rawValue: "checkViolation")
+        package static let notNullViolation = Code(rawValue: "notNullViolation")
         /// Another constraint was violated, such as a trigger's `RAISE`.
-        public static let constraintViolation = Code(rawValue: "constraintViolation")
+        package static let constraintViolation = Code(rawValue: "constraintViolation")
         /// Another connection held a lock for longer than the busy timeout.
         public static let busy = Code(rawValue: "busy")
         /// The limit on waiting callers has been reached.
@@ -31,37 +31,37 @@ public struct SQLError: Error, Sendable, CustomStringConvertible {
         /// idempotent work, or check first.
         public static let outcomeUnknown = Code(rawValue: "outcomeUnknown")
         /// The user of the connection lacks a privilege.
-        public static let permissionDenied = Code(rawValue: "permissionDenied")
+        package static let permissionDenied = Code(rawValue: "permissionDenied")
         /// A write inside `read`, or a file that may not be written.
         public static let readOnly = Code(rawValue: "readOnly")
         public static let corrupt = Code(rawValue: "corrupt")
-        public static let notADatabase = Code(rawValue: "notADatabase")
+        package static let notADatabase = Code(rawValue: "notADatabase")
         /// The disk, or the database's own limit, is full.
         public static let full = Code(rawValue: "full")
-        public static let ioError = Code(rawValue: "ioError")
+        package static let ioError = Code(rawValue: "ioError")
         public static let cannotOpen = Code(rawValue: "cannotOpen")
         public static let closed = Code(rawValue: "closed")
         /// The statement does not parse, or names a table or column that does not exist.
-        public static let invalidStatement = Code(rawValue: "invalidStatement")
+        package static let invalidStatement = Code(rawValue: "invalidStatement")
         /// The value cannot be stored alike on every engine: NaN, text with U+0000, or an integer outside `Int64`, also as the
         /// result of an expression.
         public static let invalidValue = Code(rawValue: "invalidValue")
         /// A value or a statement over the engine's size limit.
-        public static let tooBig = Code(rawValue: "tooBig")
+        package static let tooBig = Code(rawValue: "tooBig")
         /// The rows of a query exceed the database's `maxResultBytes`. An `App` responds with 422.
         public static let resultTooLarge = Code(rawValue: "resultTooLarge")
         /// A column's value does not have the requested type.
         public static let typeMismatch = Code(rawValue: "typeMismatch")
         /// The result has no column of this name.
-        public static let noSuchColumn = Code(rawValue: "noSuchColumn")
+        package static let noSuchColumn = Code(rawValue: "noSuchColumn")
         /// The cursor of a page is damaged, or belongs to another query. An `App` responds with 400.
-        public static let invalidCursor = Code(rawValue: "invalidCursor")
+        package static let invalidCursor = Code(rawValue: "invalidCursor")
         /// An earlier statement of this transaction failed, so it can only roll back.
-        public static let transactionFailed = Code(rawValue: "transactionFailed")
+        package static let transactionFailed = Code(rawValue: "transactionFailed")
         /// The database has a breaking migration that this program lacks: it was last used by a newer one.
         public static let unknownMigration = Code(rawValue: "unknownMigration")
         /// The migrations are not in the order in which they were applied, or two have the same name.
-        public static let migrationOrder = Code(rawValue: "migrationOrder")
+        package static let migrationOrder = Code(rawValue: "migrationOrder")
         /// A migration changes the schema by other statements than those that were applied under its name.
         public static let editedMigration = Code(rawValue: "editedMigration")
         /// A call that breaks a rule of this module; the message says which.

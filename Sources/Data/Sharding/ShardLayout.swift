@@ -22,7 +22,7 @@ public struct ShardLayout: Sendable, Codable, Equatable {
         case directory(keys: [ShardKey], otherSlots: Int)
     }
 
-    public static let maxSlots = 4_096
+    package static let maxSlots = 4_096
 
     /// Each table must follow those that it refers to. Without tables, slots cannot move.
     public let tables: [Table]

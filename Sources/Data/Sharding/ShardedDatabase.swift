@@ -46,7 +46,7 @@ public final class ShardedDatabase: Sendable {
         var longestWait = Duration.zero
     }
 
-    public static let maxShards = 256
+    package static let maxShards = 256
     /// The metadata tables, for tools that copy a database. `create` and `add` apply them.
     public static let migrations = [ShardSession.migration]
 

@@ -15,9 +15,9 @@ public struct EdgeError: Error, Equatable, CustomStringConvertible {
         /// The next tier is unreachable or cannot serve the request; try again later.
         public static let unavailable = Code(rawValue: "unavailable")
         /// The queue is full and nothing was added; try again when reports have been uploaded.
-        public static let queueFull = Code(rawValue: "queueFull")
+        package static let queueFull = Code(rawValue: "queueFull")
         /// The disk is full and nothing was added. Reports that were acknowledged earlier are safe.
-        public static let diskFull = Code(rawValue: "diskFull")
+        package static let diskFull = Code(rawValue: "diskFull")
         /// The data directory is in use or damaged, or its disk has failed.
         public static let storage = Code(rawValue: "storage")
     }

@@ -46,7 +46,7 @@ public struct GRPCMetadata: Sendable, Hashable {
     }
 
     /// The first binary value with this name, if any. The name ends in `-bin`.
-    public subscript(binary name: String) -> [UInt8]? {
+    package subscript(binary name: String) -> [UInt8]? {
         for entry in entries where entry.name == name {
             if case .binary(let bytes) = entry.value { return bytes }
         }

@@ -39,7 +39,7 @@ public struct MailMessage: Sendable {
     }
 
     /// Returns whether a name consists of printable ASCII characters other than the colon.
-    public static func isHeaderName(_ name: String) -> Bool {
+    package static func isHeaderName(_ name: String) -> Bool {
         !name.isEmpty && name.utf8.allSatisfy { (0x21...0x7E).contains($0) && $0 != UInt8(ascii: ":") }
     }
 

@@ -16,7 +16,7 @@ extension AlertService: Service {
     private static let evaluator = BlockingQueue("apus.alerts.rules")
 
     /// Runs until it is cancelled or shut down. No failure of a rule, a receiver or the disk ends it.
-    public func run() async {
+    package func run() async {
         await cancelWhenGracefulShutdown { [self] in
             await withDiscardingTaskGroup { tasks in
                 tasks.addTask { await self.evaluateGroups() }

@@ -1,8 +1,8 @@
 import ApusObservability
 import ApusPrimitives
-public import ApusPromQL
+package import ApusPromQL
 import ApusRuntime
-public import Logging
+package import Logging
 
 /// Evaluates rules and notifies receivers of their alerts; see docs/guides/operations/alerts.md. Times are Unix milliseconds.
 ///
@@ -12,12 +12,12 @@ public import Logging
 ///     folder: "data/alerts", logger: logger, record: { try await store.append($0) })
 /// try await alerts.run()
 /// ```
-public final class AlertService: Sendable {
+package final class AlertService: Sendable {
     /// Stores the results of recording rules, the series `ALERTS` and `ALERTS_FOR_STATE`, and stale markers. It is
     /// cancelled if it takes more than ten seconds.
-    public typealias Record = @Sendable ([Series]) async throws -> Void
+    package typealias Record = @Sendable ([Series]) async throws -> Void
     /// Lists what was changed between two times, in any order. It is cancelled if it takes more than two seconds.
-    public typealias Changes = @Sendable (_ from: Int64, _ to: Int64) async throws -> [RecentChange]
+    package typealias Changes = @Sendable (_ from: Int64, _ to: Int64) async throws -> [RecentChange]
 
     static let stateFile = "alerts.json"
     private static let silencesFile = "silences.json"
@@ -34,7 +34,7 @@ public final class AlertService: Sendable {
 
     /// - Parameter folder: the directory in which silences and alerts survive a restart; created if missing.
     /// - Throws: `AlertingError` if the directory cannot be used.
-    public init(
+    package init(
         rules: RuleSet, routing: AlertRouting = .none, source: any SeriesSource, folder: String,
         settings: AlertSettings = AlertSettings(), logger: Logger, record: @escaping Record,
         changes: @escaping Changes = { _, _ in [] }
@@ -51,7 +51,7 @@ public final class AlertService: Sendable {
     }
 
     /// The status of all rules, in the order of their files.
-    public var rules: [RuleStatus] {
+    package var rules: [RuleStatus] {
         state.withLock { $0.groups }.flatMap { group in
             group.rules.map {
                 RuleStatus(
@@ -63,7 +63,7 @@ public final class AlertService: Sendable {
     }
 
     /// The firing alerts, then the pending ones, each newest first.
-    public var alerts: [Alert] {
+    package var alerts: [Alert] {
         let state = state.withLock { $0 }
         return state.alerts.map(state.muting(at: Self.now).marked).sorted {
             ($0.state == .firing ? 1 : 0, $0.activeAt) > ($1.state == .firing ? 1 : 0, $1.activeAt)
@@ -71,20 +71,22 @@ public final class AlertService: Sendable {
     }
 
     /// The last `AlertSettings.maxHistory` alerts that were resolved, newest first. One `id` can occur more than once.
-    public var history: [Alert] { state.withLock { $0.history }.reversed() }
+    package var history: [Alert] { state.withLock { $0.history }.reversed() }
 
     /// All silences, including expired ones, newest first.
-    public var silences: [Silence] { state.withLock { $0.silences.all }.reversed() }
+    package var silences: [Silence] { state.withLock { $0.silences.all }.reversed() }
 
     /// The last delivery of each integration since the start, sorted by name.
-    public var deliveries: [DeliveryStatus] { state.withLock { $0.deliveries }.sorted { $0.key < $1.key }.map(\.value) }
+    package var deliveries: [DeliveryStatus] {
+        state.withLock { $0.deliveries }.sorted { $0.key < $1.key }.map(\.value)
+    }
 
     /// Mutes alerts. The silence is on disk when this returns.
     ///
     /// - Parameter startsAt: nil for now.
     /// - Throws: `AlertingError`: `.invalid` if it would mute everything, has ended, or is too long; `.storage`.
     @discardableResult
-    public func addSilence(
+    package func addSilence(
         _ matchers: AlertMatchers, startsAt: Int64? = nil, endsAt: Int64, createdBy: String, comment: String
     ) async throws(AlertingError) -> Silence {
         var random = SystemRandomNumberGenerator()
@@ -101,7 +103,7 @@ public final class AlertService: Sendable {
     /// Ends a silence now, unless it has ended.
     ///
     /// - Throws: `AlertingError`: `.notFound`, `.storage`.
-    public func expireSilence(_ id: String, by who: String) async throws(AlertingError) {
+    package func expireSilence(_ id: String, by who: String) async throws(AlertingError) {
         try await changeSilences { try $0.expire(id, by: who, at: Self.now) }
         logger.notice("silence expired", metadata: ["id": "\(id)", "by": "\(who)"])
     }

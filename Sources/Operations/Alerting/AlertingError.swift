@@ -1,23 +1,23 @@
 /// An error of the alert service.
-public struct AlertingError: Error, Hashable, Sendable, CustomStringConvertible {
+package struct AlertingError: Error, Hashable, Sendable, CustomStringConvertible {
     /// Machine-readable reason. Open: more may be added.
-    public struct Code: RawRepresentable, Hashable, Sendable {
-        public let rawValue: String
+    package struct Code: RawRepresentable, Hashable, Sendable {
+        package let rawValue: String
 
-        public init(rawValue: String) {
+        package init(rawValue: String) {
             self.rawValue = rawValue
         }
 
         /// A file or a silence is invalid. For files, each line of the message begins with `file:line:`.
-        public static let invalid = Code(rawValue: "invalid")
-        public static let notFound = Code(rawValue: "not found")
+        package static let invalid = Code(rawValue: "invalid")
+        package static let notFound = Code(rawValue: "not found")
         /// The directory cannot be read or written; a retry may succeed.
-        public static let storage = Code(rawValue: "storage")
+        package static let storage = Code(rawValue: "storage")
     }
 
-    public let code: Code
+    package let code: Code
     /// A human-readable message.
-    public let description: String
+    package let description: String
 
     init(_ code: Code, _ description: String) {
         (self.code, self.description) = (code, description)

@@ -14,7 +14,7 @@ public import ApusPrimitives
 /// It is a fixed-size value without heap storage, and it is deterministic. ``snapshot()`` saves what it has learned.
 public struct AnomalyDetector: Sendable {
     /// The magnitude to which samples are clamped, so that no sum overflows.
-    public static let maxMagnitude = 1e290
+    package static let maxMagnitude = 1e290
     /// A smaller relative change is treated as a rounding error.
     private static let resolution = 1e-13
     /// Each agreeing detector and each sample outside the band multiplies the remaining uncertainty by this factor.

@@ -1,7 +1,7 @@
 /// The settings of an ``AnomalyDetector``. The defaults need no knowledge of the metric.
 public struct AnomalySettings: Hashable, Sendable {
     /// The minimum length of the warm-up, in samples.
-    public static let minWarmUpSamples = 10
+    package static let minWarmUpSamples = 10
 
     /// The number of initial samples that are learned but not evaluated; at least ``minWarmUpSamples`` are used.
     public var warmUpSamples: Int

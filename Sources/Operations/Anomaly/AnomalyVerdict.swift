@@ -21,7 +21,7 @@ public struct AnomalyVerdict: Hashable, Sendable {
     }
 
     /// The members of the ensemble.
-    public enum Detector: String, CaseIterable, Sendable {
+    package enum Detector: String, CaseIterable, Sendable {
         case range
         case seasonal = "seasonal EWMA"
         case lstm = "LSTM"
@@ -39,7 +39,7 @@ public struct AnomalyVerdict: Hashable, Sendable {
         /// The variation between successive samples has been higher (`above`) or lower for the last `samples` samples.
         case jitterChange(Direction, samples: Int)
 
-        public var detector: Detector {
+        package var detector: Detector {
             switch self {
             case .range: .range
             case .seasonal: .seasonal

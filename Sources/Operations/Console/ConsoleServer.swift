@@ -1,17 +1,17 @@
-public import ApusConfig
-public import ApusCoordination
+package import ApusConfig
+package import ApusCoordination
 import ApusGRPC
-public import ApusHosting
-public import ApusObservability
+package import ApusHosting
+package import ApusObservability
 import ApusTelemetryStore
 import Hummingbird
-public import Logging
+package import Logging
 import NIOCore
-public import ServiceLifecycle
+import ServiceLifecycle
 
 /// The platform's web pages on a port of their own, where it also receives telemetry; see docs/guides/operations/console.md and
 /// docs/guides/operations/telemetry-store.md.
-public struct ConsoleServer: Service {
+package struct ConsoleServer: Service {
     static let name = "apus-console"
     /// Form encoding can turn one byte of a file into six.
     private static let maximumFormBytes = 4 << 20
@@ -21,7 +21,7 @@ public struct ConsoleServer: Service {
     private let grpc: GRPCServer?
 
     /// Creates a console for a control plane. The caller runs `store` and `config`.
-    public init(
+    package init(
         store: any CoordinationStore, config: ConfigManager, settings: ConsoleSettings = ConsoleSettings(),
         logger: Logger
     ) {
@@ -29,7 +29,7 @@ public struct ConsoleServer: Service {
     }
 
     /// Creates a console with the pages that its sources allow.
-    public init(_ sources: ConsoleSources, settings: ConsoleSettings = ConsoleSettings(), logger: Logger) {
+    package init(_ sources: ConsoleSources, settings: ConsoleSettings = ConsoleSettings(), logger: Logger) {
         let logger: Logger = logger.lateBound
         let pages = ConsolePages(sources, settings: settings, logger: logger)
         var hosting = HostSettings()
@@ -82,28 +82,28 @@ public struct ConsoleServer: Service {
     }
 
     /// The sink for a `TelemetryExporter` in the console's own process.
-    public func receive(_ batch: TelemetryBatch) async {
+    package func receive(_ batch: TelemetryBatch) async {
         await telemetry?.ingestOrDrop(batch.withoutConsole)
     }
 
     /// Waits until the console listens for gRPC; nil if it has no such port.
     ///
     /// - Throws: the error that prevented listening, or `CancellationError`.
-    public var boundGRPCPort: Int? {
+    package var boundGRPCPort: Int? {
         get async throws { try await grpc?.boundAddress.port }
     }
 
     /// Waits until the console listens.
     ///
     /// - Throws: the error of `run` if it cannot listen, or `CancellationError`.
-    public var boundAddress: ServiceAddress {
+    package var boundAddress: ServiceAddress {
         get async throws { try await host.boundAddress }
     }
 
     /// Serves until graceful shutdown. An outage of the store does not end it.
     ///
     /// - Throws: `HostError` when it cannot listen.
-    public func run() async throws {
+    package func run() async throws {
         try await host.run()
     }
 }

@@ -1,31 +1,31 @@
 package import ApusHosting
 
 /// The settings of a `ConsoleServer`.
-public struct ConsoleSettings: Sendable {
+package struct ConsoleSettings: Sendable {
     /// The standard port of OTLP over HTTP, so that OpenTelemetry SDKs find the console without configuration.
-    public static let usualPort = 4318
+    package static let usualPort = 4318
     /// The port of OTLP over gRPC, which is the default protocol of the SDKs for Python and some other languages.
-    public static let usualGRPCPort: Int = 4317
+    package static let usualGRPCPort: Int = 4317
 
     /// The address to listen on.
-    public var host: String
+    package var host: String
     /// The port to listen on; 0 takes any free port.
-    public var port: Int
+    package var port: Int
     /// The names under which browsers may reach the console, besides IP addresses and `localhost`. Others are rejected,
     /// because another site could point its own name at the console and then read it (DNS rebinding).
-    public var hostNames: Set<String>
+    package var hostNames: Set<String>
     /// The console's own token: programs send it as a bearer token, and people sign in with it. With nil, the console
     /// admits only the holders of a grant in the config center's namespace `console` or `*`, on any address.
-    public var token: String?
+    package var token: String?
     /// A token that may only send telemetry.
-    public var ingestToken: String?
+    package var ingestToken: String?
     /// The port for OTLP over gRPC; 0 takes any free port. This and scraping need a console with telemetry.
-    public var grpcPort: Int?
+    package var grpcPort: Int?
     /// Whether the console fails if it cannot listen on `grpcPort`. Otherwise it logs a warning, and runs without gRPC.
-    public var requiresGRPC: Bool = true
-    public var scrapeTargets: [ScrapeTarget] = []
+    package var requiresGRPC: Bool = true
+    package var scrapeTargets: [ScrapeTarget] = []
     /// The time between scrapes, clamped to between 1 and 60 seconds.
-    public var scrapeInterval = Duration.seconds(5)
+    package var scrapeInterval = Duration.seconds(5)
     /// Lists the keys that Consul sessions hold. Only the compatibility APIs know their format.
     package var consulLocks: @Sendable () async throws -> [(key: String, holder: String)] = { [] }
     /// Called on SIGHUP, and by `POST /-/reload` of a console with telemetry.
@@ -33,7 +33,7 @@ public struct ConsoleSettings: Sendable {
     /// Reads `token` and `ingestToken` again for a reload.
     package var readTokens: (@Sendable () throws -> (token: String?, ingestToken: String?))?
 
-    public init(host: String = "127.0.0.1", port: Int = 0, hostNames: Set<String> = []) {
+    package init(host: String = "127.0.0.1", port: Int = 0, hostNames: Set<String> = []) {
         self.host = host
         self.port = port
         self.hostNames = hostNames

@@ -1,17 +1,17 @@
-public import ApusAlerting
+package import ApusAlerting
 import ApusConfig
 import ApusObservability
 import ApusPromQL
 import ApusTelemetryStore
 import Foundation
-public import Logging
+package import Logging
 
 extension ConsoleSources {
     /// Sets `alerts` to a service on `telemetry` whose alerts list the preceding changes. Set the other sources first.
     ///
     /// - Parameter folder: the directory in which silences and active alerts survive a restart.
     /// - Throws: `AlertingError`; `ConsoleError` without `telemetry`.
-    public mutating func addAlerts(
+    package mutating func addAlerts(
         rules: RuleSet, routing: AlertRouting = .none, folder: String, settings: AlertSettings = AlertSettings(),
         logger: Logger
     ) throws {

@@ -1,22 +1,22 @@
-public import ApusAlerting
-public import ApusConfig
-public import ApusCoordination
-public import ApusTelemetryStore
+package import ApusAlerting
+package import ApusConfig
+package import ApusCoordination
+package import ApusTelemetryStore
 
 /// The data sources of a console. A source that is nil has no pages.
-public struct ConsoleSources: Sendable {
+package struct ConsoleSources: Sendable {
     /// The registry and the locks. The caller runs it.
-    public var store: (any CoordinationStore)?
+    package var store: (any CoordinationStore)?
     /// The config center, on `store`. The caller runs it.
-    public var config: ConfigManager?
+    package var config: ConfigManager?
     /// The telemetry store, with which the console receives OTLP and serves queries. The console runs it.
-    public var telemetry: TelemetryStore?
+    package var telemetry: TelemetryStore?
     /// The alert service, which evaluates its rules on `telemetry`; see `addAlerts`. The console runs it.
-    public var alerts: AlertService?
+    package var alerts: AlertService?
     /// The program's own pages, changes and settings.
-    public var additions: ConsoleAdditions
+    package var additions: ConsoleAdditions
 
-    public init(
+    package init(
         store: (any CoordinationStore)? = nil, config: ConfigManager? = nil, telemetry: TelemetryStore? = nil,
         additions: ConsoleAdditions = ConsoleAdditions()
     ) {

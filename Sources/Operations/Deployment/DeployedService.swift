@@ -11,7 +11,7 @@ public struct DeployedService: Hashable, Codable, Sendable {
     public var previousRevision: String?
     public var instances: [DeployedInstance]
 
-    public init(
+    package init(
         name: String, replicas: Int, replicaRange: ClosedRange<Int>, revision: String, instances: [DeployedInstance]
     ) {
         (self.name, self.replicas, self.replicaRange) = (name, replicas, replicaRange)

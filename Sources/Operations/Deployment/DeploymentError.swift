@@ -10,15 +10,15 @@ public struct DeploymentError: Error, Hashable, Codable, Sendable, CustomStringC
         public static let invalid = Code(rawValue: "invalid")
         public static let notFound = Code(rawValue: "not found")
         /// More or fewer instances than the service may have.
-        public static let outOfRange = Code(rawValue: "out of range")
+        package static let outOfRange = Code(rawValue: "out of range")
         /// Not possible now: a disruption budget forbids it, or the instance already has such a fault.
         public static let refused = Code(rawValue: "refused")
         /// Concurrent changes to the same object prevented the operation.
         public static let conflict = Code(rawValue: "conflict")
-        public static let permissionDenied = Code(rawValue: "permission denied")
+        package static let permissionDenied = Code(rawValue: "permission denied")
         /// The engine did not respond. The change may still have been made.
         public static let unavailable = Code(rawValue: "unavailable")
-        public static let timedOut = Code(rawValue: "timed out")
+        package static let timedOut = Code(rawValue: "timed out")
         /// An operation on a process, a file or a port failed.
         public static let failed = Code(rawValue: "failed")
     }

@@ -1,4 +1,4 @@
-public import ApusAlerting
+package import ApusAlerting
 import ApusDocuments
 import ApusHealing
 import ApusPrimitives
@@ -58,7 +58,7 @@ extension Healer {
 extension RuleSet {
     /// Adds the alert `Healer`, through which a healer notifies people. Its labels are `incident`, `event`, `text` and
     /// `severity`.
-    public func withHealer() throws(AlertingError) -> RuleSet {
+    package func withHealer() throws(AlertingError) -> RuleSet {
         try adding(
             PolicyText(
                 name: "built-in",

@@ -6,7 +6,7 @@ import ApusPrimitives
 import ApusStorage
 import Foundation
 import Logging
-public import ServiceLifecycle
+import ServiceLifecycle
 
 extension Healer: Service {
     private static let interval = Duration.seconds(1)
@@ -14,7 +14,7 @@ extension Healer: Service {
     private static let startTimeout = Duration.seconds(30)
 
     /// Runs until cancellation or shutdown. Active remediations stay, for the next healer to revert when due.
-    public func run() async {
+    package func run() async {
         await cancelWhenGracefulShutdown { [self] in
             await withDiscardingTaskGroup { tasks in
                 if let directory { tasks.addTask { try? await directory.run() } }

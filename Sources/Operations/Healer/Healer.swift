@@ -1,12 +1,12 @@
-public import ApusConsole
+package import ApusConsole
 import ApusCoordination
-public import ApusDeployment
-public import ApusHealing
+package import ApusDeployment
+package import ApusHealing
 import ApusObservability
 import ApusPrimitives
 import ApusStorage
 import ApusTelemetryStore
-public import Logging
+package import Logging
 
 /// Finds root causes in a console's sources, and runs playbooks; see docs/guides/operations/healing.md.
 ///
@@ -15,7 +15,7 @@ public import Logging
 /// try sources.addAlerts(rules: rules.withHealer(), routing: routing, folder: "data/alerts", logger: logger)
 /// let services: [any Service] = [ConsoleServer(sources, logger: logger), healer]
 /// ```
-public final class Healer: Sendable {
+package final class Healer: Sendable {
     struct Stories {
         /// The incidents that are still in the ledger.
         var current: [Incident] = []
@@ -43,7 +43,7 @@ public final class Healer: Sendable {
     ///   - deployment: without one, nothing is restarted, scaled or deployed.
     ///   - folder: the directory for its audit log and detectors, and for its state if `sources` has no store.
     /// - Throws: `HealerError` if `sources.telemetry` is nil or the directory is unusable.
-    public init(
+    package init(
         _ level: HealingLevel, playbooks: [Playbook] = Playbook.standard, joining sources: inout ConsoleSources,
         deployment: (any Deployment)? = nil, folder: String, logger: Logger
     ) throws(HealerError) {
@@ -74,7 +74,7 @@ public final class Healer: Sendable {
     }
 
     /// The last hundred incidents, newest first.
-    public var incidents: [Incident] {
+    package var incidents: [Incident] {
         let stories = stories.withLock { $0 }
         let finished = stories.finished.filter { old in !stories.current.contains { $0.number == old.number } }
         return (stories.current + finished).sorted { $0.number > $1.number }
@@ -84,7 +84,7 @@ public final class Healer: Sendable {
     ///
     /// - Returns: false if that question is no longer open.
     /// - Throws: the errors of the store.
-    public func answer(_ question: Int, approves: Bool, by person: String) async throws -> Bool {
+    package func answer(_ question: Int, approves: Bool, by person: String) async throws -> Bool {
         for _ in 0..<3 {
             guard let (before, revision) = try await ledgers.read(unlessAt: nil) else { break }
             var ledger = before

@@ -1,6 +1,6 @@
 /// An error in starting or running a healer.
-public struct HealerError: Error, CustomStringConvertible {
-    public let description: String
+package struct HealerError: Error, CustomStringConvertible {
+    package let description: String
 
     init(_ description: String) { self.description = description }
 }

@@ -1,11 +1,11 @@
 package import ApusAlerting
 package import ApusConsole
-public import ApusDeployment
-public import ApusHealing
+package import ApusDeployment
+package import ApusHealing
 package import Logging
 
 /// The settings of the healer that runs beside a console.
-public struct HealerSettings: Sendable {
+package struct HealerSettings: Sendable {
     let level: HealingLevel
     let playbookFile: String?
     let deployment: (any Deployment)?
@@ -13,7 +13,7 @@ public struct HealerSettings: Sendable {
     /// - Parameters:
     ///   - playbookFile: a YAML file that replaces the standard playbooks.
     ///   - deployment: without one, nothing is restarted, scaled or deployed.
-    public init(_ level: HealingLevel, playbookFile: String? = nil, deployment: (any Deployment)? = nil) {
+    package init(_ level: HealingLevel, playbookFile: String? = nil, deployment: (any Deployment)? = nil) {
         self.level = level
         self.playbookFile = playbookFile
         self.deployment = deployment

@@ -3,16 +3,16 @@ import ApusDeployment
 
 extension LocalConsole {
     /// The port that an operator asks for.
-    public struct Port: Sendable, Equatable {
+    package struct Port: Sendable, Equatable {
         /// `ConsoleSettings.usualPort` if it is free, and otherwise any free port.
-        public static let auto: Port = Port()
+        package static let auto: Port = Port()
 
         private var number: Int?
 
         private init() {}
 
         /// Parses `auto` or a number up to 65535, where 0 means any free port. Returns nil for other text.
-        public init?(_ text: String) {
+        package init?(_ text: String) {
             guard text != "auto" else { return }
             guard let number = Int(text), (0...65535).contains(number) else { return nil }
             self.number = number
@@ -24,7 +24,7 @@ extension LocalConsole {
         ///   - taken: the ports that the program is going to listen on.
         ///   - flag: the name of the setting, for the error message.
         /// - Throws: `DeploymentError` if a port that was given as a number is unavailable.
-        public func choose(besides taken: [Int] = [], flag: String = "--console") throws -> Int {
+        package func choose(besides taken: [Int] = [], flag: String = "--console") throws -> Int {
             let wanted: Int = number ?? ConsoleSettings.usualPort
             if wanted != 0, !taken.contains(wanted), LoopbackPorts.bindError(wanted) == nil {
                 LoopbackPorts.reserve([wanted])

@@ -1,36 +1,36 @@
 import ApusAlerting
 import ApusConfig
-public import ApusConsole
-public import ApusCoordination
+package import ApusConsole
+package import ApusCoordination
 import ApusHosting
 import ApusOTLP
 import ApusPrimitives
 import ApusTelemetryStore
 import ApusText
-public import Foundation
-public import Logging
-public import ServiceLifecycle
+package import Foundation
+package import Logging
+package import ServiceLifecycle
 
 /// A console inside a program, on the loopback, with telemetry, alerts, settings and optionally a healer.
-public struct LocalConsole: Sendable {
+package struct LocalConsole: Sendable {
     /// The settings of a `LocalConsole`.
-    public struct Settings: Sendable {
+    package struct Settings: Sendable {
         /// The port, from 1 to 65535; see `Port.choose`.
-        public var port: Int
+        package var port: Int
         /// The directory of its files, which is created if missing.
-        public var directory: URL
+        package var directory: URL
         /// The token that people and programs must send. With nil, only a grant admits; see `ConsoleSettings.token`.
-        public var token: String?
+        package var token: String?
         /// The file that holds `token`, which `announcement` names.
         package var tokenFile: String?
         /// The settings of the healer, or nil to run none.
-        public var healer: HealerSettings?
+        package var healer: HealerSettings?
         /// Prometheus rule files that add to the built-in rules.
-        public var ruleFiles: [String] = []
+        package var ruleFiles: [String] = []
         /// An Alertmanager file that routes the alerts.
-        public var receiversFile: String?
+        package var receiversFile: String?
 
-        public init(port: Int, directory: URL) {
+        package init(port: Int, directory: URL) {
             self.port = port
             self.directory = directory
         }
@@ -39,14 +39,14 @@ public struct LocalConsole: Sendable {
     static let host: String = "127.0.0.1"
 
     /// The healer. Run it after the services that it watches, so that it does not see their shutdown.
-    public let healer: Healer?
+    package let healer: Healer?
     private let server: ConsoleServer
     private let config: ConfigManager
     private let token: String?
     private let tokenFile: String?
 
     /// - Throws: `HealerError` if the directory or one of the files cannot be used.
-    public init(
+    package init(
         _ settings: Settings, store: any CoordinationStore, additions: ConsoleAdditions = ConsoleAdditions(),
         logger: Logger
     ) throws {
@@ -78,10 +78,10 @@ public struct LocalConsole: Sendable {
     }
 
     /// The services to run after the store and before the services that the console watches.
-    public var services: [any Service] { [config, server] }
+    package var services: [any Service] { [config, server] }
 
     /// A service that feeds the console with the telemetry of its own process.
-    public var exporter: any Service {
+    package var exporter: any Service {
         let environment: [String: String] = ProcessInfo.processInfo.environment
         var settings: TelemetrySettings = TelemetrySettings(environment: environment)
         // A process has one sampling rate, and raising it would flood another collector.
@@ -94,7 +94,7 @@ public struct LocalConsole: Sendable {
     /// Waits until the console listens, and returns a line that tells the operator where it is.
     ///
     /// - Throws: the error that kept it from listening, or `CancellationError`.
-    public func announcement() async throws -> String {
+    package func announcement() async throws -> String {
         let port: Int = try await server.boundAddress.port
         let url: String = Self.url(port: port)
         var text: String = "The console is at \(url): traces, logs, alerts and settings."
@@ -113,7 +113,7 @@ public struct LocalConsole: Sendable {
     ///
     /// Unless `inherited` says otherwise, it traces every request, and with a healer it exports metrics every second, and
     /// keeps all spans of 200 ms or more.
-    public static func environment(
+    package static func environment(
         _ inherited: [String: String], port: Int, hasHealer: Bool = false, token: String? = nil
     ) -> [String: String] {
         var environment: [String: String] = inherited.filter { !$0.key.hasPrefix("OTEL_EXPORTER_OTLP_") }

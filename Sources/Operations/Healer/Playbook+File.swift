@@ -1,5 +1,5 @@
 import ApusDocuments
-public import ApusHealing
+package import ApusHealing
 
 extension Playbook {
     private static let maximumCount = 100
@@ -8,7 +8,7 @@ extension Playbook {
     /// docs/guides/operations/healing.md.
     ///
     /// - Throws: `HealerError` with file, line and field.
-    public static func all(inFile path: String) throws(HealerError) -> [Playbook] {
+    package static func all(inFile path: String) throws(HealerError) -> [Playbook] {
         do {
             let file = try PolicyFields(PolicyNode.document(at: path), allowing: ["playbooks", "standard"])
             try file.node.refuseNulls()

@@ -4,7 +4,7 @@ import Foundation
 import NIOHTTP1
 
 /// Identifies a token's owner with the `TokenReview` API. The caller needs the cluster role `system:auth-delegator`.
-public struct KubernetesTokenReview: Sendable {
+package struct KubernetesTokenReview: Sendable {
     private struct ReviewResponse: Decodable {
         struct User: Decodable {
             let username: String?
@@ -25,13 +25,13 @@ public struct KubernetesTokenReview: Sendable {
     private let audience: String
 
     /// - Parameter audience: the required audience, so that a token meant for another service cannot be replayed.
-    public init(_ access: KubernetesAccess, audience: String, timeout: Duration = .seconds(30)) {
+    package init(_ access: KubernetesAccess, audience: String, timeout: Duration = .seconds(30)) {
         (api, self.audience) = (KubernetesAPI(access: access, timeout: timeout), audience)
     }
 
     /// - Returns: nil for a token that is not valid, not for the audience, or not a service account's.
     /// - Throws: `DeploymentError` if the review fails.
-    public func serviceAccount(of token: String) async throws -> (namespace: String, account: String)? {
+    package func serviceAccount(of token: String) async throws -> (namespace: String, account: String)? {
         let spec = JSONValue.object(["token": .string(token), "audiences": .array([.string(audience)])])
         let review = JSONValue.object(["apiVersion": "authentication.k8s.io/v1", "kind": "TokenReview", "spec": spec])
         let body = try await api.send(.POST, Self.path, review)

@@ -1,5 +1,5 @@
 /// The major version of Prometheus whose results a query gives. The syntax of both is always accepted.
-public enum PromQLVersion: String, CaseIterable, Sendable {
+package enum PromQLVersion: String, CaseIterable, Sendable {
     /// Ranges and the lookback include a sample at their start.
     case v2 = "2"
     /// Ranges and the lookback exclude a sample at their start. docs/guides/operations/prometheus.md lists the smaller

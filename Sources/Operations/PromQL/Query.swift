@@ -1,25 +1,25 @@
 /// A PromQL expression whose syntax and types were checked.
-public struct Query: Sendable, CustomStringConvertible {
+package struct Query: Sendable, CustomStringConvertible {
     /// The type of an expression.
-    public enum ValueType: String, Sendable {
+    package enum ValueType: String, Sendable {
         case scalar, string
         case vector = "instant vector"
         case matrix = "range vector"
     }
 
     /// The text, as it was given.
-    public let description: String
+    package let description: String
     let root: QueryNode
     private let needsSteps: Bool
 
     /// - Throws: `QueryError` with the position, and a suggestion where there is one.
-    public init(_ text: String) throws(QueryError) {
+    package init(_ text: String) throws(QueryError) {
         var parser = try QueryParser(text)
         (description, root) = (text, try parser.query())
         needsSteps = parser.needsSteps
     }
 
-    public var type: ValueType { root.type }
+    package var type: ValueType { root.type }
 
     /// Returns the tree with the values of `step()` and `range()`, in milliseconds, in its durations.
     func root(step: Int64, range: Int64) throws(QueryError) -> QueryNode {

@@ -5,19 +5,19 @@
 /// let now = try QueryEngine().instant(query, at: time, in: store).samples
 /// let hour = try QueryEngine().range(query, from: time - 3_600_000, to: time, stepMilliseconds: 15_000, in: store)
 /// ```
-public struct QueryEngine: Sendable {
-    public var limits = QueryLimits()
+package struct QueryEngine: Sendable {
+    package var limits = QueryLimits()
     /// The version of Prometheus whose results it gives.
-    public var version: PromQLVersion = .v2
+    package var version: PromQLVersion = .v2
     /// How long the last sample of a series stays valid for instant selectors.
-    public var lookbackMilliseconds: Int64 = 300_000
+    package var lookbackMilliseconds: Int64 = 300_000
     /// The default step of a subquery.
-    public var subqueryStepMilliseconds: Int64 = 60_000
+    package var subqueryStepMilliseconds: Int64 = 60_000
 
-    public init() {}
+    package init() {}
 
     /// The value of `query` at `time`.
-    public func instant(_ query: Query, at time: Int64, in source: any SeriesSource) throws(QueryError) -> QueryValue {
+    package func instant(_ query: Query, at time: Int64, in source: any SeriesSource) throws(QueryError) -> QueryValue {
         let steps = try steps(from: time, to: time, interval: 1)
         let evaluator = QueryEvaluator(self, source: source, steps: steps)
         let root: QueryNode = try query.root(step: 0, range: 0)
@@ -33,7 +33,7 @@ public struct QueryEngine: Sendable {
     }
 
     /// The values of a scalar or an instant vector at `from`, a step later, and so on up to `to`; sorted by labels.
-    public func range(
+    package func range(
         _ query: Query, from: Int64, to: Int64, stepMilliseconds: Int64, in source: any SeriesSource
     ) throws(QueryError) -> [Series] {
         let steps = try steps(from: from, to: to, interval: stepMilliseconds)

@@ -1,16 +1,16 @@
 /// One series at one time.
-public struct InstantSample: Equatable, Sendable {
-    public var labels: Labels
-    public var value: Double
+package struct InstantSample: Equatable, Sendable {
+    package var labels: Labels
+    package var value: Double
 
-    public init(labels: Labels, value: Double) {
+    package init(labels: Labels, value: Double) {
         self.labels = labels
         self.value = value
     }
 }
 
 /// The result of an instant query.
-public enum QueryValue: Equatable, Sendable {
+package enum QueryValue: Equatable, Sendable {
     case scalar(Double)
     case string(String)
     /// An instant vector; the order is the same for the same data, and meaningful after `sort` and `topk`.
@@ -19,7 +19,7 @@ public enum QueryValue: Equatable, Sendable {
     case matrix([Series])
 
     /// An instant vector, or a scalar as one sample without labels; otherwise nil.
-    public var samples: [InstantSample]? {
+    package var samples: [InstantSample]? {
         switch self {
         case .scalar(let value): [InstantSample(labels: Labels(), value: value)]
         case .vector(let samples): samples

@@ -1,22 +1,22 @@
 /// How full a `TelemetryStore` is, and what it has dropped since it was opened.
-public struct TelemetryStatistics: Hashable, Sendable, Codable {
+package struct TelemetryStatistics: Hashable, Sendable, Codable {
     /// Records that were not kept. The store's metric `apus_console_dropped_total` has the same labels.
-    public struct Drop: Hashable, Sendable, Codable {
+    package struct Drop: Hashable, Sendable, Codable {
         /// `spans`, `logs`, `samples`, `exemplars` or `metadata`, or `requests` for requests that could not be decoded.
-        public var signal: String
+        package var signal: String
         /// `behind`, `disk`, `too_old`, `future`, `out_of_order`, `duplicate`, `too_many_series`, `malformed` or
         /// `too_large`; or `truncated` for records that were kept without a part that was too long.
-        public var reason: String
-        public var count: Int
+        package var reason: String
+        package var count: Int
     }
 
-    public var bytesOnDisk = 0
+    package var bytesOnDisk = 0
     /// The bytes of torn or damaged writes that were found when the store was opened.
-    public var damagedBytes = 0
+    package var damagedBytes = 0
     /// The number of series. A histogram counts as one.
-    public var series = 0
+    package var series = 0
     /// The dropped records, sorted by signal and then by reason.
-    public var dropped: [Drop] = []
+    package var dropped: [Drop] = []
 
     mutating func drop(_ count: Int, of signal: String, _ reason: DropReason) {
         if let known = dropped.firstIndex(where: { $0.signal == signal && $0.reason == reason.rawValue }) {

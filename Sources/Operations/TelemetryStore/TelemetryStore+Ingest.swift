@@ -1,6 +1,6 @@
-public import ApusObservability
+package import ApusObservability
 import ApusPrimitives
-public import ApusPromQL
+package import ApusPromQL
 import ApusRuntime
 import ApusStorage
 import Logging
@@ -16,7 +16,7 @@ extension TelemetryStore {
     /// Whatever exceeds a limit or fails to be written is truncated or dropped, and counted in `statistics`.
     ///
     /// - Throws: `TelemetryStoreError.Code.behind` and `closed`.
-    public func ingest(_ batch: TelemetryBatch) async throws(TelemetryStoreError) {
+    package func ingest(_ batch: TelemetryBatch) async throws(TelemetryStoreError) {
         _ = try await accept(batch, of: nil)
     }
 
@@ -69,7 +69,7 @@ extension TelemetryStore {
     }
 
     /// Stores the results of recording rules. Queries find them immediately; they reach the disk with the next write.
-    public func append(_ series: [Series]) {
+    package func append(_ series: [Series]) {
         let now = nowUnixNanoseconds
         var drops: [DropReason] = []
         metrics.withLock { recorder in

@@ -1,26 +1,26 @@
-public import ApusPromQL
+package import ApusPromQL
 
 extension TelemetryStore {
     /// How much a store keeps.
-    public struct Settings: Hashable, Sendable {
-        public static let retentions = Duration.seconds(60) ... .seconds(30 * 86_400)
+    package struct Settings: Hashable, Sendable {
+        package static let retentions = Duration.seconds(60) ... .seconds(30 * 86_400)
 
         /// The retention, from a minute to 30 days. Files are deleted whole, so records stay up to a sixteenth longer.
-        public var retention = Duration.seconds(6 * 3600)
+        package var retention = Duration.seconds(6 * 3600)
         /// The total size of the files, at least 1 MiB: three eighths each for spans and logs, a quarter for samples.
-        public var maximumBytes = 512 << 20
+        package var maximumBytes = 512 << 20
         /// The memory for samples, which queries read only from there. Beyond it, the oldest are dropped.
-        public var maximumSampleMemoryBytes = 128 << 20
+        package var maximumSampleMemoryBytes = 128 << 20
         /// The maximum number of series. A histogram counts as one, and one job may have half of them.
-        public var maximumSeries = 50_000
+        package var maximumSeries = 50_000
         /// The series limit for one metric of one job. It guards against a label with too many values.
-        public var maximumSeriesOfMetric = 5000
+        package var maximumSeriesOfMetric = 5000
         /// The most records that may wait for the disk; beyond it, `ingest` throws.
-        public var maximumWaitingRecords = 100_000
+        package var maximumWaitingRecords = 100_000
         /// The version of Prometheus that a console follows in its queries, rules and scrapes.
-        public var promQLVersion: PromQLVersion = .v2
+        package var promQLVersion: PromQLVersion = .v2
 
-        public init() {}
+        package init() {}
 
         func check() throws(TelemetryStoreError) {
             guard Self.retentions.contains(retention) else {

@@ -2,8 +2,8 @@ import ApusObservability
 import ApusPrimitives
 import ApusRuntime
 package import ApusStorage
-public import Logging
-public import ServiceLifecycle
+package import Logging
+import ServiceLifecycle
 
 /// The last hours of spans, log lines and metrics, in bounded files and bounded memory; see docs/guides/operations/telemetry-store.md.
 ///
@@ -13,7 +13,7 @@ public import ServiceLifecycle
 /// let slow = try await store.spans(SpanQuery(service: "order", slowerThan: .seconds(1)))
 /// let trace = try await store.trace(slow[0].traceID)
 /// ```
-public final class TelemetryStore: Service {
+package final class TelemetryStore: Service {
     /// The state that queries need about the files. It has its own lock, so that a hung disk blocks no page.
     struct Contents: Sendable {
         var statistics = TelemetryStatistics()
@@ -25,7 +25,7 @@ public final class TelemetryStore: Service {
     }
 
     /// The most spans or lines that one query returns.
-    public static let maximumResults = 10_000
+    package static let maximumResults = 10_000
     private static let maintenanceInterval = Duration.seconds(5)
     private static let diskFailureNanoseconds: Int64 = 30_000_000_000
 
@@ -45,7 +45,7 @@ public final class TelemetryStore: Service {
     ///
     /// - Parameter now: the wall clock in nanoseconds since 1970; nil for the system's.
     /// - Throws: `TelemetryStoreError.Code.cannotOpen`.
-    public convenience init(
+    package convenience init(
         folder: String, settings: Settings = Settings(), logger: Logger, now: (@Sendable () -> Int64)? = nil
     ) throws(TelemetryStoreError) {
         try self.init(folder: folder, settings: settings, disk: .posix, logger: logger.lateBound, now: now)
@@ -74,9 +74,9 @@ public final class TelemetryStore: Service {
     }
 
     /// The current time by the store's clock.
-    public var nowUnixNanoseconds: Int64 { clock() }
+    package var nowUnixNanoseconds: Int64 { clock() }
 
-    public var statistics: TelemetryStatistics {
+    package var statistics: TelemetryStatistics {
         var statistics = contents.withLock { $0.statistics }
         statistics.series = metrics.withLock { $0.table.count }
         return statistics
@@ -89,13 +89,13 @@ public final class TelemetryStore: Service {
     }
 
     /// The services that have spans or log lines, sorted; a new one is there within five seconds.
-    public var services: [String] { contents.withLock { $0.services }.sorted() }
+    package var services: [String] { contents.withLock { $0.services }.sorted() }
 
     /// The processes that send metrics or are scraped, by job and instance.
-    public var processes: [ProcessStatus] { metrics.withLock { $0.statuses } }
+    package var processes: [ProcessStatus] { metrics.withLock { $0.statuses } }
 
     /// Removes what is too old and writes `up`, until graceful shutdown or cancellation; then closes the store.
-    public func run() async {
+    package func run() async {
         try? await cancelWhenGracefulShutdown {
             while true {
                 await self.maintain()
@@ -106,7 +106,7 @@ public final class TelemetryStore: Service {
     }
 
     /// Finishes queued writes and unlocks the directory. Call it only if you do not call `run`.
-    public func close() async {
+    package func close() async {
         await writing.perform { self.files.withLock { $0 = nil } }
     }
 }

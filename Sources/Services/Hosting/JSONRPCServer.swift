@@ -41,7 +41,7 @@ public struct JSONRPCServer: Service {
     /// The address on which the server listens. Reading it waits until the server has bound its port.
     ///
     /// - Throws: the error of `run` if it could not listen, or `CancellationError`.
-    public var boundAddress: ServiceAddress {
+    package var boundAddress: ServiceAddress {
         get async throws { try await address.value }
     }
 

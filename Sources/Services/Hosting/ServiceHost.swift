@@ -131,14 +131,14 @@ public struct ServiceHost: Service {
     /// The address of the service, available once the host is listening.
     ///
     /// - Throws: the error of `run` if it could not start, or `CancellationError`.
-    public var boundAddress: ServiceAddress {
+    package var boundAddress: ServiceAddress {
         get async throws { try await address.value }
     }
 
     /// The address of `HostSettings.rpcPort`; waits until the service listens there. Nil when it has no such port.
     ///
     /// - Throws: the error of `run` if it could not start, or `CancellationError`.
-    public var boundRPCAddress: ServiceAddress? {
+    package var boundRPCAddress: ServiceAddress? {
         get async throws { try await hasRPCPort ? rpcAddress.value : nil }
     }
 
@@ -167,13 +167,13 @@ struct MetricsSource: Sendable {
 }
 
 /// The address of a service.
-public struct ServiceAddress: Hashable, Sendable, CustomStringConvertible {
-    public let host: String
-    public let port: Int
+package struct ServiceAddress: Hashable, Sendable, CustomStringConvertible {
+    package let host: String
+    package let port: Int
     var isTLS = false
 
     /// The base URL, such as `http://127.0.0.1:8080`.
-    public var url: String { "\(isTLS ? "https" : "http")://\(description)" }
+    package var url: String { "\(isTLS ? "https" : "http")://\(description)" }
 
-    public var description: String { HostPort(host: host, port: port).description }
+    package var description: String { HostPort(host: host, port: port).description }
 }

@@ -1,5 +1,5 @@
-public import ApusGRPC
-public import ApusObservability
+package import ApusGRPC
+package import ApusObservability
 import ApusPrimitives
 package import NIOCore
 
@@ -7,13 +7,14 @@ extension GRPCService {
     /// The three services of a collector.
     ///
     /// - Parameter take: throws a `GRPCError` to reject a batch: `.unavailable` makes the sender try again.
-    public static func otlpCollector(_ take: @escaping @Sendable (TelemetryBatch) async throws -> Void) -> [GRPCService]
+    package static func otlpCollector(_ take: @escaping @Sendable (TelemetryBatch) async throws -> Void)
+        -> [GRPCService]
     {
         otlpCollector(admit: { _ in }, take)
     }
 
     /// - Parameter admit: sees a call before its body is decoded, and throws to reject it.
-    public static func otlpCollector(
+    package static func otlpCollector(
         admit: @escaping @Sendable (GRPCServerCall) throws -> Void,
         _ take: @escaping @Sendable (TelemetryBatch) async throws -> Void
     ) -> [GRPCService] {
@@ -44,7 +45,7 @@ extension GRPCService {
 
 extension TelemetryBatch {
     /// Returns the body of a collector's response, which is a partial success if records were `unsupported`.
-    public func otlpResponse(_ signal: OTLPSignal, encoding: OTLPEncoding = .protobuf) -> [UInt8] {
+    package func otlpResponse(_ signal: OTLPSignal, encoding: OTLPEncoding = .protobuf) -> [UInt8] {
         let message = "spans need IDs, and data points need a name, a temporality and a valid value"
         return signal.response(rejected: unsupported, message: unsupported > 0 ? message : "", encoding: encoding)
     }

@@ -15,7 +15,7 @@ public struct ServiceResponse: Sendable {
     ///
     /// The mark is a header because error bodies get passed on. Suppose that A calls B, B calls C, and C rejects the
     /// call. B may relay C's error body, but B has started its work, so A must not see the mark.
-    public static let unprocessedHeader = Problem.unprocessedHeader
+    package static let unprocessedHeader = Problem.unprocessedHeader
 
     /// The header that names the downstream service that caused a 5xx.
     ///

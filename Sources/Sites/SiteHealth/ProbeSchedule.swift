@@ -1,11 +1,11 @@
-public import ApusPrimitives
+package import ApusPrimitives
 
 /// Decides on which connections one endpoint is probed.
 ///
 /// A lost packet stalls its whole connection, so probes alternate between two. While both are silent, new ones are
 /// opened too: after a partition these succeed immediately, whereas TCP is still backing off on the old ones.
-public struct ProbeSchedule: Sendable {
-    public enum Action: Sendable, Equatable {
+package struct ProbeSchedule: Sendable {
+    package enum Action: Sendable, Equatable {
         /// Send a probe, on a new connection if the number is new. Report the result with `answered` or `failed`.
         case probe(connection: Int)
         case close(connection: Int)
@@ -27,13 +27,13 @@ public struct ProbeSchedule: Sendable {
     private var opened = 0
     private var rotation = 0
 
-    public init(timing: SiteTiming = SiteTiming()) {
+    package init(timing: SiteTiming = SiteTiming()) {
         self.timing = timing
     }
 
     /// Returns the next actions; call it once per `SiteTiming.interval`. It opens at most one connection, and closes
     /// any that has had no response for twice `SiteTiming.silence`.
-    public mutating func tick(at now: MonotonicTime, latency: Duration?) -> [Action] {
+    package mutating func tick(at now: MonotonicTime, latency: Duration?) -> [Action] {
         let timeout = timing.responseTimeout(latency: latency)
         let prompt = connections.filter { $0.hasResponded && now - $0.time <= timeout }.prefix(Self.steadyConnections)
         let closing = connections.filter { connection in
@@ -63,14 +63,14 @@ public struct ProbeSchedule: Sendable {
         return actions
     }
 
-    public mutating func answered(connection number: Int, at now: MonotonicTime) {
+    package mutating func answered(connection number: Int, at now: MonotonicTime) {
         guard let index = connections.firstIndex(where: { $0.number == number }) else { return }
         (connections[index].time, connections[index].hasResponded) = (now, true)
         connections[index].pending -= 1
     }
 
     /// Forgets a failed connection, which the caller must close.
-    public mutating func failed(connection number: Int) {
+    package mutating func failed(connection number: Int) {
         connections.removeAll { $0.number == number }
     }
 }

@@ -1,4 +1,4 @@
-public import ApusPrimitives
+package import ApusPrimitives
 
 extension SiteHealth {
     private struct Limits {
@@ -13,7 +13,7 @@ extension SiteHealth {
     private static let never = MonotonicTime(nanoseconds: .min)
 
     /// Brings `view` up to date. Call it at least once in each `SiteTiming.interval`.
-    public mutating func tick(at now: MonotonicTime) {
+    package mutating func tick(at now: MonotonicTime) {
         let slowest = trips.values.map(\.latency).max() ?? .zero
         let limits = Limits(now: now, slack: slack(for: slowest), silence: timing.silence)
         let seen = endpoints.map { $0.compactMap { own[$0] == nil ? heartbeats[$0]?.time : now }.max() ?? Self.never }

@@ -1,10 +1,10 @@
-public import ApusPrimitives
+package import ApusPrimitives
 
 /// One process's failure detector for all sites.
 ///
 /// Each probe response gossips the last heartbeat of every endpoint, so heartbeats travel around a broken link. A site
 /// is down when a majority has reported since it fell silent, and none of them has heard from it.
-public struct SiteHealth: Sendable {
+package struct SiteHealth: Sendable {
     struct Heartbeat: Sendable {
         var state: SiteEndpointState
         var hasMajority: Bool
@@ -13,7 +13,7 @@ public struct SiteHealth: Sendable {
     }
 
     /// The state of all sites as of the last `tick`.
-    public internal(set) var view: SiteView
+    package internal(set) var view: SiteView
     let endpoints: [[SiteEndpointID]]
     /// The index of this process's site in `endpoints`.
     let local: Int?
@@ -31,7 +31,7 @@ public struct SiteHealth: Sendable {
     /// - Parameters:
     ///   - sites: Each site's name and number of endpoints.
     ///   - local: The site of this process, or nil if it belongs to none.
-    public init(
+    package init(
         sites: [(name: String, endpoints: Int)], local: String?, timing: SiteTiming = SiteTiming(),
         at now: MonotonicTime
     ) {
@@ -43,10 +43,10 @@ public struct SiteHealth: Sendable {
     }
 
     /// Marks the start of probing, from which silence is measured.
-    public mutating func start(at now: MonotonicTime) { (started, echo) = (now, max(echo, now)) }
+    package mutating func start(at now: MonotonicTime) { (started, echo) = (now, max(echo, now)) }
 
     /// Sets the state that a local endpoint reports, or nil once it has closed.
-    public mutating func announce(_ state: SiteEndpointState?, endpoint: SiteEndpointID, at now: MonotonicTime) {
+    package mutating func announce(_ state: SiteEndpointState?, endpoint: SiteEndpointID, at now: MonotonicTime) {
         // Give the others time to hear from an endpoint that has just opened.
         if own.isEmpty { echo = max(echo, now) }
         own[endpoint] = state
@@ -55,7 +55,7 @@ public struct SiteHealth: Sendable {
     /// Processes a probe response. Records of unknown endpoints are ignored.
     ///
     /// - Parameter clockOffset: How far the endpoint's wall clock is ahead, as this probe measured it.
-    public mutating func answered(
+    package mutating func answered(
         by endpoint: SiteEndpointID, with records: [SiteEndpointRecord], clockOffset: Duration, asked: MonotonicTime,
         at now: MonotonicTime
     ) {
@@ -70,7 +70,7 @@ public struct SiteHealth: Sendable {
     }
 
     /// Returns the heartbeats that a local endpoint includes in a probe response.
-    public func records(at now: MonotonicTime) -> [SiteEndpointRecord] {
+    package func records(at now: MonotonicTime) -> [SiteEndpointRecord] {
         endpoints.joined().compactMap { endpoint in
             guard let heartbeat = heartbeats[endpoint] else { return nil }
             let age = own[endpoint] == nil ? ((now - heartbeat.time).nanoseconds + 999_999) / 1_000_000 : 0
@@ -81,15 +81,15 @@ public struct SiteHealth: Sendable {
     }
 
     /// The smoothed round trip to an endpoint, or nil if it has never responded.
-    public func latency(of endpoint: SiteEndpointID) -> Duration? { trips[endpoint]?.latency }
+    package func latency(of endpoint: SiteEndpointID) -> Duration? { trips[endpoint]?.latency }
 
     /// Returns whether an endpoint has responded recently enough to count as reachable.
-    public func reaches(_ endpoint: SiteEndpointID, at now: MonotonicTime) -> Bool {
+    package func reaches(_ endpoint: SiteEndpointID, at now: MonotonicTime) -> Bool {
         trips[endpoint].map { now - $0.lastSuccess <= timing.silence + slack(for: $0.latency) } ?? false
     }
 
     /// Returns whether an endpoint's responses arrive with their usual delay.
-    public func isPrompt(_ endpoint: SiteEndpointID, at now: MonotonicTime) -> Bool {
+    package func isPrompt(_ endpoint: SiteEndpointID, at now: MonotonicTime) -> Bool {
         trips[endpoint].map { now - $0.lastSuccess <= timing.responseTimeout(latency: $0.latency) + $0.latency }
             ?? false
     }

@@ -6,7 +6,7 @@ public struct SiteLocation: Sendable, Equatable {
     public var latitude: Double
     public var longitude: Double
 
-    public init(latitude: Double, longitude: Double) {
+    package init(latitude: Double, longitude: Double) {
         (self.latitude, self.longitude) = (latitude, longitude)
     }
 }

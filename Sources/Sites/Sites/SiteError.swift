@@ -4,11 +4,11 @@ public struct SiteError: Error, Hashable, CustomStringConvertible {
         public let rawValue: String
 
         /// A file cannot be read or written, or is invalid. The message names the file and, if known, the line.
-        public static let invalidFile = Code(rawValue: "invalid file")
+        package static let invalidFile = Code(rawValue: "invalid file")
         /// The `SiteMap` has no such site or endpoint, or a URL or an HTTP request is malformed.
-        public static let invalidRequest = Code(rawValue: "invalid request")
+        package static let invalidRequest = Code(rawValue: "invalid request")
         /// An endpoint cannot listen on its address.
-        public static let cannotListen = Code(rawValue: "cannot listen")
+        package static let cannotListen = Code(rawValue: "cannot listen")
         /// No endpoint or gateway responded.
         public static let unreachable = Code(rawValue: "unreachable")
         /// A request that is not safe to repeat was sent and got no response. It may have taken effect.

@@ -6,9 +6,9 @@ import ApusText
 public struct SiteMap: Sendable, Equatable {
     /// The maximum number of sites. The limit is low because every process probes every endpoint, and each probe
     /// response carries the health of every endpoint.
-    public static let maxSites = 16
+    package static let maxSites = 16
     /// The maximum number of endpoints of one site.
-    public static let maxLinks = 8
+    package static let maxLinks = 8
     private static let maxKeys: Int = 2
 
     public var sites: [Site]

@@ -6,11 +6,11 @@ public struct GatewayError: Error, CustomStringConvertible {
         private let name: String
 
         /// Cannot listen on the address: it is in use, or not allowed.
-        public static let cannotListen = Code(name: "cannotListen")
+        package static let cannotListen = Code(name: "cannotListen")
         /// A setting is invalid; the message names the value.
-        public static let invalidSetting = Code(name: "invalidSetting")
+        package static let invalidSetting = Code(name: "invalidSetting")
         /// `run` was called a second time, or `update` was called after the gateway had stopped.
-        public static let alreadyRun = Code(name: "alreadyRun")
+        package static let alreadyRun = Code(name: "alreadyRun")
     }
 
     public let code: Code

@@ -4,7 +4,7 @@ import NIOCore
 /// The size and time limits of one route. A limit that is set overrides the `GatewaySettings` limit of the same name.
 public struct RouteLimits: Hashable, Sendable {
     /// A timeout that does not expire in practice: ten years.
-    public static let unlimitedTime: Duration = .seconds(10 * 365 * 86_400)
+    package static let unlimitedTime: Duration = .seconds(10 * 365 * 86_400)
 
     /// The maximum size of a request body in bytes; a larger one gets 413. `Int.max` means no limit, and 0 rejects
     /// every body.

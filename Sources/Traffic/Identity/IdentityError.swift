@@ -16,7 +16,7 @@ public struct IdentityError: Error, Sendable, CustomStringConvertible {
         /// The authority or one of its dependencies is unavailable; retry later.
         public static let unavailable = Code(rawValue: "unavailable")
         /// The store has no trust domain.
-        public static let notInitialized = Code(rawValue: "not initialized")
+        package static let notInitialized = Code(rawValue: "not initialized")
         /// The current state of the trust domain does not allow the operation.
         public static let conflict = Code(rawValue: "conflict")
     }

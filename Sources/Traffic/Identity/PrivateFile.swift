@@ -2,13 +2,13 @@ import ApusStorage
 import Foundation
 
 /// A file that holds a secret. Only its owner can read it, and it is written atomically.
-public struct PrivateFile {
+package struct PrivateFile {
     private static let maxBytes = 1 << 20
 
     let path: String
 
     /// Names the file without opening it.
-    public init(_ path: String) {
+    package init(_ path: String) {
         self.path = path
     }
 
@@ -32,7 +32,7 @@ public struct PrivateFile {
     }
 
     /// Returns the text of the file, which is created with `new` if it is missing. Concurrent callers get the same text.
-    public func text(creating new: String) throws(IdentityError) -> String {
+    package func text(creating new: String) throws(IdentityError) -> String {
         if let data = try read() { return Self.trimmed(data) }
         try store(Data("\(new)\n".utf8), by: DiskFolder.create(fileAt:with:))
         return try text()

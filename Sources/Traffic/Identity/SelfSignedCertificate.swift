@@ -5,14 +5,14 @@ import SwiftASN1
 import X509
 
 /// A new self-signed certificate for servers and clients, with its key, both in PEM.
-public struct SelfSignedCertificate: Sendable {
+package struct SelfSignedCertificate: Sendable {
     /// The certificate in PEM.
-    public let certificate: String
+    package let certificate: String
     /// The private key in PEM.
-    public let key: String
+    package let key: String
 
     /// - Parameter names: the host names and addresses that it is valid for, besides those of the loopback.
-    public init(years: Int, names: [String]) throws {
+    package init(years: Int, names: [String]) throws {
         let key = Certificate.PrivateKey(P256.Signing.PrivateKey())
         let subject = try DistinguishedName { OrganizationName("apus") }
         let now = Date()

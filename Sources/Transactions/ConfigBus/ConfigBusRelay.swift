@@ -1,20 +1,20 @@
 import ApusChannels
-public import ApusConfig
+package import ApusConfig
 import ApusCoordination
 import ApusMessaging
 import ApusObservability
 import ApusPrimitives
-public import ApusRabbitMQ
+package import ApusRabbitMQ
 import ApusRuntime
-public import Logging
-public import ServiceLifecycle
+package import Logging
+import ServiceLifecycle
 
 /// Publishes each change of the config center to RabbitMQ: the settings for `ConfigBusListener`s, and a refresh event
 /// for Spring Cloud Bus. Any number of relays can run concurrently.
 ///
 /// The settings of a protected namespace are relayed only if it has a grant for the holder `config-bus`. Secrets stay
 /// encrypted.
-public final class ConfigBusRelay: Service {
+package final class ConfigBusRelay: Service {
     private typealias Folders = [ConfigScope: SettingsFolder]
 
     private static let holder = "config-bus"
@@ -28,14 +28,14 @@ public final class ConfigBusRelay: Service {
     private let work = Broadcast<Void>()
 
     /// Creates a relay. The caller has to run the manager and the broker.
-    public init(_ manager: ConfigManager, broker: RabbitMQBroker, logger: Logger) {
+    package init(_ manager: ConfigManager, broker: RabbitMQBroker, logger: Logger) {
         self.manager = manager
         self.broker = broker
         self.logger = logger.lateBound
     }
 
     /// Relays until graceful shutdown or cancellation. Changes during a broker outage are sent afterwards.
-    public func run() async throws {
+    package func run() async throws {
         try await runUntilShutdown { [self] in
             try await manager.waitUntilReady()
             let initial = folders

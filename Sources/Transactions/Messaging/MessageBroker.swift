@@ -41,7 +41,7 @@ public protocol MessageConsumer: Sendable {
 }
 
 /// A broker that keeps messages after they were consumed.
-public protocol ReplayableBroker: MessageBroker {
+package protocol ReplayableBroker: MessageBroker {
     /// Delivers everything from `start` on to the group again, and nothing before it.
     ///
     /// - Throws: `notFound` for an offset that the topic does not have.

@@ -6,17 +6,17 @@ public enum MessageLimits {
     /// The limit for all headers of a message together.
     public static let maxHeaderBytes = 32 << 10
     /// The limit for a key, an ID and a header's name, in UTF-8.
-    public static let maxKeyBytes = 255
+    package static let maxKeyBytes = 255
     /// The limit for all messages of one `publish`. Each counts 64 bytes extra.
-    public static let maxBatchBytes = 3 << 20
+    package static let maxBatchBytes = 3 << 20
     /// The limit for the name of a topic or a group, in UTF-8.
-    public static let maxNameBytes = 64
-    public static let maxPartitions = 64
+    package static let maxNameBytes = 64
+    package static let maxPartitions = 64
     /// How many unsettled messages one consumer may ask to hold.
-    public static let maxCredit = 10_000
+    package static let maxCredit = 10_000
     public static let maxDelay = Duration.seconds(366 * 86_400)
     /// The limit for the delay before a redelivery, and for a group's `ackTimeout`.
-    public static let maxRetryDelay = Duration.seconds(86_400)
+    package static let maxRetryDelay = Duration.seconds(86_400)
     static let maxReasonBytes = 300
 
     /// Validates the messages, and returns their total size.

@@ -16,8 +16,8 @@ public struct MessagingError: Error, Sendable, CustomStringConvertible {
         /// The topic has seen a later holder of the lock.
         public static let fenced = Code(rawValue: "fenced")
         /// This engine does not support the operation.
-        public static let unsupported = Code(rawValue: "unsupported")
-        public static let permissionDenied = Code(rawValue: "permission denied")
+        package static let unsupported = Code(rawValue: "unsupported")
+        package static let permissionDenied = Code(rawValue: "permission denied")
         /// Too many calls or bytes are already waiting for the broker.
         public static let overloaded = Code(rawValue: "overloaded")
         /// The disk or a queue is full.

@@ -46,5 +46,5 @@ public struct PublishReceipt: Hashable, Codable, Sendable {
     /// The offset of the first undelayed message; the others follow it. Nil unless the broker is a `ReplayableBroker`.
     public var offset: Int?
 
-    public init(durability: Durability, offset: Int? = nil) { (self.durability, self.offset) = (durability, offset) }
+    package init(durability: Durability, offset: Int? = nil) { (self.durability, self.offset) = (durability, offset) }
 }

@@ -37,7 +37,7 @@ public struct Message: Hashable, Sendable {
     }
 
     /// The header that contains the reason why a message became a dead letter.
-    public static let reasonHeader = "dead-letter-reason"
+    package static let reasonHeader = "dead-letter-reason"
 
     /// An upper bound of its size in a log.
     package var byteCount: Int { 64 + id.utf8.count + (key?.utf8.count ?? 0) + body.count + headerBytes }

@@ -18,9 +18,9 @@ public struct ParticipantError: Error, Sendable, CustomStringConvertible {
         /// Any other response, or none: the call may have taken effect.
         public static let failed = Code(rawValue: "failed")
         /// The call succeeded, but its reply does not decode.
-        public static let invalidReply = Code(rawValue: "invalidReply")
+        package static let invalidReply = Code(rawValue: "invalidReply")
         /// An address or an ID that cannot be sent.
-        public static let invalidCall = Code(rawValue: "invalidCall")
+        package static let invalidCall = Code(rawValue: "invalidCall")
     }
 
     public let code: Code

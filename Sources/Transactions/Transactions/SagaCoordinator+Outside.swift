@@ -5,7 +5,7 @@ import Logging
 /// Signals and operator actions. These methods work on any coordinator of the database, even one that is not running.
 extension SagaCoordinator {
     /// The largest payload of a signal, in bytes of JSON.
-    public static let maxSignalBytes = 64 * 1024
+    package static let maxSignalBytes = 64 * 1024
 
     /// Sends a signal to a saga. The signal is on disk when this returns, and is kept until a step consumes it.
     ///

@@ -72,7 +72,7 @@ public struct SagaStatus: Hashable, Sendable, Codable, Identifiable {
     public let endedAt: Date?
 
     /// Whether a try-confirm-cancel transaction has finished its first phase, and is still confirming its steps.
-    public var isConfirming: Bool { phase == .running && steps.first { $0.phase != .succeeded }?.role == .confirm }
+    package var isConfirming: Bool { phase == .running && steps.first { $0.phase != .succeeded }?.role == .confirm }
 }
 
 public struct SagaStepStatus: Hashable, Sendable, Codable {

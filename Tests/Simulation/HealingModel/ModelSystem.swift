@@ -1,10 +1,10 @@
-public import ApusHealing
+package import ApusHealing
 import ApusPrimitives
 import Foundation
 
 /// An arithmetic model of a small shop: noisy calls along a graph, faults, and the effect of a healer's steps.
-public struct ModelSystem {
-    public enum Fault: Hashable, Sendable {
+package struct ModelSystem {
+    package enum Fault: Hashable, Sendable {
         /// Its calls fail until it is restarted.
         case wedged(Place)
         /// Its calls are slow, also after a restart.
@@ -22,38 +22,38 @@ public struct ModelSystem {
         case broken(String)
     }
 
-    public struct Instance: Sendable {
-        public let place: Place
-        public var isRouted = true
-        public var readyAt: Int64 = 0
+    package struct Instance: Sendable {
+        package let place: Place
+        package var isRouted = true
+        package var readyAt: Int64 = 0
     }
 
     /// Callees come before their callers.
-    public static let graph: KeyValuePairs<String, [String]> = [
+    package static let graph: KeyValuePairs<String, [String]> = [
         "payment": [], "inventory": [], "user": [], "cart": ["inventory"], "order": ["cart", "inventory", "payment"],
         "gateway": ["user", "inventory", "cart", "order"],
     ]
-    public static let services = graph.map(\.key)
+    package static let services = graph.map(\.key)
 
-    public private(set) var time: Int64 = 1_800_000_000_000
-    public var instances: [Instance]
-    public var faults: Set<Fault> = []
+    package private(set) var time: Int64 = 1_800_000_000_000
+    package var instances: [Instance]
+    package var faults: Set<Fault> = []
     /// The services whose setting is in force, with the time of the change; only a `Fault.setting` makes it harmful.
-    public var settings: [String: Int64] = [:]
+    package var settings: [String: Int64] = [:]
     /// The calls per second of each instance at noon. At night it is a fifth of that.
-    public var callsPerSecond = 20.0
+    package var callsPerSecond = 20.0
     private var random: SeededRandom
 
-    public init(seed: UInt64) {
+    package init(seed: UInt64) {
         random = SeededRandom(seed: seed)
         instances = Self.services.flatMap { service in
             (1...2).map { Instance(place: Place(service, "\(service)-\($0)")) }
         }
     }
 
-    public func instances(of service: String) -> [Instance] { instances.filter { $0.place.service == service } }
+    package func instances(of service: String) -> [Instance] { instances.filter { $0.place.service == service } }
 
-    public mutating func apply(_ step: HealingStep) {
+    package mutating func apply(_ step: HealingStep) {
         switch step {
         case .restart(let name, _):
             guard let index = instances.firstIndex(where: { $0.place.instance == name }) else { return }
@@ -76,7 +76,7 @@ public struct ModelSystem {
     }
 
     /// Advances the model by one second, and returns its state.
-    public mutating func look() -> SystemView {
+    package mutating func look() -> SystemView {
         time += 1_000
         var view = SystemView(time: time)
         let rate = callsPerSecond * (0.6 + 0.4 * sin(Double(time) / 86_400_000 * 2 * .pi))

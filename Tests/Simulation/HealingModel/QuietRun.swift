@@ -1,13 +1,13 @@
 import ApusHealing
 
 /// Runs a healer at the level `act` on a `ModelSystem` without faults, in which only harmless settings change.
-public struct QuietRun {
-    public private(set) var incidents = 0
+package struct QuietRun {
+    package private(set) var incidents = 0
     /// The number of incidents that got a cause, and so notified an operator.
-    public private(set) var notified = 0
-    public private(set) var actions = 0
+    package private(set) var notified = 0
+    package private(set) var actions = 0
 
-    public init(seconds: Int, seed: UInt64) {
+    package init(seconds: Int, seed: UInt64) {
         var (system, judge) = (ModelSystem(seed: seed), SymptomJudge())
         var machine = HealingMachine(name: "a", level: .act, playbooks: Playbook.standard)
         var all: [Incident] = []

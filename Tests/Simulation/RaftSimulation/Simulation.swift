@@ -6,7 +6,7 @@ import ApusRaft
 ///
 /// A safety phase injects the faults of the plan. A liveness phase without faults follows, in which the cluster must
 /// converge and respond to every client. `InvariantChecker` runs after every step.
-public final class Simulation {
+package final class Simulation {
     enum Event {
         case tick(Int, life: Int)
         case deliver(Int)
@@ -87,7 +87,7 @@ public final class Simulation {
     }
 
     /// Runs `seed` under `plan` from beginning to end.
-    public static func run(seed: UInt64, plan: FaultPlan, transcript: Bool = false) -> SimulationResult {
+    package static func run(seed: UInt64, plan: FaultPlan, transcript: Bool = false) -> SimulationResult {
         let simulation = Simulation(seed: seed, plan: plan, transcript: transcript)
         var broken: Broken?
         do {
@@ -101,7 +101,7 @@ public final class Simulation {
             transcript: simulation.transcript)
     }
 
-    public static func run(seed: UInt64) -> SimulationResult {
+    package static func run(seed: UInt64) -> SimulationResult {
         run(seed: seed, plan: FaultPlan(seed: seed))
     }
 

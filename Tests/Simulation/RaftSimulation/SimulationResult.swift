@@ -1,35 +1,35 @@
 /// The result of one seed.
-public struct SimulationResult: Sendable {
-    public let seed: UInt64
+package struct SimulationResult: Sendable {
+    package let seed: UInt64
     /// The violated invariant, or nil if all held.
-    public let broken: Broken?
+    package let broken: Broken?
     /// A hash of all events, in order.
-    public let fingerprint: UInt64
-    public let statistics: Statistics
+    package let fingerprint: UInt64
+    package let statistics: Statistics
     /// Empty unless it was asked for.
-    public let transcript: [String]
+    package let transcript: [String]
 }
 
 /// Event counts of one or more simulations, which show that faults occurred and that the cluster made progress.
-public struct Statistics: Hashable, Sendable {
-    public var events = 0
-    public var virtualTime: UInt64 = 0
-    public var operations = 0
-    public var unknownHistories = 0
-    public var messages = 0
-    public var elections = 0
-    public var committed = 0
-    public var crashes = 0
-    public var snapshotsTaken = 0
-    public var snapshotsReceived = 0
-    public var memberChanges = 0
-    public var transfers = 0
-    public var leaseReads = 0
-    public var quorumReads = 0
+package struct Statistics: Hashable, Sendable {
+    package var events = 0
+    package var virtualTime: UInt64 = 0
+    package var operations = 0
+    package var unknownHistories = 0
+    package var messages = 0
+    package var elections = 0
+    package var committed = 0
+    package var crashes = 0
+    package var snapshotsTaken = 0
+    package var snapshotsReceived = 0
+    package var memberChanges = 0
+    package var transfers = 0
+    package var leaseReads = 0
+    package var quorumReads = 0
 
-    public init() {}
+    package init() {}
 
-    public static func += (left: inout Statistics, right: Statistics) {
+    package static func += (left: inout Statistics, right: Statistics) {
         left.events += right.events
         left.virtualTime += right.virtualTime
         left.operations += right.operations

@@ -37,7 +37,7 @@ public struct Gathered<Source: Sendable, Answer: Sendable>: Sendable {
     public let unanswered: [Source]
     public let ending: GatherEnding
 
-    public var isEnough: Bool { ending == .enough }
+    package var isEnough: Bool { ending == .enough }
 
     /// Returns the responses, if they meet the goal.
     ///

@@ -9,7 +9,7 @@ public struct TimeSource: Sendable {
     /// - Parameters:
     ///   - now: the present moment; never goes back.
     ///   - sleepUntil: returns at the given moment, or throws `CancellationError` as soon as the task is cancelled.
-    public init(
+    package init(
         now: @escaping @Sendable () -> MonotonicTime,
         sleepUntil: @escaping @Sendable (MonotonicTime) async throws -> Void
     ) {

@@ -5,7 +5,7 @@ import ApusPrimitives
 /// A cancelled caller gets a `CancellationError` immediately unless `begin` was called, so a hung disk does not block a
 /// caller past its deadline. A worker that does not call `begin` may still do the work after that.
 // Safe: `phase` and `continuation` are reached only while `lock` is held.
-public final class Waiter<Value: Sendable>: @unchecked Sendable {
+package final class Waiter<Value: Sendable>: @unchecked Sendable {
     /// The state. It has no payload, because the layout of an enum with a generic payload is looked up at each use.
     private enum Phase {
         /// Becomes `waiting`, or `resumed` if it is cancelled first.
@@ -29,7 +29,7 @@ public final class Waiter<Value: Sendable>: @unchecked Sendable {
     ///
     /// - Throws: `CancellationError`, or the error passed to `answer`.
     @inlinable
-    public static func wait(_ enqueue: (Waiter) -> Void) async throws -> Value {
+    package static func wait(_ enqueue: (Waiter) -> Void) async throws -> Value {
         let waiter = Waiter()
         return try await withTaskCancellationHandler {
             try await withUnsafeThrowingContinuation { continuation in
@@ -41,14 +41,14 @@ public final class Waiter<Value: Sendable>: @unchecked Sendable {
     }
 
     /// Whether the caller has stopped waiting.
-    public var isGone: Bool {
+    package var isGone: Bool {
         lock.lock()
         defer { lock.unlock() }
         return phase == .resumed
     }
 
     /// Marks the work as begun. Returns false if the caller was cancelled, so that the work should be skipped.
-    public func begin() -> Bool {
+    package func begin() -> Bool {
         lock.lock()
         defer { lock.unlock() }
         guard phase == .waiting else { return false }
@@ -58,7 +58,7 @@ public final class Waiter<Value: Sendable>: @unchecked Sendable {
 
     /// Resumes the caller. Has no effect if it was already resumed or cancelled.
     @inlinable
-    public func answer(_ result: Result<Value, any Error>) {
+    package func answer(_ result: Result<Value, any Error>) {
         takeContinuation()?.resume(with: result)
     }
 

@@ -7,11 +7,11 @@ import ApusPrimitives
 /// at most `maxSeries` label combinations; further ones are merged into one series with the label `overflow="true"`.
 public final class PrometheusRegistry: Sendable {
     /// Seconds; from half a millisecond to ten seconds.
-    public static let timerBuckets: [Double] = [
+    package static let timerBuckets: [Double] = [
         0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10,
     ]
     /// Powers of four, for sizes and counts.
-    public static let recorderBuckets: [Double] = [
+    package static let recorderBuckets: [Double] = [
         1, 4, 16, 64, 256, 1024, 4096, 16_384, 65_536, 262_144, 1_048_576, 4_194_304,
     ]
 
@@ -49,11 +49,11 @@ public final class PrometheusRegistry: Sendable {
     }
 
     /// All series, sorted by name and labels.
-    public func exposition() -> String { text(isOpenMetrics: false) }
+    package func exposition() -> String { text(isOpenMetrics: false) }
 
     /// Returns the exposition for a scraper's `Accept` header. It is OpenMetrics 1.0, with exemplars, if the scraper
     /// asks for that and spans are recorded.
-    public func exposition(accepting accept: String?) -> (contentType: String, text: String) {
+    package func exposition(accepting accept: String?) -> (contentType: String, text: String) {
         let type = "application/openmetrics-text"
         guard TelemetryRecorder.isOn, accept?.hasPrefix(type) == true else { return (Self.contentType, exposition()) }
         return ("\(type); version=1.0.0; charset=utf-8", text(isOpenMetrics: true) + "# EOF\n")

@@ -17,7 +17,7 @@ public struct LogRecord: Hashable, Sendable {
     /// Nil unless the scope has a version or attributes. Its name is `logger`.
     public var scope: TelemetryScope?
 
-    public init(
+    package init(
         origin: TelemetryOrigin, unixNanoseconds: Int64, level: Logger.Level, logger: String = "", message: String,
         traceID: TraceContext.TraceID? = nil, spanID: TraceContext.SpanID? = nil, attributes: [TelemetryAttribute] = []
     ) {

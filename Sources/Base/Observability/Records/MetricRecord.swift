@@ -11,13 +11,13 @@ public struct MetricRecord: Hashable, Sendable {
     }
 
     /// One observation, and the recorded trace that it was made in.
-    public struct Exemplar: Hashable, Sendable {
-        public var value: Double
-        public var unixNanoseconds: Int64
-        public var traceID: TraceContext.TraceID
-        public var spanID: TraceContext.SpanID?
+    package struct Exemplar: Hashable, Sendable {
+        package var value: Double
+        package var unixNanoseconds: Int64
+        package var traceID: TraceContext.TraceID
+        package var spanID: TraceContext.SpanID?
 
-        public init(
+        package init(
             value: Double, unixNanoseconds: Int64, traceID: TraceContext.TraceID, spanID: TraceContext.SpanID? = nil
         ) {
             (self.value, self.unixNanoseconds, self.traceID, self.spanID) = (value, unixNanoseconds, traceID, spanID)
@@ -45,7 +45,7 @@ public struct MetricRecord: Hashable, Sendable {
     public var startUnixNanoseconds: Int64
     public var unixNanoseconds: Int64
     /// The latest exemplar of each histogram bucket that has one.
-    public var exemplars: [Exemplar]
+    package var exemplars: [Exemplar]
     /// The unit in Prometheus's spelling, such as `bytes_per_second`. Empty if there is none.
     public var unit: String = ""
     /// Whether `value` is the change since `startUnixNanoseconds`, which a receiver adds to the earlier ones.
@@ -63,7 +63,7 @@ public struct MetricRecord: Hashable, Sendable {
     /// Whether it has no data point of its own: `target_info`, or a summary's sum or quantile.
     package var isAuxiliary: Bool = false
 
-    public init(
+    package init(
         origin: TelemetryOrigin, name: String, help: String = "", labels: [Label] = [], value: Value,
         startUnixNanoseconds: Int64 = 0, unixNanoseconds: Int64, exemplars: [Exemplar] = []
     ) {

@@ -12,7 +12,7 @@ public struct SpanRecord: Hashable, Sendable {
         public var unixNanoseconds: Int64
         public var attributes: [TelemetryAttribute]
 
-        public init(name: String, unixNanoseconds: Int64, attributes: [TelemetryAttribute] = []) {
+        package init(name: String, unixNanoseconds: Int64, attributes: [TelemetryAttribute] = []) {
             self.name = name
             self.unixNanoseconds = unixNanoseconds
             self.attributes = attributes
@@ -56,7 +56,7 @@ public struct SpanRecord: Hashable, Sendable {
     /// Nil for a span that Apus recorded.
     public var scope: TelemetryScope?
 
-    public init(
+    package init(
         origin: TelemetryOrigin, traceID: TraceContext.TraceID, spanID: TraceContext.SpanID,
         parentSpanID: TraceContext.SpanID? = nil, name: String, kind: Kind = .internal, startUnixNanoseconds: Int64,
         durationNanoseconds: Int64, error: String? = nil, isSampled: Bool = true,

@@ -1,8 +1,8 @@
 import ApusPrimitives
-public import Tracing
+package import Tracing
 
 /// A span of `ApusTracer`. Lists among its attributes are kept as text, and URLs without their query.
-public final class ApusSpan: Tracing.Span {
+package final class ApusSpan: Tracing.Span {
     private struct State {
         var name: String
         var attributes = SpanAttributes()
@@ -13,7 +13,7 @@ public final class ApusSpan: Tracing.Span {
         var hasEnded = false
     }
 
-    public let context: InstrumentationContext
+    package let context: InstrumentationContext
     private let trace: TraceContext
     private let kind: SpanKind
     private let start: Int64
@@ -28,30 +28,30 @@ public final class ApusSpan: Tracing.Span {
         state = Locked(State(name: name))
     }
 
-    public var operationName: String {
+    package var operationName: String {
         get { state.withLock { $0.name } }
         set { state.withLock { $0.name = newValue } }
     }
 
-    public var attributes: SpanAttributes {
+    package var attributes: SpanAttributes {
         get { state.withLock { $0.attributes } }
         set { state.withLock { $0.attributes = newValue } }
     }
 
     /// True even in a trace that is not sampled, since the span may yet fail.
-    public var isRecording: Bool { TelemetryRecorder.isOn && state.withLock { !$0.hasEnded } }
+    package var isRecording: Bool { TelemetryRecorder.isOn && state.withLock { !$0.hasEnded } }
 
-    public func setStatus(_ status: SpanStatus) {
+    package func setStatus(_ status: SpanStatus) {
         state.withLock {
             $0.error = status.code == .error && !$0.isCancelled ? status.message ?? $0.error ?? "failed" : nil
         }
     }
 
-    public func addEvent(_ event: SpanEvent) {
+    package func addEvent(_ event: SpanEvent) {
         state.withLock { if $0.events.count < RecordLimits.maxEvents { $0.events.append(event) } }
     }
 
-    public func recordError<Instant: TracerInstant>(
+    package func recordError<Instant: TracerInstant>(
         _ error: any Error, attributes: SpanAttributes, at instant: @autoclosure () -> Instant
     ) {
         guard !TraceContext.isCalledOff(error) else { return state.withLock { $0.isCancelled = true } }
@@ -63,14 +63,14 @@ public final class ApusSpan: Tracing.Span {
         state.withLock { $0.error = message }
     }
 
-    public func addLink(_ link: SpanLink) {
+    package func addLink(_ link: SpanLink) {
         guard let other = link.context[ApusTracer.Entry.self]?.span else { return }
         let link = SpanRecord.Link(
             traceID: other.traceID, spanID: other.spanID, attributes: Self.converted(link.attributes))
         state.withLock { if $0.links.count < RecordLimits.maxLinks { $0.links.append(link) } }
     }
 
-    public func end<Instant: TracerInstant>(at instant: @autoclosure () -> Instant) {
+    package func end<Instant: TracerInstant>(at instant: @autoclosure () -> Instant) {
         let took = max(0, Int64(clamping: instant().nanosecondsSinceEpoch) - start)
         let last = state.withLock { state in exchange(&state.hasEnded, with: true) ? nil : state }
         guard let last,

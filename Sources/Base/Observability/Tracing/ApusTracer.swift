@@ -1,11 +1,11 @@
 import ApusPrimitives
 import Synchronization
-public import Tracing
+package import Tracing
 
 /// The backend of swift-distributed-tracing: `withSpan`, and libraries that use it, join the platform's traces.
 ///
 /// A running `TelemetryExporter` makes it the process's tracer, unless that has another one.
-public struct ApusTracer: Tracer {
+package struct ApusTracer: Tracer {
     struct Entry: InstrumentationContextKey, Equatable {
         typealias Value = Entry
 
@@ -18,7 +18,7 @@ public struct ApusTracer: Tracer {
     static let isUsed = Atomic(false)
     private static let installLock = Locked(())
 
-    public init() {}
+    package init() {}
 
     static func bootstrapUnlessTaken() {
         installLock.withLock { _ in
@@ -26,7 +26,7 @@ public struct ApusTracer: Tracer {
         }
     }
 
-    public func startSpan<Instant: TracerInstant>(
+    package func startSpan<Instant: TracerInstant>(
         _ operationName: String, context: @autoclosure () -> InstrumentationContext, ofKind kind: SpanKind,
         at instant: @autoclosure () -> Instant, function: String, file fileID: String, line: UInt
     ) -> ApusSpan {
@@ -39,9 +39,9 @@ public struct ApusTracer: Tracer {
     }
 
     /// Does nothing: the exporter sends what has ended within its interval.
-    public func forceFlush() {}
+    package func forceFlush() {}
 
-    public func extract<Carrier, Extract: Extractor>(
+    package func extract<Carrier, Extract: Extractor>(
         _ carrier: Carrier, into context: inout InstrumentationContext, using extractor: Extract
     ) where Extract.Carrier == Carrier {
         let state = extractor.extract(key: TraceContext.stateHeader, from: carrier)
@@ -52,7 +52,7 @@ public struct ApusTracer: Tracer {
         context[Entry.self] = Entry(span: span, under: TraceContext.current?.spanID)
     }
 
-    public func inject<Carrier, Inject: Injector>(
+    package func inject<Carrier, Inject: Injector>(
         _ context: InstrumentationContext, into carrier: inout Carrier, using injector: Inject
     ) where Inject.Carrier == Carrier {
         guard let span = Self.span(in: context) else { return }

@@ -1,7 +1,7 @@
 extension TraceContext {
     /// The names of the header fields, in lower case.
-    public static let parentHeader = "traceparent"
-    public static let stateHeader = "tracestate"
+    package static let parentHeader = "traceparent"
+    package static let stateHeader = "tracestate"
 
     /// Parses `version-traceid-parentid-flags` by section 3.2 of the specification: it accepts only lower-case digits,
     /// rejects version `ff` and all-zero IDs, and reads the first four fields of a future version.

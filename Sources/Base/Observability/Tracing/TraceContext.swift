@@ -12,7 +12,7 @@ public struct TraceContext: Hashable, Sendable {
         public let low: UInt64
 
         /// Nil when both halves are zero, which the specification reserves for "none".
-        public init?(high: UInt64, low: UInt64) {
+        package init?(high: UInt64, low: UInt64) {
             guard high | low != 0 else { return nil }
             self.high = high
             self.low = low
@@ -55,7 +55,7 @@ public struct TraceContext: Hashable, Sendable {
     /// trace that begins here, because level 1 peers expect a zero.
     public let isRandom: Bool
     /// Other vendors' data to propagate, already validated and bounded; nil if there is none.
-    public let traceState: TraceState?
+    package let traceState: TraceState?
     /// The service that works on the span, in a process that holds several.
     package var origin: SharedOrigin?
 

@@ -1,17 +1,17 @@
 /// The vendors' part of a trace context: passed on unchanged, newest first, within the specification's bounds.
-public struct TraceState: Hashable, Sendable, CustomStringConvertible {
+package struct TraceState: Hashable, Sendable, CustomStringConvertible {
     /// Section 3.3.1.1: no more than 32 members.
-    public static let maxMembers = 32
+    package static let maxMembers = 32
     /// Section 3.3.1.5: at least 512 characters must be passed on; that is also all that we pass on.
-    public static let maxCharacters = 512
+    package static let maxCharacters = 512
     /// Section 3.3.1.5: longer members are dropped first when the value is too long.
     static let longMember = 128
 
     /// The members as `key=value`.
-    public let members: [String]
+    package let members: [String]
 
     /// Parses the `tracestate` header values in order. Returns nil if they are empty, or if any member is invalid.
-    public init?(headers: [String]) {
+    package init?(headers: [String]) {
         var members: [String] = []
         var keys: Set<Substring> = []
         for header in headers {
@@ -29,7 +29,7 @@ public struct TraceState: Hashable, Sendable, CustomStringConvertible {
         if self.members.isEmpty { return nil }
     }
 
-    public var description: String { members.joined(separator: ",") }
+    package var description: String { members.joined(separator: ",") }
 
     private static func shortened(_ members: [String]) -> [String] {
         var kept = members

@@ -70,7 +70,7 @@ public struct AdaptiveBreaker: Sendable {
     /// Asks for permission to make a call now.
     ///
     /// - Throws: `ResilienceError` `.throttled`. Its `retryAfter` is the time until a trial call is allowed.
-    public mutating func acquire(
+    package mutating func acquire(
         at now: MonotonicTime, using random: inout some RandomNumberGenerator
     ) throws(ResilienceError) -> Permit {
         let counts = window.total(at: now)
@@ -107,7 +107,7 @@ public struct AdaptiveBreaker: Sendable {
     }
 
     /// Changes the settings; the counts are kept.
-    public mutating func reconfigure(_ configuration: Configuration, at now: MonotonicTime) {
+    package mutating func reconfigure(_ configuration: Configuration, at now: MonotonicTime) {
         if configuration.window != self.configuration.window {
             window = window.resized(to: configuration.window, buckets: Self.buckets, at: now)
         }

@@ -108,7 +108,7 @@ public struct CircuitBreaker: Sendable {
     ///
     /// - Throws: a `ResilienceError` with the code `.circuitOpen` if the breaker rejects the call. The error says why,
     ///   and when to retry if that is known.
-    public mutating func acquire(at now: MonotonicTime) throws(ResilienceError) -> Permit {
+    package mutating func acquire(at now: MonotonicTime) throws(ResilienceError) -> Permit {
         switch phase {
         case .closed, .forcedClosed: return Permit(generation: generation, probe: nil, started: now)
         case .forcedOpen: throw forcedOpenRejection()
@@ -159,7 +159,7 @@ public struct CircuitBreaker: Sendable {
     /// - Returns: the state change, if the breaker is half-open and enough trial calls have ended to reach the new
     ///   `halfOpenProbes`; otherwise nil.
     @discardableResult
-    public mutating func reconfigure(_ configuration: Configuration, at now: MonotonicTime) -> Transition? {
+    package mutating func reconfigure(_ configuration: Configuration, at now: MonotonicTime) -> Transition? {
         if configuration.window != self.configuration.window {
             window = window.converted(to: configuration.window, at: now)
         }
@@ -173,11 +173,11 @@ public struct CircuitBreaker: Sendable {
 
     /// Rejects every call until `forceClosed` or `reset`, for example during maintenance.
     @discardableResult
-    public mutating func forceOpen() -> Transition? { force(.forcedOpen, .forcedOpen) }
+    package mutating func forceOpen() -> Transition? { force(.forcedOpen, .forcedOpen) }
 
     /// Admits every call until `forceOpen` or `reset`, and keeps counting outcomes.
     @discardableResult
-    public mutating func forceClosed() -> Transition? { force(.forcedClosed, .forcedClosed) }
+    package mutating func forceClosed() -> Transition? { force(.forcedClosed, .forcedClosed) }
 
     /// Closes the breaker with an empty window, and resumes automatic operation.
     @discardableResult

@@ -5,7 +5,8 @@ extension Deadline {
     public static let headerName = "apus-timeout-ms"
 
     /// The largest valid header value: one day.
-    public static let maximumHeaderMilliseconds: Int64 = 86_400_000
+    @usableFromInline
+    package static let maximumHeaderMilliseconds: Int64 = 86_400_000
 
     /// Returns the remaining time in milliseconds, rounded down so that no hop extends the deadline. The result is at
     /// least 1 and at most `maximumHeaderMilliseconds`.

@@ -29,7 +29,7 @@ public struct Fallback: Hashable, Sendable {
     }
 
     /// The share of results that were degraded: 0 to 1, and 0 before the first result.
-    public var degradedShare: Double {
+    package var degradedShare: Double {
         let answers = full + degraded
         return answers == 0 ? 0 : Double(degraded) / Double(answers)
     }

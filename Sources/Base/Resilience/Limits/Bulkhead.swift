@@ -204,5 +204,5 @@ public final class Bulkhead: Sendable {
 
 extension ResilienceError.Code {
     /// A bulkhead rejected the call; nothing was sent.
-    public static let bulkheadFull = Self(rawValue: "bulkhead-full")
+    package static let bulkheadFull = Self(rawValue: "bulkhead-full")
 }

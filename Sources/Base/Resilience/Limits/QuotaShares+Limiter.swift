@@ -1,11 +1,11 @@
-public import ApusPrimitives
+package import ApusPrimitives
 
 extension QuotaShares {
     /// Takes `permits` from this instance's share, like `RateLimiter.acquire`. Returns how long the caller must wait.
     ///
     /// - Parameter retryAfter: the wait to suggest in the error, if this instance has no share at all.
     /// - Throws: a `ResilienceError` with the code `.rateLimited`.
-    public mutating func acquire(
+    package mutating func acquire(
         _ permits: Int = 1, at now: MonotonicTime, until deadline: Deadline? = nil, retryAfter: Duration? = nil
     ) throws(ResilienceError) -> Duration {
         if let nextChange, now >= nextChange { apply(at: now) }
@@ -25,7 +25,7 @@ extension QuotaShares {
     }
 
     /// Gives back unused permits that were reserved for the time `due`, like `RateLimiter.giveBack`.
-    public mutating func giveBack(_ permits: Int = 1, due: MonotonicTime, at now: MonotonicTime) {
+    package mutating func giveBack(_ permits: Int = 1, due: MonotonicTime, at now: MonotonicTime) {
         limiter?.giveBack(permits, due: due, at: now)
     }
 
@@ -33,7 +33,7 @@ extension QuotaShares {
     ///
     /// Each call measures the rate since the previous call, and averages it with the previous result. So call this
     /// only once each time that the shares are recomputed.
-    public mutating func measureDemand(at now: MonotonicTime) -> Int {
+    package mutating func measureDemand(at now: MonotonicTime) -> Int {
         demand.measure(per: configuration.per, at: now)
     }
 

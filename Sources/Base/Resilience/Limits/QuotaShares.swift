@@ -18,7 +18,7 @@ public struct QuotaShares: Sendable {
         /// The store's revision at which `share` last changed; 0 if the instance has no stored share.
         public var revision: Int64
 
-        public init(id: String, share: Int, demand: Int, revision: Int64) {
+        package init(id: String, share: Int, demand: Int, revision: Int64) {
             self.id = id
             self.share = share
             self.demand = demand
@@ -146,7 +146,7 @@ public struct QuotaShares: Sendable {
     }
 
     /// Records that the store has confirmed a write.
-    public mutating func wrote(_ write: Write, at now: MonotonicTime) {
+    package mutating func wrote(_ write: Write, at now: MonotonicTime) {
         revisionInDoubt = nil
         granted = write.share
         apply(at: now)
@@ -170,7 +170,7 @@ public struct QuotaShares: Sendable {
     }
 
     /// Keeps this instance's share valid until `expires`.
-    public mutating func renewed(until expires: MonotonicTime, at now: MonotonicTime) {
+    package mutating func renewed(until expires: MonotonicTime, at now: MonotonicTime) {
         self.expires = expires
         apply(at: now)
     }
@@ -184,7 +184,7 @@ public struct QuotaShares: Sendable {
 
     /// Changes the limit. After a decrease, the instances together can exceed the new limit until every instance has
     /// been reconfigured and has updated its share.
-    public mutating func reconfigure(_ configuration: Configuration, at now: MonotonicTime) {
+    package mutating func reconfigure(_ configuration: Configuration, at now: MonotonicTime) {
         self.configuration = configuration
         apply(at: now)
     }

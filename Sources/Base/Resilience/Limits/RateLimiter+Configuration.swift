@@ -33,7 +33,7 @@ extension RateLimiter {
         }
 
         /// The burst, with its default applied.
-        public var effectiveBurst: Int { burst ?? permits }
+        package var effectiveBurst: Int { burst ?? permits }
 
         static let permitRange = 1...1_000_000_000
         static let shortestPeriod = Duration.milliseconds(1)

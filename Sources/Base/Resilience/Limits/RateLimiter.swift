@@ -122,5 +122,5 @@ extension ResilienceError {
 
 extension ResilienceError.Code {
     /// A rate limiter rejected the call; nothing was sent.
-    public static let rateLimited = Self(rawValue: "rate-limited")
+    package static let rateLimited = Self(rawValue: "rate-limited")
 }

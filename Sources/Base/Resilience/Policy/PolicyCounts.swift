@@ -13,16 +13,16 @@ public struct PolicyCounts: Hashable, Sendable {
     /// Attempts after the first.
     public internal(set) var retries = 0
     /// Extra calls started by hedging.
-    public internal(set) var hedges = 0
+    package internal(set) var hedges = 0
     /// Attempts that timed out.
-    public internal(set) var attemptTimeouts = 0
+    package internal(set) var attemptTimeouts = 0
     /// Calls that returned a fallback's result.
     public internal(set) var degraded = 0
 
     private var rejections = [Int](repeating: 0, count: ResiliencePolicy.Part.allCases.count)
 
     /// Admitted calls that have not ended.
-    public var underWay: Int { admitted - succeeded - failed - cancelled }
+    package var underWay: Int { admitted - succeeded - failed - cancelled }
 
     /// Returns the number of calls that one stage of the policy, such as the breaker, rejected or gave up on.
     public func rejected(by part: ResiliencePolicy.Part) -> Int {

@@ -1,13 +1,13 @@
 /// How a transaction ends.
-public enum CommitOutcome: String, Hashable, Sendable {
+package enum CommitOutcome: String, Hashable, Sendable {
     case commit
     case abort
 }
 
 /// The messages of two-phase and three-phase commit.
-public enum CommitMessage: Hashable, AgreementMessage {
+package enum CommitMessage: Hashable, AgreementMessage {
     /// The state that an undecided node reports.
-    public enum Doubt: String, Hashable, Sendable {
+    package enum Doubt: String, Hashable, Sendable {
         /// It voted yes, and knows no more.
         case uncertain
         /// It knows that all participants voted yes.
@@ -30,7 +30,7 @@ public enum CommitMessage: Hashable, AgreementMessage {
     case query
     case state(Doubt)
 
-    public var kind: String {
+    package var kind: String {
         switch self {
         case .prepare: "prepare"
         case .yes: "yes"
@@ -43,13 +43,13 @@ public enum CommitMessage: Hashable, AgreementMessage {
         }
     }
 
-    public var description: String {
+    package var description: String {
         if case .state(let doubt) = self { "state: \(doubt.rawValue)" } else { kind }
     }
 }
 
 /// A record that a node of two-phase or three-phase commit stores on disk.
-public enum CommitRecord: Hashable, Sendable, CustomStringConvertible {
+package enum CommitRecord: Hashable, Sendable, CustomStringConvertible {
     /// The coordinator has asked for votes.
     case begun
     /// The participant has voted yes.
@@ -58,7 +58,7 @@ public enum CommitRecord: Hashable, Sendable, CustomStringConvertible {
     case precommitted
     case decided(CommitOutcome)
 
-    public var description: String {
+    package var description: String {
         switch self {
         case .begun: "begun"
         case .prepared: "prepared"
@@ -68,7 +68,7 @@ public enum CommitRecord: Hashable, Sendable, CustomStringConvertible {
     }
 }
 
-public typealias CommitEffects = Effects<CommitMessage, CommitRecord>
+package typealias CommitEffects = Effects<CommitMessage, CommitRecord>
 
 extension [CommitRecord] {
     var outcome: CommitOutcome? {

@@ -6,9 +6,9 @@
 ///
 /// Skeen, "Nonblocking Commit Protocols" (SIGMOD 1981); Bernstein, Hadzilacos and Goodman, section 7.5. Instead of an
 /// election, each participant has its own time slot to finish the transaction, counted from its vote.
-public struct ThreePhaseNode: AgreementNode {
+package struct ThreePhaseNode: AgreementNode {
     /// A participant's time slot, in ticks: two polls and one timeout of skew between votes, so that none overlap.
-    public static let turn = 3 * Timing.timeout
+    package static let turn = 3 * Timing.timeout
 
     private enum Request: Sendable {
         /// Leads to `precommit` if all vote yes, and to abort on a no or a timeout.
@@ -30,7 +30,7 @@ public struct ThreePhaseNode: AgreementNode {
     }
 
     /// Nil until this node knows the outcome.
-    public private(set) var outcome: CommitOutcome?
+    package private(set) var outcome: CommitOutcome?
     /// 0 for the coordinator.
     private let rank: Int
     private let others: [Peer]
@@ -49,8 +49,9 @@ public struct ThreePhaseNode: AgreementNode {
     ///   - participants: At least one, in the same order at every node.
     ///   - canCommit: The vote of a participant.
     ///   - records: The records that it wrote before a restart, in order.
-    public init(id: Peer, coordinator: Peer, participants: [Peer], canCommit: Bool = true, records: [CommitRecord] = [])
-    {
+    package init(
+        id: Peer, coordinator: Peer, participants: [Peer], canCommit: Bool = true, records: [CommitRecord] = []
+    ) {
         rank = participants.firstIndex(of: id).map { $0 + 1 } ?? 0
         otherParticipants = participants.filter { $0 != id }
         others = (id == coordinator ? [] : [coordinator]) + otherParticipants
@@ -60,13 +61,13 @@ public struct ThreePhaseNode: AgreementNode {
         doubt = records.contains(.prepared) || records.contains(.precommitted) ? .restarted : nil
     }
 
-    public var situation: String {
+    package var situation: String {
         if doubt == .restarted { return "was down and may have missed the outcome: waits for \(poll.silent.listed)" }
         if request != nil { return "waits for an answer from \(poll.silent.listed)" }
         return doubt.map { "is \($0.rawValue), and waits for the outcome or its turn" } ?? "waits for prepare"
     }
 
-    public mutating func start() -> CommitEffects {
+    package mutating func start() -> CommitEffects {
         if let outcome { return CommitEffects(recalling: outcome) }
         if doubt == .restarted { return ask(.outcome, others) }
         guard rank == 0 else { return CommitEffects() }
@@ -76,7 +77,7 @@ public struct ThreePhaseNode: AgreementNode {
         return effects
     }
 
-    public mutating func receive(_ message: CommitMessage, from sender: Peer) -> CommitEffects {
+    package mutating func receive(_ message: CommitMessage, from sender: Peer) -> CommitEffects {
         switch message {
         case .prepare:
             return vote(to: sender)
@@ -101,7 +102,7 @@ public struct ThreePhaseNode: AgreementNode {
         }
     }
 
-    public mutating func tick() -> CommitEffects {
+    package mutating func tick() -> CommitEffects {
         guard outcome == nil else { return CommitEffects() }
         age += 1
         if let request {

@@ -1,9 +1,9 @@
 /// The coordinator of one transaction in two-phase commit: it collects the votes, decides, and sends the outcome.
 ///
 /// Bernstein, Hadzilacos and Goodman, "Concurrency Control and Recovery in Database Systems" (1987), section 7.4.
-public struct TwoPhaseCoordinatorNode: AgreementNode {
+package struct TwoPhaseCoordinatorNode: AgreementNode {
     /// Nil until it is decided.
-    public private(set) var outcome: CommitOutcome?
+    package private(set) var outcome: CommitOutcome?
     private let participants: [Peer]
     private let hadBegun: Bool
     /// Collects the votes, and after the decision the acknowledgements.
@@ -12,18 +12,18 @@ public struct TwoPhaseCoordinatorNode: AgreementNode {
     /// - Parameters:
     ///   - participants: At least one.
     ///   - records: The records that it wrote before a restart, in order.
-    public init(participants: [Peer], records: [CommitRecord] = []) {
+    package init(participants: [Peer], records: [CommitRecord] = []) {
         self.participants = participants
         hadBegun = records.contains(.begun)
         outcome = records.outcome
         poll = Poll(participants)
     }
 
-    public var situation: String {
+    package var situation: String {
         "waits for \(outcome == nil ? "the vote" : "the ack") of \(poll.silent.listed)"
     }
 
-    public mutating func start() -> CommitEffects {
+    package mutating func start() -> CommitEffects {
         if let outcome {
             var effects = CommitEffects(recalling: outcome)
             effects.send(.outcome(outcome), to: participants)
@@ -35,7 +35,7 @@ public struct TwoPhaseCoordinatorNode: AgreementNode {
         return effects
     }
 
-    public mutating func receive(_ message: CommitMessage, from sender: Peer) -> CommitEffects {
+    package mutating func receive(_ message: CommitMessage, from sender: Peer) -> CommitEffects {
         switch (message, outcome) {
         case (.yes, nil):
             poll.recordResponse(by: sender)
@@ -52,7 +52,7 @@ public struct TwoPhaseCoordinatorNode: AgreementNode {
         return CommitEffects()
     }
 
-    public mutating func tick() -> CommitEffects {
+    package mutating func tick() -> CommitEffects {
         let again = poll.tick()
         if let outcome { return CommitEffects(sending: .outcome(outcome), to: again) }
         if poll.hasTimedOut { return decide(.abort, because: "no vote came from \(poll.silent.listed) in time") }

@@ -2,9 +2,9 @@
 ///
 /// From voting yes until it learns the outcome, it is uncertain and may neither commit nor abort. It then queries all
 /// nodes (cooperative termination: Bernstein, Hadzilacos and Goodman, section 7.4), and blocks while none knows.
-public struct TwoPhaseParticipantNode: AgreementNode {
+package struct TwoPhaseParticipantNode: AgreementNode {
     /// Nil until this node knows the outcome.
-    public private(set) var outcome: CommitOutcome?
+    package private(set) var outcome: CommitOutcome?
     private let coordinator: Peer
     private let others: [Peer]
     private let canCommit: Bool
@@ -15,7 +15,7 @@ public struct TwoPhaseParticipantNode: AgreementNode {
     ///   - others: The other participants.
     ///   - canCommit: Its vote.
     ///   - records: The records that it wrote before a restart, in order.
-    public init(coordinator: Peer, others: [Peer], canCommit: Bool, records: [CommitRecord] = []) {
+    package init(coordinator: Peer, others: [Peer], canCommit: Bool, records: [CommitRecord] = []) {
         self.coordinator = coordinator
         self.others = others
         self.canCommit = canCommit
@@ -23,16 +23,16 @@ public struct TwoPhaseParticipantNode: AgreementNode {
         outcome = records.outcome
     }
 
-    public var situation: String {
+    package var situation: String {
         isPrepared ? "voted yes, and keeps its locks until it hears the outcome" : "waits for prepare"
     }
 
-    public mutating func start() -> CommitEffects {
+    package mutating func start() -> CommitEffects {
         if let outcome { return CommitEffects(recalling: outcome) }
         return isPrepared ? ask() : CommitEffects()
     }
 
-    public mutating func receive(_ message: CommitMessage, from sender: Peer) -> CommitEffects {
+    package mutating func receive(_ message: CommitMessage, from sender: Peer) -> CommitEffects {
         var effects = CommitEffects()
         switch message {
         case .prepare:
@@ -56,7 +56,7 @@ public struct TwoPhaseParticipantNode: AgreementNode {
         return effects
     }
 
-    public mutating func tick() -> CommitEffects {
+    package mutating func tick() -> CommitEffects {
         guard outcome == nil else { return CommitEffects() }
         waited += 1
         guard waited > Timing.timeout else { return CommitEffects() }

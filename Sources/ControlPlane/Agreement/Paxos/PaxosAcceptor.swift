@@ -1,27 +1,27 @@
 /// A Paxos acceptor. A value is chosen once a majority of acceptors has accepted it in one ballot.
 ///
 /// Lamport, "Paxos Made Simple" (2001), section 2.2. One promise covers all slots (section 3).
-public struct PaxosAcceptor: AgreementNode {
+package struct PaxosAcceptor: AgreementNode {
     /// The highest ballot that it has promised or accepted.
-    public private(set) var promised: Ballot?
+    package private(set) var promised: Ballot?
     private var accepted: [Int: Proposal] = [:]
 
     /// - Parameter records: The records that it wrote before a restart, in order.
-    public init(records: [PaxosRecord] = []) {
+    package init(records: [PaxosRecord] = []) {
         for record in records { apply(record) }
     }
 
-    public var situation: String {
+    package var situation: String {
         guard let promised else { return "has promised nothing" }
         let values = proposals(from: 0).map { "\($0.value) in \($0.ballot)" }.joined(separator: ", ")
         return "promised \(promised), accepted \(values.isEmpty ? "nothing" : values)"
     }
 
-    public mutating func start() -> PaxosEffects { PaxosEffects() }
+    package mutating func start() -> PaxosEffects { PaxosEffects() }
 
-    public mutating func tick() -> PaxosEffects { PaxosEffects() }
+    package mutating func tick() -> PaxosEffects { PaxosEffects() }
 
-    public mutating func receive(_ message: PaxosMessage, from sender: Peer) -> PaxosEffects {
+    package mutating func receive(_ message: PaxosMessage, from sender: Peer) -> PaxosEffects {
         var effects = PaxosEffects()
         switch message {
         case .prepare(let ballot, let firstSlot):

@@ -1,40 +1,40 @@
 /// Identifies an attempt to get a value chosen. It is unique, because its proposer never uses a round twice.
-public struct Ballot: Hashable, Comparable, Sendable, CustomStringConvertible {
-    public let round: Int
-    public let proposer: Peer
+package struct Ballot: Hashable, Comparable, Sendable, CustomStringConvertible {
+    package let round: Int
+    package let proposer: Peer
 
-    public init(round: Int, proposer: Peer) {
+    package init(round: Int, proposer: Peer) {
         self.round = round
         self.proposer = proposer
     }
 
-    public static func < (left: Ballot, right: Ballot) -> Bool {
+    package static func < (left: Ballot, right: Ballot) -> Bool {
         (left.round, left.proposer) < (right.round, right.proposer)
     }
 
-    public var description: String { "\(round).\(proposer)" }
+    package var description: String { "\(round).\(proposer)" }
 }
 
 /// A value that is put forward in a ballot.
-public struct Proposal: Hashable, Sendable, CustomStringConvertible {
-    public let ballot: Ballot
+package struct Proposal: Hashable, Sendable, CustomStringConvertible {
+    package let ballot: Ballot
     /// The position in the log, as in `Decision.slot`.
-    public let slot: Int
-    public let value: String
+    package let slot: Int
+    package let value: String
 
-    public init(ballot: Ballot, slot: Int = 0, value: String) {
+    package init(ballot: Ballot, slot: Int = 0, value: String) {
         self.ballot = ballot
         self.slot = slot
         self.value = value
     }
 
-    public var description: String { "\(ballot)\(mark(of: slot)) \(value)" }
+    package var description: String { "\(ballot)\(mark(of: slot)) \(value)" }
 }
 
 private func mark(of slot: Int) -> String { slot == 0 ? "" : " #\(slot)" }
 
 /// The messages of Paxos. The last three are used only by Multi-Paxos.
-public enum PaxosMessage: Hashable, AgreementMessage {
+package enum PaxosMessage: Hashable, AgreementMessage {
     /// Phase 1a, for all slots from this one on.
     case prepare(Ballot, firstSlot: Int)
     /// Phase 1b: the sender will accept no lower ballot, and reports its last accepted proposal for each slot.
@@ -49,7 +49,7 @@ public enum PaxosMessage: Hashable, AgreementMessage {
     case heartbeat(Ballot, length: Int)
     case fetch(firstSlot: Int)
 
-    public var kind: String {
+    package var kind: String {
         switch self {
         case .prepare: "prepare"
         case .promise: "promise"
@@ -62,7 +62,7 @@ public enum PaxosMessage: Hashable, AgreementMessage {
         }
     }
 
-    public var description: String {
+    package var description: String {
         switch self {
         case .prepare(let ballot, _), .heartbeat(let ballot, _): "\(kind) \(ballot)"
         case .promise(let ballot, let accepted):
@@ -77,7 +77,7 @@ public enum PaxosMessage: Hashable, AgreementMessage {
 }
 
 /// A record that a Paxos node stores on disk.
-public enum PaxosRecord: Hashable, Sendable, CustomStringConvertible {
+package enum PaxosRecord: Hashable, Sendable, CustomStringConvertible {
     /// The proposer has used this ballot.
     case began(Ballot)
     case promised(Ballot)
@@ -85,7 +85,7 @@ public enum PaxosRecord: Hashable, Sendable, CustomStringConvertible {
     case accepted(Proposal)
     case chosen(slot: Int, value: String)
 
-    public var description: String {
+    package var description: String {
         switch self {
         case .began(let ballot): "ballot \(ballot)"
         case .promised(let ballot): "promised \(ballot)"
@@ -95,4 +95,4 @@ public enum PaxosRecord: Hashable, Sendable, CustomStringConvertible {
     }
 }
 
-public typealias PaxosEffects = Effects<PaxosMessage, PaxosRecord>
+package typealias PaxosEffects = Effects<PaxosMessage, PaxosRecord>

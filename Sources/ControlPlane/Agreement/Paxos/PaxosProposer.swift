@@ -1,11 +1,11 @@
-public import ApusPrimitives
+package import ApusPrimitives
 
 /// A proposer of single-decree Paxos: it gets its value chosen, or finds out which other one is.
 ///
 /// Lamport, "Paxos Made Simple" (2001), sections 2.2 to 2.4.
-public struct PaxosProposer: AgreementNode {
+package struct PaxosProposer: AgreementNode {
     /// Nil until this node knows the chosen value.
-    public private(set) var chosen: String?
+    package private(set) var chosen: String?
     private let id: Peer
     private let value: String
     private let acceptors: [Peer]
@@ -21,7 +21,7 @@ public struct PaxosProposer: AgreementNode {
     ///   - acceptors: At least one, the same for every proposer.
     ///   - pause: The ticks before its first ballot.
     ///   - records: The records that it wrote before a restart, in order.
-    public init(
+    package init(
         id: Peer, value: String, acceptors: [Peer], rivalry: Rivalry = .backsOff, pause: Int = 0,
         records: [PaxosRecord] = [], random: SeededRandom
     ) {
@@ -31,16 +31,16 @@ public struct PaxosProposer: AgreementNode {
         for case .chosen(_, let value) in records { chosen = value }
     }
 
-    public var situation: String { campaign?.situation ?? "waits before its next ballot" }
+    package var situation: String { campaign?.situation ?? "waits before its next ballot" }
 
-    public mutating func start() -> PaxosEffects {
+    package mutating func start() -> PaxosEffects {
         var effects = PaxosEffects()
         if let chosen { effects.decisions = [Decision(chosen, because: "it is on its disk")] }
         beginIfDue(&effects)
         return effects
     }
 
-    public mutating func receive(_ message: PaxosMessage, from sender: Peer) -> PaxosEffects {
+    package mutating func receive(_ message: PaxosMessage, from sender: Peer) -> PaxosEffects {
         var effects = PaxosEffects()
         switch message {
         case .promise(let ballot, let accepted):
@@ -65,7 +65,7 @@ public struct PaxosProposer: AgreementNode {
         return effects
     }
 
-    public mutating func tick() -> PaxosEffects {
+    package mutating func tick() -> PaxosEffects {
         var effects = PaxosEffects()
         campaign?.tick(&effects)
         ticksLeft = max(ticksLeft - 1, 0)

@@ -1,21 +1,21 @@
-public import ApusPrimitives
+package import ApusPrimitives
 
 /// A replica of multi-decree Paxos: proposer, acceptor and learner of a log of commands.
 ///
 /// A leader runs phase 1 once for all slots that it does not know, proposes again what may have been chosen there, fills the
 /// gaps with `noOp`, and from then on needs one round trip for a command. Lamport, "Paxos Made Simple" (2001), section 3.
-public struct PaxosReplica: AgreementNode {
+package struct PaxosReplica: AgreementNode {
     /// The command that fills a gap.
-    public static let noOp = "no-op"
+    package static let noOp = "no-op"
     /// The maximum number of commands that wait to be chosen.
-    public static let maxPending = 1_024
+    package static let maxPending = 1_024
     /// A leader proposes no new command while this many slots are open.
-    public static let maxOpenSlots = 8
+    package static let maxOpenSlots = 8
     /// The maximum number of slots in the response to one `fetch`.
-    public static let maxFetchedSlots = 32
+    package static let maxFetchedSlots = 32
 
     /// The chosen commands from slot 1, without gaps. Decisions are reported in this order.
-    public private(set) var log: [String] = []
+    package private(set) var log: [String] = []
     private let id: Peer
     private let replicas: [Peer]
     private let rivalry: Rivalry
@@ -35,7 +35,7 @@ public struct PaxosReplica: AgreementNode {
     ///   - replicas: All replicas, including `id`.
     ///   - pause: The ticks before its first ballot, unless it hears from a leader.
     ///   - records: The records that it wrote before a restart, in order.
-    public init(
+    package init(
         id: Peer, replicas: [Peer], rivalry: Rivalry = .backsOff, pause: Int = Timing.timeout,
         records: [PaxosRecord] = [], random: SeededRandom
     ) {
@@ -46,7 +46,7 @@ public struct PaxosReplica: AgreementNode {
         for case .chosen(_, let value) in records { log.append(value) }
     }
 
-    public var situation: String {
+    package var situation: String {
         campaign?.situation ?? acceptor.promised.map { "last promised ballot \($0)" } ?? "knows no leader"
     }
 
@@ -54,27 +54,27 @@ public struct PaxosReplica: AgreementNode {
     /// to every replica. Equal commands are deduplicated, although one can fill two slots after a change of leader.
     ///
     /// - Returns: False if `maxPending` commands are already waiting.
-    public mutating func submit(_ command: String) -> Bool {
+    package mutating func submit(_ command: String) -> Bool {
         if pending.contains(command) || log.contains(command) { return true }
         guard pending.count < Self.maxPending else { return false }
         pending.append(command)
         return true
     }
 
-    public mutating func start() -> PaxosEffects {
+    package mutating func start() -> PaxosEffects {
         var effects = PaxosEffects()
         effects.decisions = log.enumerated().map { Decision($1, slot: $0 + 1, because: "it is on its disk") }
         if ticksLeft <= 0 { begin(&effects) }
         return settled(effects)
     }
 
-    public mutating func receive(_ message: PaxosMessage, from sender: Peer) -> PaxosEffects {
+    package mutating func receive(_ message: PaxosMessage, from sender: Peer) -> PaxosEffects {
         var effects = PaxosEffects()
         handle(message, from: sender, &effects)
         return settled(effects)
     }
 
-    public mutating func tick() -> PaxosEffects {
+    package mutating func tick() -> PaxosEffects {
         var effects = PaxosEffects()
         ticksLeft = max(ticksLeft - 1, 0)
         campaign?.tick(&effects)

@@ -51,8 +51,8 @@ public struct Faults: Sendable {
     /// fault is a delay within `Timing.maxTimelyDelay`. Nil for never.
     public var calmTick: Int?
 
-    public static let maxStragglerDelay = 100
-    public static let perilousCrashPercent = 60
+    package static let maxStragglerDelay = 100
+    package static let perilousCrashPercent = 60
 
     public init() {}
 

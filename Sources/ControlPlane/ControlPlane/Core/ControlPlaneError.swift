@@ -11,11 +11,11 @@ public struct ControlPlaneError: Error, Sendable, CustomStringConvertible {
         }
 
         /// A setting is invalid, or contradicts another one.
-        public static let badSettings = Code(rawValue: "bad settings")
+        package static let badSettings = Code(rawValue: "bad settings")
         /// The data directory belongs to another member or another cluster, or is damaged.
-        public static let badData = Code(rawValue: "bad data")
+        package static let badData = Code(rawValue: "bad data")
         /// The cluster to join could not be reached, or does not have this member.
-        public static let cannotJoin = Code(rawValue: "cannot join")
+        package static let cannotJoin = Code(rawValue: "cannot join")
     }
 
     public let code: Code

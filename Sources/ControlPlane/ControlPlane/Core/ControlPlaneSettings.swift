@@ -9,7 +9,7 @@ public struct ControlPlaneSettings: Sendable {
         public var name: String
         public var peerURL: String
 
-        public init(name: String, peerURL: String) {
+        package init(name: String, peerURL: String) {
             self.name = name
             self.peerURL = peerURL
         }

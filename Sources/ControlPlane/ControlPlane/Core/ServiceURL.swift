@@ -1,34 +1,34 @@
 import ApusPrimitives
 
 /// A member's URL in etcd's notation: `http://host:port`, `https://host:port`, `unix://path` or `unixs://path`.
-public struct ServiceURL: Hashable, Sendable, CustomStringConvertible {
-    public enum Scheme: String, Sendable {
+package struct ServiceURL: Hashable, Sendable, CustomStringConvertible {
+    package enum Scheme: String, Sendable {
         case http
         case https
         case unix
         case unixs
 
         /// Whether the scheme uses TLS.
-        public var isSecure: Bool { self == .https || self == .unixs }
+        package var isSecure: Bool { self == .https || self == .unixs }
     }
 
-    public let scheme: Scheme
+    package let scheme: Scheme
     /// The host name or IP address, without the brackets of an IPv6 address. For a Unix socket, it is the path.
-    public let host: String
+    package let host: String
     /// The TCP port, from 0 to 65,535. It is 0 for a Unix socket.
-    public let port: Int
+    package let port: Int
     /// The original text, trimmed and with the scheme in lower case.
-    public let description: String
+    package let description: String
 
-    public var isUnix: Bool { scheme == .unix || scheme == .unixs }
+    package var isUnix: Bool { scheme == .unix || scheme == .unixs }
 
     /// The URL's `host:port`, with an IPv6 address in brackets. For a Unix socket, it is the path.
-    public var authority: String {
+    package var authority: String {
         isUnix ? host : HostPort(host: host, port: port).description
     }
 
     /// - Throws: `ControlPlaneError` `.badSettings`, with etcd's message, for an invalid URL.
-    public init(_ text: String) throws(ControlPlaneError) {
+    package init(_ text: String) throws(ControlPlaneError) {
         let text = text.trimming { $0 == " " || $0 == "\t" || $0 == "\n" || $0 == "\r" }
         guard let (name, rest) = text.split(at: "://"), let scheme = Scheme(rawValue: name.lowercased()) else {
             throw .badSettings("URL scheme must be http, https, unix, or unixs: \(text)")
@@ -49,7 +49,7 @@ public struct ServiceURL: Hashable, Sendable, CustomStringConvertible {
     }
 
     /// Parses a comma-separated list of URLs. It tolerates trailing commas, and a slash at the end of a URL.
-    public static func list(_ text: String) throws(ControlPlaneError) -> [ServiceURL] {
+    package static func list(_ text: String) throws(ControlPlaneError) -> [ServiceURL] {
         var urls: [ServiceURL] = []
         for part in text.split(separator: ",", omittingEmptySubsequences: false) {
             let part = String(part).trimming { $0.isWhitespace }

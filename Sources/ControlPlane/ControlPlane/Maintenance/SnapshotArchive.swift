@@ -6,22 +6,22 @@ import Crypto
 import Foundation
 
 /// Inspects and restores snapshot files. Supports files created by this server and files created by etcd.
-public enum SnapshotArchive {
+package enum SnapshotArchive {
     /// A summary of a snapshot.
-    public struct Status: Hashable, Sendable {
+    package struct Status: Hashable, Sendable {
         /// The CRC-32C of all bucket names, keys and values, as `etcdctl snapshot status` computes it.
-        public let hash: UInt32
+        package let hash: UInt32
         /// The latest revision at which any key was changed.
-        public let revision: Int64
+        package let revision: Int64
         /// The number of keys in all buckets, including etcd's internal ones.
-        public let totalKeys: Int
+        package let totalKeys: Int
         /// The size of the database, without any trailing checksum.
-        public let totalBytes: Int
+        package let totalBytes: Int
     }
 
     /// Returns a summary of a snapshot.
     /// - Throws: `SnapshotError` if the file is not a snapshot or is damaged; errors from reading it.
-    public static func status(of path: String) throws -> Status {
+    package static func status(of path: String) throws -> Status {
         try SnapshotError.mapping { try readStatus(of: path) }
     }
 
@@ -57,7 +57,7 @@ public enum SnapshotArchive {
     /// - Returns: The new revision, if it was bumped.
     /// - Throws: `SnapshotError`; `ControlPlaneError` for inconsistent settings; a disk error.
     @discardableResult
-    public static func restore(
+    package static func restore(
         _ path: String, into settings: ControlPlaneSettings, checkingHash: Bool = true, revisionBump: Int64? = nil
     ) async throws -> Int64? {
         let plan = try await ClusterPlan.founding(settings)

@@ -1,8 +1,8 @@
 import ApusBolt
 
 /// The error for a snapshot file that is invalid or cannot be restored.
-public struct SnapshotError: Error, Sendable, CustomStringConvertible {
-    public let description: String
+package struct SnapshotError: Error, Sendable, CustomStringConvertible {
+    package let description: String
 
     init(_ description: String) {
         self.description = "snapshot: \(description)"

@@ -1,7 +1,7 @@
 public import ApusConfig
 public import ApusCoordination
 import ApusDNS
-public import ApusHosting
+package import ApusHosting
 import ApusObservability
 import ApusPrimitives
 public import ApusResilience
@@ -68,7 +68,7 @@ public struct DialectServer: Service {
     /// The address of the HTTP port; waits until it listens.
     ///
     /// - Throws: the error of `run` if it could not listen, or `CancellationError`.
-    public var boundAddress: ServiceAddress {
+    package var boundAddress: ServiceAddress {
         get async throws { try await host.boundAddress }
     }
 

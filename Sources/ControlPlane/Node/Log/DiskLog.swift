@@ -1,4 +1,4 @@
-public import ApusRaft
+package import ApusRaft
 package import ApusStorage
 import Foundation
 
@@ -7,19 +7,19 @@ import Foundation
 /// Concurrent writes share one record and one `fdatasync`, on the log's own thread. Acknowledged writes survive a crash
 /// or power failure at any moment. Opening the log removes an incomplete last write, and rejects a damaged log. After
 /// a failed sync, all further writes fail. `docs/internals/raft-log.md` describes the format and the rules.
-public final class DiskLog: Sendable {
+package final class DiskLog: Sendable {
     private let shared: LogShared
     private let snapshots: SnapshotStore
 
     /// The state that was recovered from disk.
-    public struct Recovered: Sendable {
+    package struct Recovered: Sendable {
         /// The state to pass to `Raft.init`. It has only the snapshot's metadata; `readSnapshot` reads the data.
-        public let state: PersistentState
+        package let state: PersistentState
         /// The size of an incomplete write that was removed after a crash; it was never acknowledged.
-        public let tornBytes: Int
+        package let tornBytes: Int
 
         /// Whether the directory held no Raft state, as on a node's first start.
-        public var isFirstStart: Bool { state == PersistentState() }
+        package var isFirstStart: Bool { state == PersistentState() }
     }
 
     private init(shared: LogShared, snapshots: SnapshotStore) {
@@ -36,7 +36,7 @@ public final class DiskLog: Sendable {
     /// - Throws: `RaftLogError`: `.locked` if another log has the directory open; `.full` if the disk is full;
     ///   `.corrupt` if a file is damaged, missing or replaced; `.failed` for any other disk error. A `.corrupt` error
     ///   names the file and offset, and leaves all files unchanged.
-    public static func open(
+    package static func open(
         folder: String, options: RaftLogOptions = RaftLogOptions()
     ) throws(RaftLogError) -> (log: DiskLog, recovered: Recovered) {
         try open(folder: folder, options: options, disk: .posix)
@@ -102,37 +102,37 @@ public final class DiskLog: Sendable {
     ///   in the order of the writes, and must return quickly. A failed write may or may not be on disk.
     /// - Throws: `RaftLogError`: `.overloaded` if too many writes are queued, in which case this write has no effect;
     ///   `.failed` after a disk failure; `.closed`.
-    public func append(
+    package func append(
         _ write: Write, onDurable: @escaping @Sendable (Result<Void, RaftLogError>) -> Void
     ) throws(RaftLogError) {
         try shared.add(write, bytes: write.byteCount, onDurable)
     }
 
     /// Removes the segment files whose entries all lie at or before `index` and are covered by a snapshot.
-    public func compact(through index: LogIndex) {
+    package func compact(through index: LogIndex) {
         shared.compact(through: index)
     }
 
     /// The error that has made the log unwritable, or nil if the log has not failed.
-    public var failure: RaftLogError? { shared.failure }
+    package var failure: RaftLogError? { shared.failure }
 
     /// Whether the disk has space for another segment file and for `RaftLogOptions.snapshotReserveBytes`. If not,
     /// writes succeed until the current segment is full, and then wait. Stop adding entries while this is false, so
     /// that the remaining space is left for recording elections.
-    public var hasRoom: Bool { shared.hasRoom }
+    package var hasRoom: Bool { shared.hasRoom }
 
     /// Sets or replaces the observer of `hasRoom`. It runs on the log's thread at each change, and must return quickly.
-    public func onRoomChange(_ observer: @escaping @Sendable (_ hasRoom: Bool) -> Void) {
+    package func onRoomChange(_ observer: @escaping @Sendable (_ hasRoom: Bool) -> Void) {
         shared.observeRoom(observer)
     }
 
     /// The newest snapshot.
-    public var snapshot: SnapshotMetadata? { snapshots.newest }
+    package var snapshot: SnapshotMetadata? { snapshots.newest }
 
     /// Begins a snapshot of the state machine.
     ///
     /// - Throws: `RaftLogError`: `.outdated` if a snapshot at this index or a later one exists; `.full`; `.failed`.
-    public func writeSnapshot(_ metadata: SnapshotMetadata) throws(RaftLogError) -> sending SnapshotWriter {
+    package func writeSnapshot(_ metadata: SnapshotMetadata) throws(RaftLogError) -> sending SnapshotWriter {
         if let failure { throw failure }
         let begun: (writer: SnapshotFileWriter, name: String)?
         do throws(DiskError) {
@@ -149,7 +149,7 @@ public final class DiskLog: Sendable {
     /// Opens a snapshot that is on disk: the newest, or one that `removeSnapshots` kept.
     ///
     /// - Throws: `RaftLogError` `.outdated` when it does not exist; `.corrupt`, `.failed`.
-    public func readSnapshot(_ metadata: SnapshotMetadata) throws(RaftLogError) -> SnapshotReader {
+    package func readSnapshot(_ metadata: SnapshotMetadata) throws(RaftLogError) -> SnapshotReader {
         do {
             return try snapshots.reader(metadata)
         } catch let error as RaftLogError {
@@ -160,7 +160,7 @@ public final class DiskLog: Sendable {
     }
 
     /// Removes all snapshots except the newest and those listed in `used`.
-    public func removeSnapshots(keeping used: [SnapshotMetadata]) throws(RaftLogError) {
+    package func removeSnapshots(keeping used: [SnapshotMetadata]) throws(RaftLogError) {
         do throws(DiskError) {
             try snapshots.remove(keeping: used)
         } catch {
@@ -169,7 +169,7 @@ public final class DiskLog: Sendable {
     }
 
     /// Completes all waiting writes, and unlocks the directory.
-    public func close() async {
+    package func close() async {
         await withCheckedContinuation { shared.close($0) }
     }
 }

@@ -1,12 +1,12 @@
-public import ApusPrimitives
-public import ApusRaft
+package import ApusPrimitives
+package import ApusRaft
 import ApusStorage
 
 /// Reads a snapshot from disk. The snapshot stays readable while the reader exists, even if a newer one replaces it.
-public final class SnapshotReader: Sendable {
-    public let metadata: SnapshotMetadata
+package final class SnapshotReader: Sendable {
+    package let metadata: SnapshotMetadata
     /// The size of the snapshot's data in bytes, without the file's header and checksums.
-    public let byteCount: UInt64
+    package let byteCount: UInt64
     private let file: DiskFile
     private let headBytes: Int
 
@@ -28,7 +28,7 @@ public final class SnapshotReader: Sendable {
     /// Reads between one and `maximumBytes` bytes at `offset`, or none at the end. Blocks on disk I/O.
     ///
     /// - Throws: `RaftLogError` `.corrupt`, with the file and offset, or `.failed`.
-    public func read(at offset: UInt64, maximumBytes: Int) throws(RaftLogError) -> Bytes {
+    package func read(at offset: UInt64, maximumBytes: Int) throws(RaftLogError) -> Bytes {
         var content: [UInt8] = []
         let wanted = min(UInt64(max(maximumBytes, 1)), byteCount - min(offset, byteCount))
         content.reserveCapacity(Int(wanted))

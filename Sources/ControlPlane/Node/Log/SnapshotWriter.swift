@@ -1,13 +1,13 @@
-public import ApusPrimitives
-public import ApusRaft
+package import ApusPrimitives
+package import ApusRaft
 import ApusStorage
 
 /// Writes a new snapshot of this node's state machine. The snapshot takes effect when `finish` returns, and is
 /// discarded if the writer is released before then.
 ///
 /// The writer's methods block on disk I/O, so do not call them on an event loop or the cooperative thread pool.
-public final class SnapshotWriter {
-    public let metadata: SnapshotMetadata
+package final class SnapshotWriter {
+    package let metadata: SnapshotMetadata
     private var file: SnapshotFileWriter
     private let name: String
     private let store: SnapshotStore
@@ -31,7 +31,7 @@ public final class SnapshotWriter {
     ///
     /// - Throws: `RaftLogError`: `.full` if the disk is full even after using the space reserved for snapshots;
     ///   `.failed` for any other disk error. If the log has already failed, throws that earlier error.
-    public func append(_ bytes: Bytes) throws(RaftLogError) {
+    package func append(_ bytes: Bytes) throws(RaftLogError) {
         if let failure = shared.failure { throw failure }
         let end = file.bytes + UInt64(bytes.count)
         do throws(DiskError) {
@@ -46,7 +46,7 @@ public final class SnapshotWriter {
     /// Makes the snapshot durable, after which `DiskLog.compact` can shorten the log.
     ///
     /// - Throws: `RaftLogError` `.full` or `.failed`; `.outdated` if a snapshot at this index or later finished first.
-    public func finish() throws(RaftLogError) {
+    package func finish() throws(RaftLogError) {
         if let failure = shared.failure { throw failure }
         let isInstalled: Bool
         do throws(DiskError) {

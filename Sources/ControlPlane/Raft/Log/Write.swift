@@ -13,7 +13,7 @@ public struct Write: Hashable, Sendable {
     /// Whether the write needs an fsync. It is false if only the commit index advances, which is safe to lose.
     public let mustSync: Bool
 
-    public init(
+    package init(
         sequence: UInt64, hardState: HardState? = nil, entries: [Entry] = [], chunk: SnapshotChunk? = nil,
         mustSync: Bool
     ) {

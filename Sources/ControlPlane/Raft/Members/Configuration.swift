@@ -2,17 +2,17 @@
 /// `voters` and `outgoingVoters`. Every list is sorted and has no duplicates.
 public struct Configuration: Hashable, Sendable {
     /// The nodes whose votes and acknowledgements count. In a joint configuration, these are the new voters.
-    public private(set) var voters: [NodeID]
+    package private(set) var voters: [NodeID]
     /// The voters of the old configuration while this one is joint; empty otherwise.
-    public private(set) var outgoingVoters: [NodeID]
+    package private(set) var outgoingVoters: [NodeID]
     /// The nodes that receive the log but do not vote or count towards a quorum.
-    public private(set) var learners: [NodeID]
+    package private(set) var learners: [NodeID]
     /// The members of `outgoingVoters` that become learners when the joint configuration ends.
-    public private(set) var nextLearners: [NodeID]
+    package private(set) var nextLearners: [NodeID]
     /// How the joint configuration ends; `.automatic` if this one is not joint.
-    public private(set) var leaving: ConfigurationChange.Leaving
+    package private(set) var leaving: ConfigurationChange.Leaving
 
-    public init(
+    package init(
         voters: some Sequence<NodeID>, outgoingVoters: some Sequence<NodeID> = [], learners: some Sequence<NodeID> = [],
         nextLearners: some Sequence<NodeID> = [], leaving: ConfigurationChange.Leaving = .automatic
     ) {
@@ -23,10 +23,10 @@ public struct Configuration: Hashable, Sendable {
         self.leaving = self.outgoingVoters.isEmpty ? .automatic : leaving
     }
 
-    public var isJoint: Bool { !outgoingVoters.isEmpty }
+    package var isJoint: Bool { !outgoingVoters.isEmpty }
 
     /// Whether `id` is in `voters` or `outgoingVoters`.
-    public func isVoter(_ id: NodeID) -> Bool { voters.contains(id) || outgoingVoters.contains(id) }
+    package func isVoter(_ id: NodeID) -> Bool { voters.contains(id) || outgoingVoters.contains(id) }
 
     /// All nodes that receive the log, in ascending order.
     public var members: [NodeID] { Set(voters + outgoingVoters + learners + nextLearners).sorted() }

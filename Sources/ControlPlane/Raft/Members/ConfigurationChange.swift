@@ -1,10 +1,10 @@
-public import ApusPrimitives
+package import ApusPrimitives
 
 /// A change to the cluster's members. If more than one voter changes, or if `leaving` is `.explicit`, the cluster first
 /// enters a joint configuration, in which decisions need majorities of both the old and the new voters (Raft paper,
 /// section 6).
-public struct ConfigurationChange: Hashable, Sendable {
-    public enum Step: Hashable, Sendable {
+package struct ConfigurationChange: Hashable, Sendable {
+    package enum Step: Hashable, Sendable {
         /// Adds a voter, or promotes a learner to a voter.
         case addVoter(NodeID)
         /// Adds a learner, or demotes a voter to a learner.
@@ -12,7 +12,7 @@ public struct ConfigurationChange: Hashable, Sendable {
         case remove(NodeID)
     }
 
-    public enum Leaving: Hashable, Sendable {
+    package enum Leaving: Hashable, Sendable {
         /// The leader proposes the final configuration as soon as the joint configuration is committed.
         case automatic
         /// The joint configuration stays until `leaveJoint` is proposed.
@@ -20,16 +20,16 @@ public struct ConfigurationChange: Hashable, Sendable {
     }
 
     /// The steps, which are applied in order as one change. An empty list ends the current joint configuration.
-    public var steps: [Step]
-    public var leaving: Leaving
+    package var steps: [Step]
+    package var leaving: Leaving
     /// Application data that is stored in the entry.
-    public var context: Bytes
+    package var context: Bytes
 
-    public init(_ steps: [Step], leaving: Leaving = .automatic, context: Bytes = .empty) {
+    package init(_ steps: [Step], leaving: Leaving = .automatic, context: Bytes = .empty) {
         self.steps = steps
         self.leaving = leaving
         self.context = context
     }
 
-    public static let leaveJoint = ConfigurationChange([])
+    package static let leaveJoint = ConfigurationChange([])
 }

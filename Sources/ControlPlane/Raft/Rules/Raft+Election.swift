@@ -8,7 +8,7 @@ extension Raft {
     ///
     /// It does nothing on a leader, a non-voter, or a node whose disk is full or stalled. With `checkQuorum`, it also
     /// does nothing on a follower that has recently heard from the leader.
-    public mutating func campaign() {
+    package mutating func campaign() {
         guard role != .leader, isPromotable, !withholdsVote else { return }
         if options.preVote { startPreVote() } else { startElection(isTransfer: false) }
     }

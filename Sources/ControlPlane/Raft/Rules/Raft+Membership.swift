@@ -10,7 +10,7 @@ extension Raft {
     ///
     /// - Throws: `notLeader`; `transferring`; `storage`; `busy`; `changeUnderWay`; `invalid` if no voter would remain,
     ///   or there is no joint configuration to leave.
-    public mutating func propose(_ change: ConfigurationChange) throws(RaftError) -> (term: Term, index: LogIndex) {
+    package mutating func propose(_ change: ConfigurationChange) throws(RaftError) -> (term: Term, index: LogIndex) {
         guard role == .leader else {
             throw RaftError(.notLeader, "only the leader can change members", leader: leader)
         }

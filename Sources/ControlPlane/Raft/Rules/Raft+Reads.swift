@@ -3,7 +3,7 @@ extension Raft {
     /// Requests a linearizable read. The result arrives in `Ready.reads` or `Ready.refusedReads`.
     ///
     /// - Throws: `noLeader`; `busy` if `maximumPendingReads` are pending.
-    public mutating func read(_ id: ReadID, mode: ReadMode = .quorum) throws(RaftError) {
+    package mutating func read(_ id: ReadID, mode: ReadMode = .quorum) throws(RaftError) {
         guard reads.count < options.maximumPendingReads else {
             throw RaftError(.busy, "\(reads.count) reads are in progress", leader: leader)
         }

@@ -1,6 +1,6 @@
 extension Raft {
     /// Whether `takeReady()` has any work to return.
-    public var hasReady: Bool {
+    package var hasReady: Bool {
         !messages.isEmpty || isWriteDue || isReplicationDue || areReadsWaitingForRound || isAcknowledgementDue
             || isProgressDue || !readyReads.isEmpty || !rejectedReads.isEmpty || !reads.unsent.isEmpty
             || !chunkRequests.isEmpty || needsSnapshot || pendingRestore != nil || isCommittedDue
@@ -9,12 +9,12 @@ extension Raft {
 
     /// Returns the pending work, or nil if there is none. Prefer this method to checking `hasReady` and then calling
     /// `takeReady()`, because reading `hasReady` from outside `Raft` can make Swift copy the whole `Raft` value.
-    public mutating func nextReady() -> Ready? {
+    package mutating func nextReady() -> Ready? {
         hasReady ? takeReady() : nil
     }
 
     /// Returns the pending work. Each item is returned only once.
-    public mutating func takeReady() -> Ready {
+    package mutating func takeReady() -> Ready {
         startReadRound()
         replicate()
         forwardReads()
@@ -37,7 +37,7 @@ extension Raft {
     }
 
     /// Reports that the state machine has applied all entries through `index`.
-    public mutating func applied(through index: LogIndex) {
+    package mutating func applied(through index: LogIndex) {
         guard index <= handedIndex else { return }
         appliedIndex = max(appliedIndex, index)
         trimLog()

@@ -1,4 +1,4 @@
-public import ApusPrimitives
+package import ApusPrimitives
 
 // Log replication on the leader (Raft paper, sections 5.3 and 5.4.2).
 extension Raft {
@@ -7,7 +7,7 @@ extension Raft {
     /// - Throws: `busy` if the uncommitted entries or the whole log would exceed their size limit, or if this node is a
     ///   follower that has not yet written its term to disk; `noLeader` if no leader is known; `transferring` during a
     ///   leadership transfer; `storage` if the disk is full; `invalid` if `commands` is empty.
-    public mutating func propose(_ commands: [Bytes]) throws(RaftError) -> Proposed {
+    package mutating func propose(_ commands: [Bytes]) throws(RaftError) -> Proposed {
         guard !commands.isEmpty else { throw RaftError(.invalid, "no commands to propose") }
         guard role == .leader else { return try forward(commands) }
         let bytes = commands.reduce(0) { $0 + $1.count + Entry.overhead }
@@ -189,7 +189,7 @@ extension Raft {
     }
 
     /// Reports that the connection to `id` was lost, along with any messages in flight.
-    public mutating func peerUnreachable(_ id: NodeID) {
+    package mutating func peerUnreachable(_ id: NodeID) {
         guard role == .leader, let position = peerPosition(of: id), peers[position].isReplicating else { return }
         peers[position].probe(from: .zero)
     }

@@ -1,9 +1,9 @@
-public import ApusPrimitives
+package import ApusPrimitives
 
 // Compacting the log after a local snapshot, and sending snapshots to followers (Raft paper, section 7).
 extension Raft {
     /// Returns the metadata for a snapshot at `index`, or nil if that entry is unapplied or no longer in the log.
-    public func snapshotMetadata(at index: LogIndex) -> SnapshotMetadata? {
+    package func snapshotMetadata(at index: LogIndex) -> SnapshotMetadata? {
         guard index > .zero, index <= appliedIndex, let term = log.term(at: index) else { return nil }
         return SnapshotMetadata(index: index, term: term, configuration: log.configuration(at: index))
     }
@@ -13,7 +13,7 @@ extension Raft {
     /// Unless the log exceeds half of `maximumLogBytes`, some of those entries are kept for slow followers:
     /// - the last `trailingEntries`;
     /// - those that a follower will need next, if it is still receiving an older snapshot.
-    public mutating func snapshotTaken(_ taken: SnapshotMetadata) {
+    package mutating func snapshotTaken(_ taken: SnapshotMetadata) {
         guard taken.index > snapshot?.index ?? .zero, taken.index <= appliedIndex,
             taken.index < log.compactedIndex || log.term(at: taken.index) == taken.term
         else { return }
@@ -36,7 +36,7 @@ extension Raft {
     }
 
     /// The snapshots whose files must be kept: the newest, and those being sent to followers.
-    public var snapshotsInUse: [SnapshotMetadata] {
+    package var snapshotsInUse: [SnapshotMetadata] {
         var files = snapshot.map { $0.index > .zero ? [$0] : [] } ?? []
         for peer in peers {
             if let transfer = peer.transfer, !files.contains(transfer.snapshot) { files.append(transfer.snapshot) }
@@ -65,7 +65,7 @@ extension Raft {
     }
 
     /// Sends the follower the snapshot chunk that was read for `request`. `isLast` is true at the end of the file.
-    public mutating func chunkRead(_ request: Ready.ChunkRequest, bytes: Bytes, isLast: Bool) {
+    package mutating func chunkRead(_ request: Ready.ChunkRequest, bytes: Bytes, isLast: Bool) {
         guard let position = peerPosition(asking: request), var transfer = peers[position].transfer,
             isLast || !bytes.isEmpty
         else { return }
@@ -78,7 +78,7 @@ extension Raft {
     }
 
     /// Reports that the requested snapshot file is missing, corrupt or too short. This aborts the transfer.
-    public mutating func chunkUnavailable(_ request: Ready.ChunkRequest) {
+    package mutating func chunkUnavailable(_ request: Ready.ChunkRequest) {
         guard let position = peerPosition(asking: request) else { return }
         peers[position].probe(from: .zero)
         // An immediate probe would start the transfer again, and retry the unreadable file in a loop. Pretend that the

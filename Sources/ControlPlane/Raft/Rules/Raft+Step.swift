@@ -3,7 +3,7 @@ import ApusPrimitives
 // Message dispatch and term updates (Raft paper, section 5.1).
 extension Raft {
     /// Processes a message. Stale, duplicated, misaddressed and malformed messages are harmless.
-    public mutating func step(_ message: Message) {
+    package mutating func step(_ message: Message) {
         guard message.to == id, message.from != id, message.isPlausible else { return }
         switch message.body {
         // A pre-vote request or grant carries the term of a possible future election. Do not adopt that term.

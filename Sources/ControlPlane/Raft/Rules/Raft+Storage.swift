@@ -32,7 +32,7 @@ extension Raft {
 
     /// Reports that all writes through `sequence` are on disk. The messages and other work that waited for these writes
     /// are released, and the next call of `takeReady()` returns them.
-    public mutating func persisted(through sequence: UInt64) {
+    package mutating func persisted(through sequence: UInt64) {
         guard sequence > writes.persistedSequence, sequence < writes.nextSequence else { return }
         let wasVoteDurable = isVoteDurable
         for chunk in writes.persisted(through: sequence) { chunkPersisted(chunk) }
@@ -47,7 +47,7 @@ extension Raft {
 
     /// Notifies Raft that the disk has become full or has room again. On a full disk, a leader rejects proposals and
     /// transfers leadership, a follower accepts no entries, and the node does not campaign. Reads continue.
-    public mutating func storageBecame(writable: Bool) {
+    package mutating func storageBecame(writable: Bool) {
         guard isWritable != writable else { return }
         isWritable = writable
         if writable { configurationMayBeCommitted() } else { handOver() }

@@ -1,6 +1,6 @@
 extension Raft {
     /// Advances this node's clock by one tick. All timeouts in `RaftOptions` are measured in these ticks.
-    public mutating func tick() {
+    package mutating func tick() {
         ticks += 1
         electionElapsed += 1
         isCommitWriteDue = true

@@ -3,7 +3,7 @@ extension Raft {
     /// Transfers leadership to `target`. Proposals are rejected until `target` takes over or `electionTicks` pass.
     ///
     /// - Throws: `notLeader` on a non-leader; `invalid` if `target` is this node or is not in `configuration.voters`.
-    public mutating func transferLeadership(to target: NodeID) throws(RaftError) {
+    package mutating func transferLeadership(to target: NodeID) throws(RaftError) {
         guard role == .leader else {
             throw RaftError(.notLeader, "only the leader can transfer leadership", leader: leader)
         }

@@ -12,7 +12,7 @@ public struct SnapshotChunk: Hashable, Sendable {
     /// Whether this chunk ends the snapshot.
     public let isLast: Bool
 
-    public init(snapshot: SnapshotMetadata, source: NodeID, offset: UInt64, bytes: Bytes, isLast: Bool) {
+    package init(snapshot: SnapshotMetadata, source: NodeID, offset: UInt64, bytes: Bytes, isLast: Bool) {
         self.snapshot = snapshot
         self.source = source
         self.offset = offset

@@ -4,7 +4,7 @@ import ApusText
 
 extension ConfigFormat {
     /// The longest file, in bytes of UTF-8.
-    public static let maximumBytes = DocumentFile.maxBytes
+    package static let maximumBytes = DocumentFile.maxBytes
 
     /// Returns the items of a file, in file order.
     ///
@@ -16,7 +16,7 @@ extension ConfigFormat {
     }
 
     /// Returns the text of a file with these items; `.text` is written as properties.
-    public func render(_ items: [ConfigItem]) -> String {
+    package func render(_ items: [ConfigItem]) -> String {
         switch self {
         case .yaml: ItemTree(items).yamlLines.map { $0 + "\n" }.joined()
         case .json: ItemTree(items).json() + "\n"

@@ -48,9 +48,9 @@ extension ConfigCenter {
 
 extension CoordinationError.Code {
     /// No setting is declared under this key.
-    public static let unknownSetting = Self(rawValue: "unknown setting")
+    package static let unknownSetting = Self(rawValue: "unknown setting")
     /// The value is not of the type that the setting is declared with.
-    public static let wrongType = Self(rawValue: "wrong type")
+    package static let wrongType = Self(rawValue: "wrong type")
     /// The value was changed concurrently; read it again.
     public static let conflict = Self(rawValue: "conflict")
 }

@@ -25,7 +25,7 @@ extension ConfigCenter {
     /// The number of versions that are kept in each namespace.
     public static let keptVersions = 100
     /// The maximum number of changes in one version, so that they fit into one transaction.
-    public static let maximumChanges = 100
+    package static let maximumChanges = 100
     private static let attempts = 16
 
     /// Stores a value, for all instances.

@@ -119,7 +119,7 @@ public final class ConfigCenter: Sendable, Service {
     }
 
     /// Whether the values are current.
-    public var freshness: StoreFreshness {
+    package var freshness: StoreFreshness {
         mirror.contents.freshness
     }
 

@@ -18,7 +18,7 @@ public struct ConfigItem: Hashable, Codable, Sendable {
 
 extension [ConfigItem] {
     /// Returns these items overridden by `others`. A list is replaced as a whole.
-    public func overridden(by others: [ConfigItem]) -> [ConfigItem] {
+    package func overridden(by others: [ConfigItem]) -> [ConfigItem] {
         func list(of item: ConfigItem) -> Substring {
             let brackets = item.key.indices.lazy.filter { item.key[$0] == "[" }
             let first = brackets.first { item.key[$0...].dropFirst().drop(while: \.isNumber).first == "]" }

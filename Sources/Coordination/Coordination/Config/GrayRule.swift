@@ -25,7 +25,7 @@ public struct GrayRule: Hashable, Codable, Sendable, CustomStringConvertible {
         self.percent = percent
     }
 
-    public func includes(_ audience: ConfigAudience) -> Bool {
+    package func includes(_ audience: ConfigAudience) -> Bool {
         if percent >= 100 || !tags.isDisjoint(with: audience.tags) { return true }
         guard let instance = audience.instance else { return false }
         return instances.contains(instance) || Int(CRC32C.checksum(instance.utf8) % 100) < percent

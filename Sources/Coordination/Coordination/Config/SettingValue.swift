@@ -13,7 +13,7 @@ public enum SettingValue: Hashable, Sendable {
 
 extension SettingValue {
     /// The name of the type, for messages.
-    public var typeName: String {
+    package var typeName: String {
         switch self {
         case .string: "string"
         case .int: "int"

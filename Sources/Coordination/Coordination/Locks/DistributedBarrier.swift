@@ -2,7 +2,7 @@
 /// `LockClient.barrier(_:parties:)`.
 public struct DistributedBarrier: Sendable {
     /// The maximum number of parties. One transaction releases a round, and etcd allows it 128 operations.
-    public static let maxParties = 128
+    package static let maxParties = 128
 
     let client: LockClient
     let name: String

@@ -14,7 +14,7 @@ public struct DistributedReadWriteLock: Sendable {
     }
 
     /// As `DistributedMutex.withLock`.
-    public func withWriteLock<Value: Sendable>(
+    package func withWriteLock<Value: Sendable>(
         waitingAtMost timeout: Duration? = nil, _ body: @escaping @Sendable (HeldLock) async throws -> Value
     ) async throws -> Value {
         try await client.hold(name, .init(kind: .readWriteLock, holder: client.holder), waitingAtMost: timeout, body)

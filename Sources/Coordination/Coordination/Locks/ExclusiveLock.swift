@@ -1,5 +1,5 @@
 /// A mutex on any store: a `DistributedMutex`, or the `BestEffortMutex` of a cache store such as Redis.
-public protocol ExclusiveLock: Sendable {
+package protocol ExclusiveLock: Sendable {
     /// Waits for the lock, runs `body`, and releases it, as `DistributedMutex.withLock(waitingAtMost:_:)` describes.
     func withLock<Value: Sendable>(
         waitingAtMost timeout: Duration?, _ body: @escaping @Sendable (HeldLock) async throws -> Value

@@ -12,7 +12,7 @@ public struct HeldLock: Sendable {
 
     /// Whether the lock is still held. It becomes false before the lease can expire, even right after a process pause.
     /// Reading it makes no request to the store.
-    public var isHeld: Bool { (try? check()) != nil }
+    package var isHeld: Bool { (try? check()) != nil }
 
     /// - Throws: `CoordinationError` `.lockLost` with the reason, unless `isHeld`.
     public func check() throws {

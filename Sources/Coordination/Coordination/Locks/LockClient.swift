@@ -16,7 +16,7 @@ public import Logging
 /// and size.
 public struct LockClient: Sendable {
     /// The maximum number of holders and waiters of one lock; a further claim gets `.overloaded`.
-    public static let maxClaims = 1_000
+    package static let maxClaims = 1_000
 
     let store: any CoordinationStore
     let holder: String

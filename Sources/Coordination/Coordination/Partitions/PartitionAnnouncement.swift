@@ -24,7 +24,7 @@ public final class PartitionAnnouncement: Sendable {
     /// - Parameters:
     ///   - number: at least 1.
     ///   - slots: those outside `0..<PartitionRoute.slotCount` are ignored.
-    public init(number: Int, epoch: Int64, slots: Set<Int>) {
+    package init(number: Int, epoch: Int64, slots: Set<Int>) {
         precondition(number > 0, "partitions are numbered from 1")
         self.number = number
         self.epoch = epoch

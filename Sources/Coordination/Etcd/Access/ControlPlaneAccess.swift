@@ -1,7 +1,7 @@
 import ApusNet
 import ApusPrimitives
 import Foundation
-public import Logging
+package import Logging
 public import NIOSSL
 
 /// The endpoints of a control plane (`apus server` or etcd), and the credentials for it.
@@ -108,7 +108,7 @@ public struct ControlPlaneAccess: Sendable, Equatable {
     /// Returns a store, which the caller runs. It connects at its first use.
     ///
     /// - Throws: `ControlPlaneAccessError` for unusable endpoints, certificates or keys.
-    public func openStore(logger: Logger) throws -> EtcdStore {
+    package func openStore(logger: Logger) throws -> EtcdStore {
         var settings: EtcdClientSettings = EtcdClientSettings()
         settings.user = user.map { .init(name: $0.name, password: $0.password) }
         settings.tls = try tls()

@@ -5,7 +5,7 @@ public struct EtcdEndpoint: Hashable, Sendable, CustomStringConvertible {
     public var address: GRPCEndpoint
     public var usesTLS: Bool
 
-    public init(_ address: GRPCEndpoint, usesTLS: Bool) {
+    package init(_ address: GRPCEndpoint, usesTLS: Bool) {
         self.address = address
         self.usesTLS = usesTLS
     }

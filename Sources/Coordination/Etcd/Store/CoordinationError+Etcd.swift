@@ -1,20 +1,20 @@
-public import ApusCoordination
+package import ApusCoordination
 import ApusEtcdAPI
-public import ApusGRPC
+package import ApusGRPC
 import ApusPrimitives
 
 extension CoordinationError.Code {
     /// The user lacks the permission.
-    public static let permissionDenied = Self(rawValue: "permission denied")
+    package static let permissionDenied = Self(rawValue: "permission denied")
     /// The user name or password is wrong.
-    public static let unauthenticated = Self(rawValue: "unauthenticated")
+    package static let unauthenticated = Self(rawValue: "unauthenticated")
 }
 
 extension CoordinationError {
     /// Converts an error of `EtcdClient`.
     ///
     /// - Parameter isWrite: whether the call was a write, which may have taken effect unless the error rules that out.
-    public init(_ error: GRPCError, isWrite: Bool) {
+    package init(_ error: GRPCError, isWrite: Bool) {
         let code = Code(error)
         let mayHaveHappened = isWrite && error.mayHaveRun
         var message = error.message

@@ -13,7 +13,7 @@ public import Logging
 /// While the store is unavailable, slow or full, each instance enforces its share of the limit locally.
 public final class SharedRateLimiter: Sendable {
     /// A longer key is counted by this instance alone.
-    public static let maxKeyBytes = 1_024
+    package static let maxKeyBytes = 1_024
 
     public let name: String
     public let configuration: RateLimiter.Configuration

@@ -32,7 +32,7 @@ public struct SharedEntry: Hashable, Sendable {
     /// How long it is kept after that.
     public var staleFor: Duration
 
-    public init(json: Bytes, version: Int64?, freshFor: Duration, staleFor: Duration) {
+    package init(json: Bytes, version: Int64?, freshFor: Duration, staleFor: Duration) {
         (self.json, self.version, self.freshFor, self.staleFor) = (json, version, freshFor, staleFor)
     }
 }

@@ -29,25 +29,25 @@ public struct HotKey: Hashable, Sendable {
 public struct CacheStatistics: Hashable, Sendable {
     public internal(set) var reads = 0
     /// Fetches that the shared tier served.
-    public internal(set) var storeHits = 0
+    package internal(set) var storeHits = 0
     /// Calls of the origin, including failed ones.
-    public internal(set) var loads = 0
-    public internal(set) var failedLoads = 0
+    package internal(set) var loads = 0
+    package internal(set) var failedLoads = 0
     /// Loads that the budget did not allow.
-    public internal(set) var refusedLoads = 0
-    public internal(set) var staleReads = 0
+    package internal(set) var refusedLoads = 0
+    package internal(set) var staleReads = 0
     /// Reads of keys that the Bloom filter ruled out.
-    public internal(set) var filteredReads = 0
+    package internal(set) var filteredReads = 0
     /// Calls of the store that failed or were rejected.
-    public internal(set) var storeFailures = 0
+    package internal(set) var storeFailures = 0
     /// Entries in the process.
     public internal(set) var count = 0
     /// Fetches in progress, plus queued refreshes.
     public internal(set) var flights = 0
     /// Invalidations that the store has not confirmed yet.
-    public internal(set) var pendingInvalidations = 0
+    package internal(set) var pendingInvalidations = 0
     /// Whether it receives the invalidations of other instances.
-    public internal(set) var isWatching = false
+    package internal(set) var isWatching = false
     /// Whether the Bloom filter is in use.
-    public internal(set) var isFiltering = false
+    package internal(set) var isFiltering = false
 }

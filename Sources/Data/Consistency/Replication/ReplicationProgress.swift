@@ -13,7 +13,7 @@ public struct ReplicationProgress: Sendable, Codable, Equatable {
     }
 
     /// The maximum number of keys in `uncopied`.
-    public static let maxNamedKeys = 100
+    package static let maxNamedKeys = 100
 
     public var store: String
     public var peers: [Peer]

@@ -21,7 +21,7 @@ public final class PostgresConnections: Sendable, Equatable {
     }
 
     /// The smallest limit: one connection listens, one is reserved, and one must remain while another waits for a lock.
-    public static let minLimit: Int = 4
+    package static let minLimit: Int = 4
 
     /// The maximum number of connections to each server, which is identified by its host and port.
     public let limit: Int

@@ -56,7 +56,7 @@ public enum RedisValue: Hashable, Sendable {
     }
 
     /// Returns the elements of an array, or the alternating keys and values of a map.
-    public func elements() throws(RedisError) -> [RedisValue] {
+    package func elements() throws(RedisError) -> [RedisValue] {
         switch try get() {
         case .array(let elements), .map(let elements): return elements
         default: throw .unexpected(self, wanted: "an array")
@@ -73,7 +73,7 @@ public enum RedisValue: Hashable, Sendable {
     }
 
     /// Returns the pairs of a map, of an array of alternating keys and values, or of an array of pairs.
-    public func pairs() throws(RedisError) -> [(key: RedisValue, value: RedisValue)] {
+    package func pairs() throws(RedisError) -> [(key: RedisValue, value: RedisValue)] {
         let elements = try elements()
         if case .array = self, case .array? = elements.first {
             return try elements.map { pair throws(RedisError) in (try pair[0], try pair[1]) }

@@ -12,7 +12,7 @@ public enum QueueOverflow: String, Sendable, CaseIterable {
 /// The settings for a device's or node's connection to the tier above, and for working offline.
 public struct UplinkSettings: Sendable {
     /// The minimum queue size, which holds any single upload of a device.
-    public static let minQueueBytes = 32 * 1024
+    package static let minQueueBytes = 32 * 1024
 
     /// The maximum size of the queued reports: `minQueueBytes` to 128 MiB. They are also kept in memory.
     public var maxQueueBytes = 4 * 1024 * 1024

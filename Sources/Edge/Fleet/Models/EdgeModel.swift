@@ -6,7 +6,7 @@ import ApusPrimitives
 /// training continues, and the weights of two versions stay close.
 public struct EdgeModel: Hashable, Sendable {
     /// The maximum number of features.
-    public static let maxInputs = 64
+    package static let maxInputs = 64
     /// The maximum number of hidden units.
     public static let maxUnits = 128
     private static let magic = Array("APM1".utf8)
@@ -66,7 +66,7 @@ public struct EdgeModel: Hashable, Sendable {
     /// Returns the model's score. Above 0 means an alarm, and beyond ±1 the prediction is confident.
     ///
     /// - Throws: `EdgeError` `.invalid` unless there are `inputs` finite features.
-    public func score(_ features: [Float]) throws(EdgeError) -> Float {
+    package func score(_ features: [Float]) throws(EdgeError) -> Float {
         guard features.count == inputs else {
             throw EdgeError(.invalid, "the model takes \(inputs) features, not \(features.count)")
         }
@@ -87,7 +87,7 @@ public struct EdgeModel: Hashable, Sendable {
     }
 
     /// Returns the share of misclassified samples, 0...1. A sample with invalid features counts as misclassified.
-    public func errorRate(on samples: [EdgeSample]) -> Double {
+    package func errorRate(on samples: [EdgeSample]) -> Double {
         Double(samples.count { !isRight(about: $0) }) / Double(max(samples.count, 1))
     }
 

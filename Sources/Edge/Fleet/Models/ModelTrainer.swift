@@ -3,9 +3,9 @@ import ApusPrimitives
 /// Trains an `EdgeModel`. The same samples and settings give the same model.
 public struct ModelTrainer: Hashable, Sendable, Codable {
     /// The minimum number of training samples.
-    public static let minSamples = 20
+    package static let minSamples = 20
     /// The upper limit of `steps`.
-    public static let maxSteps = 1_000_000
+    package static let maxSteps = 1_000_000
 
     /// Hidden units of a new model, 1...`EdgeModel.maxUnits`.
     public var units = 24

@@ -3,7 +3,7 @@ import ApusPrimitives
 /// A model, its version, and a signature over both.
 public struct SignedModel: Hashable, Sendable {
     /// The highest version.
-    public static let maxVersion = 1 << 40
+    package static let maxVersion = 1 << 40
 
     /// The version, 1...`maxVersion`.
     public let version: Int

@@ -21,7 +21,7 @@ public struct ReadPolicy: Hashable, Sendable {
 
 /// A value, the tier that had it, and its age.
 public struct EdgeReading: Hashable, Sendable {
-    public static let maxValueBytes = 256 * 1024
+    package static let maxValueBytes = 256 * 1024
 
     /// The value, or nil if the center has no such key.
     public var value: [UInt8]?

@@ -9,7 +9,7 @@ public struct EdgeReport: Hashable, Sendable {
         case outcome(EdgeSample)
     }
 
-    public static let maxEventBytes = 16 * 1024
+    package static let maxEventBytes = 16 * 1024
 
     /// The name in the device's credential.
     public let device: String

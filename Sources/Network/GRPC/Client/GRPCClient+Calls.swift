@@ -13,7 +13,7 @@ extension GRPCClient {
     }
 
     /// Like `unary(raw:)`, but also returns the server's metadata.
-    public func unaryResponse(
+    package func unaryResponse(
         raw path: String, _ message: ByteBuffer, options: GRPCCallOptions = GRPCCallOptions()
     ) async throws -> GRPCResponse<ByteBuffer> {
         let response = try await call(path, message, options)

@@ -9,19 +9,19 @@ public struct GRPCClientCall<Request: Sendable, Reply: Sendable>: Sendable {
     let attempts: StreamAttempts
 
     /// Half-closes the call: no more messages will be sent.
-    public func finishSending() {
+    package func finishSending() {
         attempts.finishSending()
     }
 
     /// Waits for the metadata that the server sends before its first message.
     ///
     /// - Throws: `GRPCError` if the call fails first.
-    public var initialMetadata: GRPCMetadata {
+    package var initialMetadata: GRPCMetadata {
         get async throws { try await attempts.initialMetadata }
     }
 
     /// Waits for the trailers of a successful call. Read `replies` to the end first.
-    public var trailingMetadata: GRPCMetadata {
+    package var trailingMetadata: GRPCMetadata {
         get async throws { try await attempts.trailingMetadata }
     }
 

@@ -82,13 +82,13 @@ public struct GRPCCallOptions: Sendable {
 }
 
 /// A response message with its metadata.
-public struct GRPCResponse<Message: Sendable>: Sendable {
-    public var message: Message
+package struct GRPCResponse<Message: Sendable>: Sendable {
+    package var message: Message
     let headers: HTTP2Headers
     let trailers: HTTP2Headers
 
     /// The metadata in the response headers.
-    public var initialMetadata: GRPCMetadata { headers.metadata }
+    package var initialMetadata: GRPCMetadata { headers.metadata }
     /// The metadata in the trailers.
-    public var trailingMetadata: GRPCMetadata { trailers.metadata }
+    package var trailingMetadata: GRPCMetadata { trailers.metadata }
 }

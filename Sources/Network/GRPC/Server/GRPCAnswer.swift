@@ -1,5 +1,5 @@
-public import NIOCore
-public import SwiftProtobuf
+package import NIOCore
+package import SwiftProtobuf
 import Synchronization
 
 /// Lets a callback-based handler complete a unary call, from any thread.
@@ -18,11 +18,11 @@ public final class GRPCAnswer: Sendable {
         settle(.failure(GRPCError(.internalError, "the method returned no response")))
     }
 
-    public func succeed(_ bytes: ByteBuffer) {
+    package func succeed(_ bytes: ByteBuffer) {
         settle(.success(bytes))
     }
 
-    public func succeed(_ message: some Message) {
+    package func succeed(_ message: some Message) {
         settle(Result { try ProtobufCoding.encode(message) })
     }
 

@@ -1,13 +1,13 @@
 import ApusPrimitives
 public import ApusResilience
-public import NIOCore
+package import NIOCore
 
 /// Calls the methods of services in process, for example from a JSON gateway. Messages are serialized bytes without
 /// gRPC's framing.
-public struct GRPCLocalServices: Sendable {
+package struct GRPCLocalServices: Sendable {
     private let methods: [String: GRPCService.Handler]
 
-    public init(_ services: [GRPCService]) {
+    package init(_ services: [GRPCService]) {
         var methods: [String: GRPCService.Handler] = [:]
         for service in services {
             for method in service.methods { methods["\(service.name)/\(method.name)"] = method.handler }
@@ -17,7 +17,7 @@ public struct GRPCLocalServices: Sendable {
 
     /// Returns whether the method streams, or nil if it is unknown.
     /// - Parameter path: "package.Service/Method".
-    public func isStream(_ path: String) -> Bool? {
+    package func isStream(_ path: String) -> Bool? {
         switch methods[path] {
         case nil: nil
         case .stream: true
@@ -29,7 +29,7 @@ public struct GRPCLocalServices: Sendable {
     ///
     /// - Throws: the method's `GRPCError`; `.unimplemented` for an unknown, streaming or `onLoop` method; or
     ///   `CancellationError`.
-    public func unary(_ path: String, _ message: ByteBuffer, _ head: GRPCRequestHead) async throws -> ByteBuffer {
+    package func unary(_ path: String, _ message: ByteBuffer, _ head: GRPCRequestHead) async throws -> ByteBuffer {
         switch methods[path] {
         case .deferred(let handler):
             let result = LocalResult()
@@ -47,7 +47,7 @@ public struct GRPCLocalServices: Sendable {
     ///   - next: supplies the request messages, and nil after the last.
     ///   - send: receives each response message. The method's handler is suspended until `send` returns.
     /// - Throws: `GRPCError`, `CancellationError`, or an error of `next` or `send`.
-    public func stream(
+    package func stream(
         _ path: String, _ head: GRPCRequestHead, next: @escaping @Sendable () async throws -> ByteBuffer?,
         send: @escaping @Sendable (ByteBuffer) async throws -> Void
     ) async throws {

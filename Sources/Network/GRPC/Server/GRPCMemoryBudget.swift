@@ -8,11 +8,11 @@ public final class GRPCMemoryBudget: Sendable {
     public let limitBytes: Int
     private let used = Locked(0)
 
-    public init(limitBytes: Int) {
+    package init(limitBytes: Int) {
         self.limitBytes = limitBytes
     }
 
-    public var usedBytes: Int { used.withLock { $0 } }
+    package var usedBytes: Int { used.withLock { $0 } }
 
     public var isFull: Bool { usedBytes > limitBytes }
 

@@ -25,9 +25,9 @@ public struct GRPCRequestHead: Sendable {
 
     /// The value of `:authority`.
     public var authority: String? { headers.string(.authority) }
-    public var userAgent: String? { headers.string(.userAgent) }
+    package var userAgent: String? { headers.string(.userAgent) }
     /// The number of earlier attempts, from `grpc-previous-rpc-attempts`.
-    public var previousAttempts: Int { headers.integer(.grpcPreviousAttempts) ?? 0 }
+    package var previousAttempts: Int { headers.integer(.grpcPreviousAttempts) ?? 0 }
 }
 
 /// The client of a connection.

@@ -8,7 +8,7 @@ import SwiftProtobuf
 /// passed to `set`, Check fails with NOT_FOUND, and Watch reports SERVICE_UNKNOWN and keeps watching.
 public final class GRPCHealth: Sendable {
     /// The maximum number of services. `set` ignores further names.
-    public static let maximumServices = 1000
+    package static let maximumServices = 1000
 
     private struct State {
         var serving: [String: Bool] = ["": true]

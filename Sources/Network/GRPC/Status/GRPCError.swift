@@ -34,7 +34,7 @@ public struct GRPCError: Error, Sendable {
     public var cause: (any Error)?
 
     /// The size to which the error's `message` text is truncated when it is sent: 4 KiB.
-    public static let maximumMessageBytes = 4096
+    package static let maximumMessageBytes = 4096
 
     public init(
         _ code: GRPCCode, _ message: String = "", details: [Google_Protobuf_Any] = [],

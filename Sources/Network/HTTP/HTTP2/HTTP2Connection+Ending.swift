@@ -1,4 +1,4 @@
-public import ApusPrimitives
+package import ApusPrimitives
 import NIOCore
 
 extension HTTP2Connection {
@@ -6,7 +6,7 @@ extension HTTP2Connection {
 
     /// Begins a graceful shutdown: no new streams are opened, and `drained` follows when the last has closed. A server
     /// sends GOAWAY twice (RFC 9113, section 6.8), so that requests already in flight are still served.
-    public mutating func shutDown() {
+    package mutating func shutDown() {
         guard shutdown == .none, phase != .ended else { return }
         if role == .server {
             shutdown = .announcing(since: now)
@@ -20,7 +20,7 @@ extension HTTP2Connection {
     }
 
     /// Ends the connection immediately with GOAWAY, and closes every open stream.
-    public mutating func close(_ code: HTTP2ErrorCode = .noError, _ reason: String = "") {
+    package mutating func close(_ code: HTTP2ErrorCode = .noError, _ reason: String = "") {
         fail(code, reason)
     }
 
@@ -64,7 +64,7 @@ extension HTTP2Connection {
     }
 
     /// When `tick` must be called next; nil if no timer is running.
-    public var nextDeadline: MonotonicTime? {
+    package var nextDeadline: MonotonicTime? {
         guard phase != .ended else { return nil }
         let limits = configuration.limits
         var earliest = Int64.max
@@ -77,7 +77,7 @@ extension HTTP2Connection {
     }
 
     /// Advances the time, and handles expired timeouts.
-    public mutating func tick(now: MonotonicTime) {
+    package mutating func tick(now: MonotonicTime) {
         self.now = max(self.now, now.nanoseconds)
         guard phase != .ended else { return }
         let limits = configuration.limits

@@ -1,9 +1,9 @@
-public import NIOCore
+package import NIOCore
 
 extension HTTP2Connection {
     /// Returns the pending output, with queued DATA added round-robin, or nil if there is none. Its storage is reused
     /// once the transport releases it.
-    public mutating func takeOutput() -> ByteBuffer? {
+    package mutating func takeOutput() -> ByteBuffer? {
         sendQueued()
         guard outputBytes > 0 else { return nil }
         outputIsTaken = true
@@ -11,7 +11,7 @@ extension HTTP2Connection {
     }
 
     /// Frees the buffers of an idle connection.
-    public mutating func releaseMemory() {
+    package mutating func releaseMemory() {
         if outputBytes == 0 { output = ByteBuffer() }
         outputIsTaken = false
         headers = HTTP2Headers()

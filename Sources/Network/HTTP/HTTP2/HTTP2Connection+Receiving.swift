@@ -1,11 +1,11 @@
-public import ApusPrimitives
-public import NIOCore
+package import ApusPrimitives
+package import NIOCore
 
 extension HTTP2Connection {
     static var preface: StaticString { "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" }
 
     /// Accepts bytes from the transport. Drain `nextEvent` first, or the new bytes are copied behind the unread ones.
-    public mutating func receive(_ bytes: ByteBuffer, now: MonotonicTime) {
+    package mutating func receive(_ bytes: ByteBuffer, now: MonotonicTime) {
         self.now = max(self.now, now.nanoseconds)
         guard phase != .ended else { return }
         if input.readableBytes == 0 {
@@ -16,13 +16,13 @@ extension HTTP2Connection {
     }
 
     /// Reports that the transport has closed in both directions.
-    public mutating func transportClosed() {
+    package mutating func transportClosed() {
         guard phase != .ended else { return }
         end(HTTP2Failure(.noError, "the transport was closed"))
     }
 
     /// Returns the next event, or nil if more bytes are needed.
-    public mutating func nextEvent() -> HTTP2Event? {
+    package mutating func nextEvent() -> HTTP2Event? {
         while true {
             if !events.isEmpty, let event = events.popFirst() {
                 if case .closed(let stream, _) = event { streams.release(stream.slot) }

@@ -1,7 +1,7 @@
-public import NIOCore
+package import NIOCore
 
 /// The result of sending data on a stream.
-public enum HTTP2SendResult: Sendable {
+package enum HTTP2SendResult: Sendable {
     /// The data was accepted, and more may follow.
     case accepted
     /// The data was accepted, but the stream's queue is full. Wait for the `writable` event.
@@ -13,14 +13,14 @@ public enum HTTP2SendResult: Sendable {
 extension HTTP2Connection {
     /// Registers fields that will be sent repeatedly; returns nil if there are already `HTTP2Template.maxCount`. The
     /// `.indexed` fields enter the peer's table when they are first sent, if it has room.
-    public mutating func template(_ fields: HTTP2Headers) -> HTTP2Template? {
+    package mutating func template(_ fields: HTTP2Headers) -> HTTP2Template? {
         guard templates.count < HTTP2Template.maxCount else { return nil }
         templates.append(HTTP2TemplateState(fields: fields))
         return HTTP2Template(index: Int32(templates.count - 1))
     }
 
     /// Opens a client's stream and sends the request headers. Pseudo fields come first, in `template` if there is one.
-    public mutating func openStream(
+    package mutating func openStream(
         _ template: HTTP2Template? = nil, adding fields: HTTP2Headers? = nil, endStream: Bool = false
     ) throws(HTTP2OpenError) -> HTTP2Stream {
         if let error = openError { throw error }
@@ -42,7 +42,7 @@ extension HTTP2Connection {
 
     /// Sends a server's response headers, `:status` first. Returns false if the stream is closed or has a response.
     @discardableResult
-    public mutating func sendHeaders(
+    package mutating func sendHeaders(
         _ template: HTTP2Template? = nil, adding fields: HTTP2Headers? = nil, on stream: HTTP2Stream,
         endStream: Bool = false
     ) -> Bool {
@@ -61,7 +61,7 @@ extension HTTP2Connection {
 
     /// Sends bytes of the body, as far as the peer's windows allow; the rest waits in the stream's queue.
     @discardableResult
-    public mutating func sendData(
+    package mutating func sendData(
         _ bytes: ByteBuffer, on stream: HTTP2Stream, endStream: Bool = false
     ) -> HTTP2SendResult {
         guard let slot = writableSlot(stream) else { return .closed }
@@ -78,7 +78,7 @@ extension HTTP2Connection {
 
     /// Sends a gRPC message with its prefix: a one-byte compression flag and a four-byte length.
     @discardableResult
-    public mutating func sendMessage(
+    package mutating func sendMessage(
         _ message: ByteBuffer, compressed: Bool = false, on stream: HTTP2Stream, endStream: Bool = false
     ) -> HTTP2SendResult {
         guard let slot = writableSlot(stream) else { return .closed }
@@ -96,7 +96,7 @@ extension HTTP2Connection {
     /// Ends the stream with trailers, after any queued data. A server also stops a client that is still sending, with
     /// RST_STREAM and NO_ERROR. Returns false if the stream is closed or has already been ended.
     @discardableResult
-    public mutating func sendTrailers(
+    package mutating func sendTrailers(
         _ template: HTTP2Template? = nil, adding fields: HTTP2Headers? = nil, on stream: HTTP2Stream
     ) -> Bool {
         guard let slot = writableSlot(stream) else { return false }
@@ -125,13 +125,13 @@ extension HTTP2Connection {
     }
 
     /// Resets the stream immediately, and drops its queued data. Does nothing if it is closed.
-    public mutating func reset(_ stream: HTTP2Stream, _ code: HTTP2ErrorCode) {
+    package mutating func reset(_ stream: HTTP2Stream, _ code: HTTP2ErrorCode) {
         guard let slot = streams.slot(of: stream) else { return }
         resetStream(slot, HTTP2Failure(code, "reset by this side"))
     }
 
     /// Returns flow-control credit for `count` bytes of the stream's `data` events that have been consumed.
-    public mutating func consumed(_ count: Int, on stream: HTTP2Stream) {
+    package mutating func consumed(_ count: Int, on stream: HTTP2Stream) {
         guard let slot = streams.slot(of: stream) else { return }
         let count = max(0, min(count, streams[slot].unread))
         streams[slot].unread -= count
@@ -141,7 +141,7 @@ extension HTTP2Connection {
     }
 
     /// Sends a PING. Its acknowledgement arrives as `ponged` with the same payload.
-    public mutating func ping(_ opaque: UInt64) {
+    package mutating func ping(_ opaque: UInt64) {
         guard phase != .ended else { return }
         beginOutput()
         output.writeFrame(HTTP2FrameType.ping, streamID: 0, opaque)

@@ -1,4 +1,4 @@
-public import ApusPrimitives
+package import ApusPrimitives
 import NIOCore
 
 /// One HTTP/2 connection (RFC 9113) as a pure state machine, for either side. It turns received bytes and method calls
@@ -13,7 +13,7 @@ import NIOCore
 /// It also drains `nextEvent` and then `takeOutput` after any other call, and when the transport becomes writable. Take
 /// output only while the transport is writable, because this buffer is bounded and the transport's is not. Do not read
 /// while `wantsInput` is false. Call `tick` at `nextDeadline`.
-public struct HTTP2Connection: ~Copyable, Sendable {
+package struct HTTP2Connection: ~Copyable, Sendable {
     enum Phase: UInt8 {
         /// A server waits for the client's preface. → `settings`.
         case preface
@@ -25,10 +25,10 @@ public struct HTTP2Connection: ~Copyable, Sendable {
         case ended
     }
 
-    public let role: HTTP2Role
-    public let configuration: HTTP2Configuration
+    package let role: HTTP2Role
+    package let configuration: HTTP2Configuration
     /// The values from the peer's SETTINGS frames.
-    public internal(set) var peer = HTTP2PeerSettings()
+    package internal(set) var peer = HTTP2PeerSettings()
 
     var phase: Phase
     /// The latest time passed in, in nanoseconds.
@@ -63,7 +63,7 @@ public struct HTTP2Connection: ~Copyable, Sendable {
     var templates: [HTTP2TemplateState] = []
     var sendWindow = HTTP2Setting.defaultWindow
     /// The bytes in the send queues of all streams.
-    public internal(set) var queuedBytes = 0
+    package internal(set) var queuedBytes = 0
     /// The bytes that have gone from those queues to the output so far. A reset drops bytes without counting them.
     package internal(set) var dequeuedBytes: Int = 0
     /// Set when HEADERS or DATA are written. The code that reads this flag clears it.
@@ -80,7 +80,7 @@ public struct HTTP2Connection: ~Copyable, Sendable {
     var drainedReported = false
 
     /// Creates the state for a transport that has just connected, with the first frames already in the output.
-    public init(role: HTTP2Role, configuration: HTTP2Configuration = .init(), now: MonotonicTime) {
+    package init(role: HTTP2Role, configuration: HTTP2Configuration = .init(), now: MonotonicTime) {
         self.role = role
         self.configuration = configuration
         self.now = now.nanoseconds
@@ -94,20 +94,20 @@ public struct HTTP2Connection: ~Copyable, Sendable {
 
 extension HTTP2Connection {
     /// The number of open streams.
-    public var openStreams: Int { streams.openCount }
+    package var openStreams: Int { streams.openCount }
 
     /// Whether the connection has ended, after which nothing is read or sent.
-    public var hasEnded: Bool { phase == .ended }
+    package var hasEnded: Bool { phase == .ended }
 
     /// Whether this side or the peer has begun to shut down.
-    public var isGoingAway: Bool { shutdown != .none || peerLastStreamID != nil || hasEnded }
+    package var isGoingAway: Bool { shutdown != .none || peerLastStreamID != nil || hasEnded }
 
     /// Whether a client may open a stream now.
-    public var canOpenStream: Bool { openError == nil }
+    package var canOpenStream: Bool { openError == nil }
 
     /// The bytes waiting for `takeOutput`, excluding the streams' queues.
-    public var outputBytes: Int { outputIsTaken ? 0 : output.readableBytes }
+    package var outputBytes: Int { outputIsTaken ? 0 : output.readableBytes }
 
     /// Whether to read from the transport; false while too much output waits for a peer that is not reading.
-    public var wantsInput: Bool { outputBytes <= 4 * configuration.outputBytes }
+    package var wantsInput: Bool { outputBytes <= 4 * configuration.outputBytes }
 }

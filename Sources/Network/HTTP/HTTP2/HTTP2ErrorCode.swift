@@ -7,20 +7,20 @@ public struct HTTP2ErrorCode: RawRepresentable, Hashable, Sendable, CustomString
         self.rawValue = rawValue
     }
 
-    public static let noError = HTTP2ErrorCode(rawValue: 0x0)
-    public static let protocolError = HTTP2ErrorCode(rawValue: 0x1)
+    package static let noError = HTTP2ErrorCode(rawValue: 0x0)
+    package static let protocolError = HTTP2ErrorCode(rawValue: 0x1)
     public static let internalError = HTTP2ErrorCode(rawValue: 0x2)
-    public static let flowControlError = HTTP2ErrorCode(rawValue: 0x3)
-    public static let settingsTimeout = HTTP2ErrorCode(rawValue: 0x4)
-    public static let streamClosed = HTTP2ErrorCode(rawValue: 0x5)
-    public static let frameSizeError = HTTP2ErrorCode(rawValue: 0x6)
-    public static let refusedStream = HTTP2ErrorCode(rawValue: 0x7)
+    package static let flowControlError = HTTP2ErrorCode(rawValue: 0x3)
+    package static let settingsTimeout = HTTP2ErrorCode(rawValue: 0x4)
+    package static let streamClosed = HTTP2ErrorCode(rawValue: 0x5)
+    package static let frameSizeError = HTTP2ErrorCode(rawValue: 0x6)
+    package static let refusedStream = HTTP2ErrorCode(rawValue: 0x7)
     public static let cancel = HTTP2ErrorCode(rawValue: 0x8)
-    public static let compressionError = HTTP2ErrorCode(rawValue: 0x9)
-    public static let connectError = HTTP2ErrorCode(rawValue: 0xA)
-    public static let enhanceYourCalm = HTTP2ErrorCode(rawValue: 0xB)
-    public static let inadequateSecurity = HTTP2ErrorCode(rawValue: 0xC)
-    public static let http11Required = HTTP2ErrorCode(rawValue: 0xD)
+    package static let compressionError = HTTP2ErrorCode(rawValue: 0x9)
+    package static let connectError = HTTP2ErrorCode(rawValue: 0xA)
+    package static let enhanceYourCalm = HTTP2ErrorCode(rawValue: 0xB)
+    package static let inadequateSecurity = HTTP2ErrorCode(rawValue: 0xC)
+    package static let http11Required = HTTP2ErrorCode(rawValue: 0xD)
 
     private static let names: [StaticString] = [
         "NO_ERROR", "PROTOCOL_ERROR", "INTERNAL_ERROR", "FLOW_CONTROL_ERROR", "SETTINGS_TIMEOUT", "STREAM_CLOSED",

@@ -14,7 +14,7 @@ public struct HTTP2Failure: Error, Hashable, Sendable, CustomStringConvertible {
 }
 
 /// Why a client cannot open a stream now. Nothing was sent.
-public enum HTTP2OpenError: Error, Hashable, Sendable {
+package enum HTTP2OpenError: Error, Hashable, Sendable {
     /// As many streams are open as the peer allows: open one when another has closed.
     case tooManyStreams
     /// The peer or this side has begun to shut down, or the connection has ended: use another connection.

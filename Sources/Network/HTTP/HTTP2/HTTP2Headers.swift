@@ -28,7 +28,7 @@ public struct HTTP2Headers: Sendable {
     /// A bit for each known name that is in the list.
     private var present: UInt64 = 0
     /// The size of the list as RFC 9113, section 6.5.2 counts it: names, values and 32 for each field.
-    public private(set) var listBytes = 0
+    package private(set) var listBytes = 0
 
     public init() {}
 
@@ -164,7 +164,7 @@ extension HTTP2Headers {
     }
 
     @inlinable @inline(__always)
-    public func withName<Result>(at index: Int, _ body: (UnsafeRawBufferPointer) -> Result) -> Result {
+    package func withName<Result>(at index: Int, _ body: (UnsafeRawBufferPointer) -> Result) -> Result {
         withExtendedLifetime(self) { body(nameBytes(at: index)) }
     }
 

@@ -1,18 +1,18 @@
 /// The peer's settings (RFC 9113, section 6.5.2), at their initial values until it sends others.
-public struct HTTP2PeerSettings: Hashable, Sendable {
+package struct HTTP2PeerSettings: Hashable, Sendable {
     /// Bytes of the table with which our fields may be compressed.
-    public internal(set) var headerTableSize = 4_096
+    package internal(set) var headerTableSize = 4_096
     /// The maximum number of streams that we may have open; `initialStreams` until the peer's first SETTINGS.
-    public internal(set) var maxConcurrentStreams = Self.initialStreams
+    package internal(set) var maxConcurrentStreams = Self.initialStreams
     /// The send window of a new stream, in bytes.
-    public internal(set) var initialWindowSize = 65_535
+    package internal(set) var initialWindowSize = 65_535
     /// The largest frame that we may send.
-    public internal(set) var maxFrameSize = 16_384
+    package internal(set) var maxFrameSize = 16_384
     /// The largest field list that the peer accepts, in bytes; nil if it announced no limit.
-    public internal(set) var maxHeaderListSize: Int?
+    package internal(set) var maxHeaderListSize: Int?
 
     /// The lowest stream limit that RFC 9113 recommends.
-    public static let initialStreams = 100
+    package static let initialStreams = 100
 }
 
 enum HTTP2Setting {

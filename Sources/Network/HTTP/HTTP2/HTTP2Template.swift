@@ -1,8 +1,8 @@
 /// A registered list of fields that a connection sends repeatedly, such as `:status 200` with the content type. Its
 /// block is encoded once and then copied.
-public struct HTTP2Template: Hashable, Sendable {
+package struct HTTP2Template: Hashable, Sendable {
     /// The maximum number of templates of one connection.
-    public static let maxCount = 512
+    package static let maxCount = 512
 
     let index: Int32
 }

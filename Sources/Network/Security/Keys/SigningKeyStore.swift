@@ -23,7 +23,7 @@ public struct StoredSigningKey: Hashable, Sendable {
     /// Milliseconds since 1970.
     public let createdAt: Int64
 
-    public init(id: String, privateKey: [UInt8], createdAt: Int64) {
+    package init(id: String, privateKey: [UInt8], createdAt: Int64) {
         (self.id, self.privateKey, self.createdAt) = (id, privateKey, createdAt)
     }
 }

@@ -38,7 +38,7 @@ public struct AuthorizationRequest: Sendable {
     }
 
     /// The URL to redirect the browser to if the user declines.
-    public var denial: String { reply.location(OAuthError(.accessDenied, "The user denied the request.")) }
+    package var denial: String { reply.location(OAuthError(.accessDenied, "The user denied the request.")) }
 
     init(_ form: OAuthForm, of client: OAuthClient, issuer: String) throws(OAuthError) {
         let only = client.redirectURIs.count == 1 ? client.redirectURIs.first : nil

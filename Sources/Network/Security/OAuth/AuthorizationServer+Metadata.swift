@@ -7,8 +7,8 @@ extension AuthorizationServer {
         public static let keys = "/.well-known/jwks.json"
         public static let authorization = "/oauth/authorize"
         public static let token = "/oauth/token"
-        public static let revocation = "/oauth/revoke"
-        public static let introspection = "/oauth/introspect"
+        package static let revocation = "/oauth/revoke"
+        package static let introspection = "/oauth/introspect"
     }
 
     /// The JSON document of RFC 8414.

@@ -31,7 +31,7 @@ public struct AuthorizationServer: Sendable {
     }
 
     /// Validates a request to the authorization endpoint. Call it before showing the login page, and when it is posted.
-    public func authorizationRequest(_ form: OAuthForm) async throws -> AuthorizationRequest {
+    package func authorizationRequest(_ form: OAuthForm) async throws -> AuthorizationRequest {
         guard let client = try await client(form.required("client_id")) else {
             throw OAuthError(.invalidRequest, "client_id is not registered.")
         }

@@ -5,14 +5,14 @@ public struct OAuthError: Error, Hashable, Encodable, Sendable {
 
         public init(rawValue: String) { self.rawValue = rawValue }
 
-        public static let invalidRequest = Self(rawValue: "invalid_request")
-        public static let invalidClient = Self(rawValue: "invalid_client")
-        public static let invalidGrant = Self(rawValue: "invalid_grant")
-        public static let invalidScope = Self(rawValue: "invalid_scope")
-        public static let unauthorizedClient = Self(rawValue: "unauthorized_client")
-        public static let unsupportedGrantType = Self(rawValue: "unsupported_grant_type")
-        public static let unsupportedResponseType = Self(rawValue: "unsupported_response_type")
-        public static let accessDenied = Self(rawValue: "access_denied")
+        package static let invalidRequest = Self(rawValue: "invalid_request")
+        package static let invalidClient = Self(rawValue: "invalid_client")
+        package static let invalidGrant = Self(rawValue: "invalid_grant")
+        package static let invalidScope = Self(rawValue: "invalid_scope")
+        package static let unauthorizedClient = Self(rawValue: "unauthorized_client")
+        package static let unsupportedGrantType = Self(rawValue: "unsupported_grant_type")
+        package static let unsupportedResponseType = Self(rawValue: "unsupported_response_type")
+        package static let accessDenied = Self(rawValue: "access_denied")
     }
 
     public let code: Code

@@ -6,7 +6,7 @@ extension AlertRouting {
     /// Reads an Alertmanager file and its template files. Problems that do not prevent its use are in `warnings`.
     ///
     /// - Throws: `AlertingError` with file and line, also if a route leads only to unsupported kinds of receivers.
-    public init(file: String) throws(AlertingError) {
+    package init(file: String) throws(AlertingError) {
         self = try AlertingError.reading { try Self(PolicyNode.document(at: file)) }
     }
 

@@ -2,7 +2,7 @@ import ApusPromQL
 import Logging
 
 /// The contents of an Alertmanager file, which decide who is notified of which alerts, when and how.
-public struct AlertRouting: Sendable {
+package struct AlertRouting: Sendable {
     struct Route {
         /// Alertmanager's key: the matchers from the root to here.
         var key = "{}"
@@ -46,13 +46,13 @@ public struct AlertRouting: Sendable {
     }
 
     /// Notifies nobody: alerts are only shown and logged.
-    public static let none = AlertRouting(root: nil, receivers: [:], inhibitions: [])
+    package static let none = AlertRouting(root: nil, receivers: [:], inhibitions: [])
 
     let root: Route?
     let receivers: [String: [Integration]]
     let inhibitions: [Inhibition]
     /// The parts of the file that are ignored or will fail, each as `file:line: message`.
-    public internal(set) var warnings: [String] = []
+    package internal(set) var warnings: [String] = []
 
     func logWarnings(to logger: Logger) {
         for warning in warnings {

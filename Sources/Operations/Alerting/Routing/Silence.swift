@@ -1,39 +1,39 @@
-public import ApusPromQL
+package import ApusPromQL
 
 /// Mutes the alerts that satisfy all of its matchers, for a time. Times are Unix milliseconds.
-public struct Silence: Hashable, Codable, Sendable {
+package struct Silence: Hashable, Codable, Sendable {
     /// The phase of a silence's life cycle.
-    public enum State: String, Codable, Sendable { case pending, active, expired }
+    package enum State: String, Codable, Sendable { case pending, active, expired }
 
     static let maxTextBytes = 4_096
 
-    public let id: String
-    public let matchers: AlertMatchers
-    public internal(set) var startsAt: Int64
-    public internal(set) var endsAt: Int64
-    public let createdBy: String
-    public let comment: String
+    package let id: String
+    package let matchers: AlertMatchers
+    package internal(set) var startsAt: Int64
+    package internal(set) var endsAt: Int64
+    package let createdBy: String
+    package let comment: String
     /// Who ended it early.
-    public internal(set) var expiredBy: String?
+    package internal(set) var expiredBy: String?
 
-    public func state(at time: Int64) -> State { time >= endsAt ? .expired : time >= startsAt ? .active : .pending }
+    package func state(at time: Int64) -> State { time >= endsAt ? .expired : time >= startsAt ? .active : .pending }
 
     func mutes(_ labels: Labels, at time: Int64) -> Bool { state(at: time) == .active && matchers.matches(labels) }
 }
 
 /// Conditions on the labels of an alert, as Alertmanager writes them: `alertname=HighErrorRate, service=~"order|cart"`.
-public struct AlertMatchers: Hashable, Sendable, Codable, CustomStringConvertible {
-    public let all: [LabelMatcher]
+package struct AlertMatchers: Hashable, Sendable, Codable, CustomStringConvertible {
+    package let all: [LabelMatcher]
 
-    public init(_ all: [LabelMatcher]) { self.all = all }
+    package init(_ all: [LabelMatcher]) { self.all = all }
 
     /// Exactly these labels, for a silence of one alert.
-    public init(equalTo labels: Labels) { all = labels.pairs.map { LabelMatcher($0.name, equals: $0.value) } }
+    package init(equalTo labels: Labels) { all = labels.pairs.map { LabelMatcher($0.name, equals: $0.value) } }
 
     /// Parses matchers. Braces are optional, and so are the quotes of a name or a value without special characters.
     ///
     /// - Throws: `AlertingError`, which says what is wrong.
-    public init(parsing text: String) throws(AlertingError) { try self.init(parsing: text, isStrict: true) }
+    package init(parsing text: String) throws(AlertingError) { try self.init(parsing: text, isStrict: true) }
 
     /// - Parameter isStrict: rejects `a='b'` and `a==b`, whose extra characters Alertmanager takes as part of the value.
     init(parsing text: String, isStrict: Bool) throws(AlertingError) {
@@ -44,13 +44,13 @@ public struct AlertMatchers: Hashable, Sendable, Codable, CustomStringConvertibl
         self.all = all
     }
 
-    public init(from decoder: any Decoder) throws { try self.init(parsing: String(from: decoder)) }
+    package init(from decoder: any Decoder) throws { try self.init(parsing: String(from: decoder)) }
 
-    public func encode(to encoder: any Encoder) throws { try description.encode(to: encoder) }
+    package func encode(to encoder: any Encoder) throws { try description.encode(to: encoder) }
 
-    public func matches(_ labels: Labels) -> Bool { all.matches(labels) }
+    package func matches(_ labels: Labels) -> Bool { all.matches(labels) }
 
-    public var description: String { "{\(all.map(\.description).joined(separator: ","))}" }
+    package var description: String { "{\(all.map(\.description).joined(separator: ","))}" }
 
     private static func matcher(_ rest: inout Substring.UnicodeScalarView, isStrict: Bool) throws(AlertingError)
         -> LabelMatcher

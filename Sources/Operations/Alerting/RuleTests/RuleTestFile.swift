@@ -1,11 +1,11 @@
 import ApusDocuments
-public import ApusPromQL
+package import ApusPromQL
 import Foundation
 
 /// Tests of rules, in the format of `promtool test rules`.
-public struct RuleTestFile {
+package struct RuleTestFile {
     /// The version of Prometheus whose results the rules and queries give.
-    public var promQLVersion: PromQLVersion = .v2
+    package var promQLVersion: PromQLVersion = .v2
     private var groups: [RuleGroup]
     private let interval: Int64
     private let cases: [RuleTestCase]
@@ -13,7 +13,7 @@ public struct RuleTestFile {
     /// Reads the file and the rules that it names.
     ///
     /// - Throws: `AlertingError` with file and line.
-    public init(file: String) throws(AlertingError) {
+    package init(file: String) throws(AlertingError) {
         self = try AlertingError.reading { try Self(PolicyNode.document(at: file)) }
     }
 
@@ -29,10 +29,10 @@ public struct RuleTestFile {
     }
 
     /// How many expectations there are.
-    public var count: Int { cases.reduce(0) { $0 + $1.alerts.count + $1.queries.count } }
+    package var count: Int { cases.reduce(0) { $0 + $1.alerts.count + $1.queries.count } }
 
     /// - Returns: a text for each expectation that does not hold, with its file and line.
-    public func run() -> [String] { cases.flatMap(run) }
+    package func run() -> [String] { cases.flatMap(run) }
 
     /// As in promtool, every group is evaluated at each interval, and sees the samples up to then.
     private func run(_ test: RuleTestCase) -> [String] {

@@ -2,7 +2,7 @@ package import ApusDocuments
 import ApusPromQL
 
 /// Recording and alerting rules whose queries and templates were checked.
-public struct RuleSet: Sendable {
+package struct RuleSet: Sendable {
     private(set) var groups: [RuleGroup] = []
 
     /// Reads Prometheus rule files and service level files. For a directory, it reads the YAML and JSON files in it.
@@ -10,7 +10,7 @@ public struct RuleSet: Sendable {
     /// - Parameter builtIn: whether the platform's own rules come first. A group of a file replaces the built-in group
     ///   with its name.
     /// - Throws: `AlertingError` with a line for each mistake: file, line, and what was probably meant.
-    public init(files: [String] = [], builtIn: Bool = true) throws(AlertingError) {
+    package init(files: [String] = [], builtIn: Bool = true) throws(AlertingError) {
         self = try AlertingError.reading { try Self(PolicyText.read(files)) }
         guard builtIn else { return }
         let own = try AlertingError.reading { try Self([PlatformRules.file, ServerRules.file]) }
@@ -34,10 +34,10 @@ public struct RuleSet: Sendable {
     }
 
     /// The number of rules in all groups.
-    public var ruleCount: Int { groups.reduce(0) { $0 + $1.rules.count } }
+    package var ruleCount: Int { groups.reduce(0) { $0 + $1.rules.count } }
 
     /// The rules as one Prometheus rule file, with service levels expanded.
-    public var yaml: String {
+    package var yaml: String {
         var (lines, seen) = ([groups.isEmpty ? "groups: []" : "groups:"], [String: Int]())
         func add(_ key: String, _ milliseconds: Int64?) {
             if let milliseconds, milliseconds > 0 {

@@ -7,7 +7,7 @@ public struct AnomalySnapshotError: Error, Hashable, Sendable, CustomStringConve
         /// The bytes are truncated, corrupted, or not a snapshot.
         public static let damaged = Code(name: "damaged")
         /// The snapshot is intact, but its format is one that this release does not read.
-        public static let unsupportedVersion = Code(name: "unsupportedVersion")
+        package static let unsupportedVersion = Code(name: "unsupportedVersion")
     }
 
     public let code: Code

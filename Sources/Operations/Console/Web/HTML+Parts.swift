@@ -8,7 +8,7 @@ extension HTML {
     }
 
     /// The most rows that a table shows.
-    public static let maximumRows = 500
+    package static let maximumRows = 500
 
     public static func badge(_ text: String, _ tone: Tone = .plain) -> HTML {
         "<span class='badge \(tone.rawValue)'>\(text)</span> "

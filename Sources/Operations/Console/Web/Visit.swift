@@ -26,7 +26,7 @@ public struct Visit: Sendable {
     public var author: String { principal.author }
 
     /// Whether the user may post forms. If not, do not show any.
-    public var mayChange: Bool { principal.mayChange }
+    package var mayChange: Bool { principal.mayChange }
 
     var access: ConfigAccess {
         get throws {

@@ -1,10 +1,10 @@
-public import Foundation
+package import Foundation
 
 /// A fault that can be injected into an instance of a `LocalSupervisor`.
 ///
 /// Network, disk and clock faults survive restarts of the instance, as a machine's would. Others end with its process.
-public enum ChaosFault: Hashable, Codable, Sendable, CustomStringConvertible {
-    public enum Direction: String, Hashable, Codable, Sendable {
+package enum ChaosFault: Hashable, Codable, Sendable, CustomStringConvertible {
+    package enum Direction: String, Hashable, Codable, Sendable {
         case both, inbound, outbound
     }
 
@@ -29,13 +29,13 @@ public enum ChaosFault: Hashable, Codable, Sendable, CustomStringConvertible {
     /// Runs this many busy threads in the process; up to 16 across all instances.
     case cpu(threads: Int)
 
-    public static let maxDuration = Duration.seconds(3600)
+    package static let maxDuration = Duration.seconds(3600)
     private static let maxDelay = Duration.seconds(60)
     private static let maxOffset = Duration.seconds(10 * 365 * 86_400)
     private static let maxBytes = 4 << 30
     static let maxThreads = 16
 
-    public var description: String {
+    package var description: String {
         switch self {
         case .kill: "kill"
         case .pause: "pause"
@@ -74,9 +74,9 @@ public enum ChaosFault: Hashable, Codable, Sendable, CustomStringConvertible {
 }
 
 /// A fault that is currently injected.
-public struct ActiveFault: Hashable, Codable, Sendable {
-    public let fault: ChaosFault
-    public let instance: String
+package struct ActiveFault: Hashable, Codable, Sendable {
+    package let fault: ChaosFault
+    package let instance: String
     /// When it ends at the latest.
-    public let until: Date
+    package let until: Date
 }

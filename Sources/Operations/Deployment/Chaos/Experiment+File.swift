@@ -1,6 +1,6 @@
 import ApusDocuments
 import ApusText
-public import Foundation
+import Foundation
 
 extension Experiment {
     private static let maxChecks = 32
@@ -8,7 +8,7 @@ extension Experiment {
 
     /// - Parameter environment: the environment that commands inherit.
     /// - Throws: `.invalid`, with file, line and field.
-    public init(file path: String, environment: [String: String] = ProcessInfo.processInfo.environment)
+    package init(file path: String, environment: [String: String] = ProcessInfo.processInfo.environment)
         throws(DeploymentError)
     {
         do {

@@ -1,15 +1,15 @@
 import ApusPrimitives
 
 /// A chaos experiment, which tests that a steady state survives a fault. See docs/guides/operations/chaos.md.
-public struct Experiment: Sendable {
+package struct Experiment: Sendable {
     /// One condition of the steady state.
-    public struct Check: Sendable {
-        public var name: String
-        public var timeout: Duration
+    package struct Check: Sendable {
+        package var name: String
+        package var timeout: Duration
         /// Called before each round with the current instances, because a restart may change an address.
-        public var probe: @Sendable ([DeployedService]) throws -> Probe
+        package var probe: @Sendable ([DeployedService]) throws -> Probe
 
-        public init(
+        package init(
             _ name: String, timeout: Duration = .seconds(2),
             probe: @escaping @Sendable ([DeployedService]) throws -> Probe
         ) {
@@ -18,7 +18,7 @@ public struct Experiment: Sendable {
     }
 
     /// Which instances get the fault.
-    public enum Radius: Hashable, Sendable {
+    package enum Radius: Hashable, Sendable {
         case instances([String])
         /// This many instances of a service, chosen by the seed.
         case count(Int, of: String)
@@ -26,22 +26,22 @@ public struct Experiment: Sendable {
         case share(Double, of: String)
     }
 
-    public var name: String
-    public var steadyState: [Check]
+    package var name: String
+    package var steadyState: [Check]
     /// The wait between two rounds of checks.
-    public var interval = Duration.milliseconds(500)
+    package var interval = Duration.milliseconds(500)
     /// How many rounds in a row may fail without breaking the steady state.
-    public var tolerance = 0
-    public var fault: ChaosFault
-    public var radius: Radius
+    package var tolerance = 0
+    package var fault: ChaosFault
+    package var radius: Radius
     /// How long the fault lasts, unless the steady state breaks first.
-    public var duration: Duration
+    package var duration: Duration
     /// The time after the fault within which the steady state must hold and the targets must be ready.
-    public var recovery = Duration.seconds(30)
+    package var recovery = Duration.seconds(30)
     /// The seed for choosing the targets and for the packet loss.
-    public var seed: UInt64
+    package var seed: UInt64
 
-    public init(
+    package init(
         _ name: String, steadyState: [Check], fault: ChaosFault, radius: Radius, duration: Duration,
         seed: UInt64 = .random(in: 0..<1_000_000)
     ) {
@@ -52,7 +52,7 @@ public struct Experiment: Sendable {
     /// Returns the sorted names of the instances that the radius and the seed select.
     ///
     /// - Throws: `.notFound`; `.outOfRange` if the service has too few.
-    public func targets(on deployment: some Deployment) async throws -> [String] {
+    package func targets(on deployment: some Deployment) async throws -> [String] {
         func choose(from service: String, count: (_ all: Int) -> Int) async throws -> [String] {
             let names = try await deployment.service(service).instances.filter { $0.state != .stopping }.map(\.name)
             let count = max(1, count(names.count))

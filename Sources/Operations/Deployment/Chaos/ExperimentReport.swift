@@ -1,8 +1,8 @@
-public import Foundation
+package import Foundation
 
 /// The result of an experiment.
-public struct ExperimentReport: Hashable, Codable, Sendable {
-    public enum Verdict: String, Hashable, Codable, Sendable {
+package struct ExperimentReport: Hashable, Codable, Sendable {
+    package enum Verdict: String, Hashable, Codable, Sendable {
         /// The steady state held during the fault and after it.
         case held
         /// The steady state broke, so the fault was removed, and the steady state returned.
@@ -13,25 +13,25 @@ public struct ExperimentReport: Hashable, Codable, Sendable {
         case notSteady = "not steady"
     }
 
-    public struct Event: Hashable, Codable, Sendable, CustomStringConvertible {
+    package struct Event: Hashable, Codable, Sendable, CustomStringConvertible {
         /// The time since `began`.
-        public let seconds: Double
-        public let text: String
+        package let seconds: Double
+        package let text: String
 
-        public var description: String { String(format: "%7.1fs  ", seconds) + text }
+        package var description: String { String(format: "%7.1fs  ", seconds) + text }
     }
 
-    public private(set) var version = 1
-    public let name: String
-    public let seed: UInt64
-    public let fault: String
-    public let targets: [String]
-    public let began: Date
-    public internal(set) var verdict = Verdict.notSteady
+    package private(set) var version = 1
+    package let name: String
+    package let seed: UInt64
+    package let fault: String
+    package let targets: [String]
+    package let began: Date
+    package internal(set) var verdict = Verdict.notSteady
     /// The number of rounds of checks during the fault.
-    public internal(set) var rounds = 0
-    public internal(set) var failedRounds = 0
-    public internal(set) var events: [Event] = []
+    package internal(set) var rounds = 0
+    package internal(set) var failedRounds = 0
+    package internal(set) var events: [Event] = []
 
     init(_ experiment: Experiment, targets: [String]) {
         (name, seed, fault, began) = (experiment.name, experiment.seed, "\(experiment.fault)", .now)

@@ -6,7 +6,7 @@ extension Experiment {
     /// - Parameter onEvent: called with each event of the report as it happens.
     /// - Throws: the errors of `targets(on:)` and `SupervisorClient.withFault`, or `CancellationError`. The fault is
     ///   removed in any case.
-    public func run(
+    package func run(
         on supervisor: SupervisorClient, onEvent: @escaping (ExperimentReport.Event) -> Void = { _ in }
     ) async throws -> ExperimentReport {
         let report = ExperimentReport(self, targets: try await targets(on: supervisor))

@@ -5,39 +5,39 @@ import NIOPosix
 /// A client for the `LocalSupervisor` of another process on this machine, such as `apus up` or `shop cluster`.
 ///
 /// Each call opens its own connection, so the supervisor may start later or restart.
-public struct SupervisorClient: Deployment {
-    public let folder: String
+package struct SupervisorClient: Deployment {
+    package let folder: String
     private let timeout: Duration
 
     /// - Parameters:
     ///   - folder: the supervisor's data directory.
     ///   - timeout: the time limit for each response.
-    public init(folder: String, timeout: Duration = .seconds(30)) {
+    package init(folder: String, timeout: Duration = .seconds(30)) {
         (self.folder, self.timeout) = (folder, timeout)
     }
 
-    public func services() async throws -> [DeployedService] { try await call(.services).services ?? [] }
+    package func services() async throws -> [DeployedService] { try await call(.services).services ?? [] }
 
-    public func scale(_ service: String, to replicas: Int) async throws {
+    package func scale(_ service: String, to replicas: Int) async throws {
         try await call(.scale(service: service, replicas: replicas))
     }
 
-    public func stop(_ service: String) async throws { try await call(.stop(service: service)) }
+    package func stop(_ service: String) async throws { try await call(.stop(service: service)) }
 
-    public func start(_ service: String) async throws { try await call(.start(service: service)) }
+    package func start(_ service: String) async throws { try await call(.start(service: service)) }
 
-    public func restart(service: String) async throws { try await call(.restartService(service)) }
+    package func restart(service: String) async throws { try await call(.restartService(service)) }
 
-    public func restart(instance: String, force: Bool) async throws {
+    package func restart(instance: String, force: Bool) async throws {
         try await call(.restartInstance(instance, force: force))
     }
 
-    public func rollBack(_ service: String, from current: String, to revision: String) async throws {
+    package func rollBack(_ service: String, from current: String, to revision: String) async throws {
         try await call(.rollBack(service: service, from: current, to: revision))
     }
 
     /// Returns the active faults, oldest first.
-    public func faults() async throws -> [ActiveFault] { try await call(.faults).faults ?? [] }
+    package func faults() async throws -> [ActiveFault] { try await call(.faults).faults ?? [] }
 
     /// Injects a fault into all of the instances or none, and runs `body` while it is active.
     ///
@@ -48,7 +48,7 @@ public struct SupervisorClient: Deployment {
     ///   - seed: the seed for the packet loss of `loss`.
     /// - Throws: `.permissionDenied` if the supervisor does not allow chaos; `.refused` if an instance has no process
     ///   or already has such a fault; `.invalid`; `.notFound`; the error of `body`.
-    public func withFault<Result>(
+    package func withFault<Result>(
         _ fault: ChaosFault, on instances: [String], for duration: Duration, seed: UInt64 = 0,
         _ body: () async throws -> Result
     ) async throws -> Result {

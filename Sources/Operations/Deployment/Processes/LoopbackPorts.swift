@@ -5,7 +5,7 @@ import NIOCore
 /// Chooses ports for servers that listen later.
 ///
 /// A process holds its 128 most recent reservations until it ends. On Linux, other processes respect them too.
-public enum LoopbackPorts: Sendable {
+package enum LoopbackPorts: Sendable {
     /// Below the range of ephemeral ports: an outgoing connection could take the port of a process that is about to restart,
     /// and a client that connects to a dead process there could connect to itself.
     private static let range = 20_000..<32_000
@@ -19,7 +19,7 @@ public enum LoopbackPorts: Sendable {
     ///
     /// - Parameter taken: ports that are assigned to servers that may not be listening yet.
     /// - Throws: `DeploymentError` if it finds fewer than `count`.
-    public static func free(_ count: Int, but taken: Set<Int> = []) throws(DeploymentError) -> [Int] {
+    package static func free(_ count: Int, but taken: Set<Int> = []) throws(DeploymentError) -> [Int] {
         var ports: [Int] = []
         for _ in 0..<(maxMisses + count) where ports.count < count {
             let port = Int.random(in: range)
@@ -33,7 +33,7 @@ public enum LoopbackPorts: Sendable {
 
     /// Keeps `free` from choosing ports that come from elsewhere, such as a flag or a file. It ignores numbers that
     /// `free` never returns, and does not check whether a port is in use.
-    public static func reserve(_ ports: [Int]) {
+    package static func reserve(_ ports: [Int]) {
         reservations.withLock { held in
             for port in ports where range.contains(port) {
                 let earlier: Int? = held.firstIndex { $0.port == port }

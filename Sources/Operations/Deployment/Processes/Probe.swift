@@ -8,7 +8,7 @@ import NIOHTTP1
 import NIOPosix
 
 /// An external check of an instance's readiness or of an experiment's steady state.
-public enum Probe: Hashable, Sendable {
+package enum Probe: Hashable, Sendable {
     /// A GET on a new connection. Passes on `status` (nil: 200 to 399), with `contains` in the body's first MiB.
     case http(String, status: Int? = nil, contains: String? = nil)
     /// Passes if a connection is accepted.
@@ -22,7 +22,7 @@ public enum Probe: Hashable, Sendable {
     private static let maxBodyBytes = 1 << 20
 
     /// Runs the probe, and returns the reason for its failure, or nil if it passes.
-    public func failure(within limit: Duration) async -> String? {
+    package func failure(within limit: Duration) async -> String? {
         do {
             return try await withTimeLimit(limit) { try await ask(within: limit) }
         } catch {

@@ -1,8 +1,8 @@
 import ApusDocuments
-public import Foundation
+import Foundation
 
 /// The YAML file of `apus up`: services and how to run them. docs/guides/operations/deployment.md describes it.
-public enum StackFile {
+package enum StackFile {
     private static let defaultMost = 16
     private static let pauses = Duration.milliseconds(10)...Duration.seconds(3600)
 
@@ -10,7 +10,7 @@ public enum StackFile {
     ///   - data: the supervisor's directory, for `${data}`.
     ///   - environment: the environment that the processes inherit.
     /// - Throws: `.invalid`, with file, line and field.
-    public static func read(
+    package static func read(
         _ path: String, data: String, environment: [String: String] = ProcessInfo.processInfo.environment
     ) throws(DeploymentError) -> [ServicePlan] {
         do {

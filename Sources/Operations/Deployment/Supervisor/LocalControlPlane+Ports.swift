@@ -1,15 +1,15 @@
 import ApusPrimitives
 import ApusStorage
-public import Foundation
+package import Foundation
 
 extension LocalControlPlane {
     /// The ports of the nodes. They must not change, because the nodes know each other by their addresses.
-    public struct Ports: Codable, Sendable, Equatable {
+    package struct Ports: Codable, Sendable, Equatable {
         let clients: [Int]
         let peers: [Int]
 
         /// Takes one client port and one peer port for each node.
-        public init(clients: [Int], peers: [Int]) {
+        package init(clients: [Int], peers: [Int]) {
             self.clients = clients
             self.peers = peers
         }
@@ -18,7 +18,7 @@ extension LocalControlPlane {
         /// Every call reserves them in `LoopbackPorts`.
         ///
         /// - Throws: `DeploymentError` if `count` is below 1, or the file is unusable or for another number of nodes.
-        public static func kept(in directory: URL, count: Int) throws -> Ports {
+        package static func kept(in directory: URL, count: Int) throws -> Ports {
             guard count > 0 else { throw DeploymentError(.invalid, "a control plane needs at least one node") }
             let file: String = directory.appending(path: "ports.json").path(percentEncoded: false)
             do {

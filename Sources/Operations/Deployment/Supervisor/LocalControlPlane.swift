@@ -4,17 +4,17 @@ import NIOCore
 import NIOHTTP1
 
 /// A cluster of `apus server` processes on the loopback, for a `LocalSupervisor` to run.
-public struct LocalControlPlane: Sendable, Equatable {
+package struct LocalControlPlane: Sendable, Equatable {
     /// One member of the cluster.
-    public struct Node: Sendable, Equatable {
+    package struct Node: Sendable, Equatable {
         /// The name of the member, its instance and its data directory: `node-1`, `node-2` and so on.
-        public let name: String
-        public let command: ProcessCommand
+        package let name: String
+        package let command: ProcessCommand
         /// The endpoint for clients.
-        public let url: String
+        package let url: String
     }
 
-    public let nodes: [Node]
+    package let nodes: [Node]
     private let ports: Ports
     private let certificateFile: String?
 
@@ -23,7 +23,8 @@ public struct LocalControlPlane: Sendable, Equatable {
     ///   - apus: the `apus` program and its environment.
     ///   - directory: the parent of the nodes' data directories.
     ///   - certificateFile: a self-signed certificate with its key, which nodes and clients must present; nil for plaintext.
-    public init(_ name: String, apus: ProcessCommand, directory: String, ports: Ports, certificateFile: String? = nil) {
+    package init(_ name: String, apus: ProcessCommand, directory: String, ports: Ports, certificateFile: String? = nil)
+    {
         self.ports = ports
         self.certificateFile = certificateFile
         // Members store only each other's host and port for connecting, so existing data starts with either scheme.
@@ -53,7 +54,7 @@ public struct LocalControlPlane: Sendable, Equatable {
     }
 
     /// The service `node`, which cannot be scaled.
-    public var plan: ServicePlan {
+    package var plan: ServicePlan {
         ServicePlan("node", replicas: nodes.count) { number in
             let node: Node = nodes[number - 1]
             var process: ProcessPlan = .server(node.command) { "127.0.0.1:\(ports.clients[number - 1])" }

@@ -5,7 +5,7 @@ extension LocalSupervisor: Deployment {
     /// `waitUntilReady` fails once an instance that is not ready has exited this many times.
     private static let maxEnds = 3
 
-    public func services() -> [DeployedService] {
+    package func services() -> [DeployedService] {
         let (services, children) = state.withLock { ($0.machine.view, $0.children) }
         return services.map { service in
             var service = service
@@ -19,19 +19,21 @@ extension LocalSupervisor: Deployment {
         }
     }
 
-    public func scale(_ service: String, to replicas: Int) throws { try change { try $0.scale(service, to: replicas) } }
+    package func scale(_ service: String, to replicas: Int) throws {
+        try change { try $0.scale(service, to: replicas) }
+    }
 
-    public func stop(_ service: String) throws { try change { try $0.stop(service) } }
+    package func stop(_ service: String) throws { try change { try $0.stop(service) } }
 
-    public func start(_ service: String) throws { try change { try $0.start(service) } }
+    package func start(_ service: String) throws { try change { try $0.start(service) } }
 
-    public func restart(service: String) throws { try change { try $0.restart(service: service) } }
+    package func restart(service: String) throws { try change { try $0.restart(service: service) } }
 
-    public func restart(instance: String, force: Bool) throws {
+    package func restart(instance: String, force: Bool) throws {
         try change { try $0.restart(instance: instance, force: force) }
     }
 
-    public func rollBack(_ service: String, from current: String, to revision: String) async throws {
+    package func rollBack(_ service: String, from current: String, to revision: String) async throws {
         guard try await self.service(service).revision != revision else { return }
         try await history.restore(revision, of: service)
         try change { try $0.rollBack(service, from: current, to: revision) }
@@ -43,7 +45,7 @@ extension LocalSupervisor: Deployment {
     /// - Throws: `.failed` with the last log line of an instance that exits three times; `.timedOut`;
     ///   `CancellationError`.
     @discardableResult
-    public func waitUntilReady(within limit: Duration) async throws -> [DeployedInstance] {
+    package func waitUntilReady(within limit: Duration) async throws -> [DeployedInstance] {
         let end = ContinuousClock.now + limit
         while true {
             let instances = services().flatMap(\.instances)

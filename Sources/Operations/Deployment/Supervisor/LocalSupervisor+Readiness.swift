@@ -1,4 +1,4 @@
-public import ServiceLifecycle
+package import ServiceLifecycle
 
 extension LocalSupervisor {
     private struct Opening: Service {
@@ -13,7 +13,7 @@ extension LocalSupervisor {
     /// Returns a service that calls `body` once all instances are ready. Run it after the supervisor.
     ///
     /// The service throws the errors of `waitUntilReady` and of `body`. A graceful shutdown cancels both.
-    public func whenReady(
+    package func whenReady(
         within limit: Duration, _ body: @escaping @Sendable ([DeployedInstance]) async throws -> Void
     ) -> any Service {
         Opening { try await body(self.waitUntilReady(within: limit)) }
@@ -26,7 +26,7 @@ extension ProcessPlan {
     /// Returns the plan of a process that is ready while its `/readyz` responds with status 200 within 2 s.
     ///
     /// - Parameter address: returns its `host:port`, or nil while that is unknown.
-    public static func server(_ command: ProcessCommand, address: @escaping @Sendable () -> String?) -> ProcessPlan {
+    package static func server(_ command: ProcessCommand, address: @escaping @Sendable () -> String?) -> ProcessPlan {
         ProcessPlan(command, address: address) {
             guard let address = address() else { return false }
             return await Probe.http("http://\(address)/readyz", status: 200).failure(within: probeTimeout) == nil

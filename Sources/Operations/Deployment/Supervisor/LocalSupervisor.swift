@@ -1,12 +1,12 @@
 import ApusPrimitives
 import Foundation
-public import ServiceLifecycle
+import ServiceLifecycle
 
 /// Keeps the processes of services running on this machine: the embedded `Deployment`.
 ///
 /// Its directory holds their logs in `logs/`, and the socket for `SupervisorClient`. A graceful shutdown stops the
 /// services in reverse start order. Cancellation kills them, and so does the death of this process.
-public final class LocalSupervisor: Service {
+package final class LocalSupervisor: Service {
     struct State {
         var machine: SupervisorMachine
         var children: [String: (process: ChildProcess, plan: ProcessPlan)] = [:]
@@ -20,7 +20,7 @@ public final class LocalSupervisor: Service {
     /// The time after which a process without a probe counts as ready.
     private static let settlingTime = Duration.milliseconds(500)
 
-    public let folder: String
+    package let folder: String
     let state: Locked<State>
     let faultController: FaultController
     let history: RevisionHistory
@@ -34,7 +34,7 @@ public final class LocalSupervisor: Service {
     ///   - allowsChaos: accepts faults, and preloads the library that they need into every process.
     ///   - onEvent: called from when `waitUntilReady` has returned until the shutdown begins.
     /// - Throws: `.invalid` for plans that cannot be run; `.failed` if the library of the faults is missing.
-    public init(
+    package init(
         _ plans: [ServicePlan], folder: String, allowsChaos: Bool = false,
         onEvent: @escaping @Sendable (SupervisorEvent) -> Void = { _ in }
     ) throws(DeploymentError) {
@@ -49,13 +49,13 @@ public final class LocalSupervisor: Service {
             folder: self.folder + "/faults", library: allowsChaos ? try FaultFile.library() : nil)
     }
 
-    public var logs: String { folder + "/logs" }
+    package var logs: String { folder + "/logs" }
 
     /// Returns the path of an instance's log file. That of the previous run has the suffix `.old`.
-    public func log(of instance: String) -> String { "\(logs)/\(instance).log" }
+    package func log(of instance: String) -> String { "\(logs)/\(instance).log" }
 
     /// - Throws: `DeploymentError` if the directory is unusable, or in use by another supervisor.
-    public func run() async throws {
+    package func run() async throws {
         let server = try await ControlServer(for: self)
         defer {
             history.removeFiles()

@@ -1,34 +1,34 @@
 /// A service that a `LocalSupervisor` keeps running.
-public struct ServicePlan: Sendable {
+package struct ServicePlan: Sendable {
     /// The backoff before a process that has exited is restarted.
-    public struct Backoff: Hashable, Sendable {
+    package struct Backoff: Hashable, Sendable {
         /// The initial delay. It doubles each time the process exits before it has run for `calm`.
-        public var first = Duration.milliseconds(100)
-        public var longest = Duration.seconds(5)
-        public var calm = Duration.seconds(10)
+        package var first = Duration.milliseconds(100)
+        package var longest = Duration.seconds(5)
+        package var calm = Duration.seconds(10)
 
-        public init() {}
+        package init() {}
     }
 
-    public static let maxReplicas = 100
+    package static let maxReplicas = 100
 
     /// Its instances are called `name-1`, `name-2` and so on.
-    public var name: String
-    public var replicas: Int
+    package var name: String
+    package var replicas: Int
     /// The allowed numbers of replicas, within 0 to `maxReplicas`.
-    public var replicaRange: ClosedRange<Int>
+    package var replicaRange: ClosedRange<Int>
     /// The services that must be ready before this one first starts, and that stop after it.
-    public var after: [String]
-    public var backoff = Backoff()
+    package var after: [String]
+    package var backoff = Backoff()
     /// The time from SIGTERM to SIGKILL.
-    public var grace = Duration.seconds(10)
+    package var grace = Duration.seconds(10)
     /// The probe interval once an instance has been ready.
-    public var probeInterval = Duration.seconds(1)
+    package var probeInterval = Duration.seconds(1)
     /// Called before each start of an instance, with its number, which counts from 1.
-    public var instance: @Sendable (_ number: Int) throws -> ProcessPlan
+    package var instance: @Sendable (_ number: Int) throws -> ProcessPlan
 
     /// - Parameter replicaRange: by default the service cannot be scaled.
-    public init(
+    package init(
         _ name: String, replicas: Int = 1, replicaRange: ClosedRange<Int>? = nil, after: [String] = [],
         instance: @escaping @Sendable (_ number: Int) throws -> ProcessPlan
     ) {
@@ -71,14 +71,14 @@ public struct ServicePlan: Sendable {
 }
 
 /// One process of a service.
-public struct ProcessPlan: Sendable {
-    public var command: ProcessCommand
+package struct ProcessPlan: Sendable {
+    package var command: ProcessCommand
     /// `host:port`, once that is known.
-    public var address: @Sendable () -> String?
+    package var address: @Sendable () -> String?
     /// The readiness probe, which must enforce its own timeout. If nil, a process is ready after half a second.
-    public var isReady: (@Sendable () async -> Bool)?
+    package var isReady: (@Sendable () async -> Bool)?
 
-    public init(
+    package init(
         _ command: ProcessCommand, address: @escaping @Sendable () -> String? = { nil },
         isReady: (@Sendable () async -> Bool)? = nil
     ) {

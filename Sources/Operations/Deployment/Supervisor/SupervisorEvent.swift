@@ -1,10 +1,10 @@
 /// The start or exit of a `LocalSupervisor`'s process. Its description is a message for the operator.
-public enum SupervisorEvent: Hashable, Sendable, CustomStringConvertible {
+package enum SupervisorEvent: Hashable, Sendable, CustomStringConvertible {
     case started(instance: String, process: Int32, isAgain: Bool)
     /// `process` is nil if it could not be started.
     case ended(instance: String, process: Int32?, how: String)
 
-    public var description: String {
+    package var description: String {
         switch self {
         case .started(let name, let process, let isAgain):
             "\(name) \(isAgain ? "restarted" : "started") as process \(process)"

@@ -1,5 +1,5 @@
 /// The durable state that all healers share. Times are Unix milliseconds.
-public struct HealingLedger: Hashable, Codable, Sendable {
+package struct HealingLedger: Hashable, Codable, Sendable {
     /// A remediation, from its start until it is reverted or becomes permanent.
     struct Attempt: Hashable, Codable, Sendable {
         enum Phase: Hashable, Codable, Sendable {
@@ -42,7 +42,7 @@ public struct HealingLedger: Hashable, Codable, Sendable {
     }
 
     /// The incidents that have an active remediation or await `takeFinished`, followed by the open one, if any.
-    public internal(set) var incidents: [Incident] = []
+    package internal(set) var incidents: [Incident] = []
     var attempts: [Attempt] = []
     var uses: [Use] = []
     var owner = ""
@@ -50,10 +50,10 @@ public struct HealingLedger: Hashable, Codable, Sendable {
     var lastIncident = 0
     var lastID = 0
 
-    public init() {}
+    package init() {}
 
     /// Removes and returns the incidents that have ended and have no active remediation.
-    public mutating func takeFinished() -> [Incident] {
+    package mutating func takeFinished() -> [Incident] {
         let finished = incidents.filter { incident in
             incident.ended != nil && !attempts.contains { $0.incident == incident.number }
         }
@@ -64,7 +64,7 @@ public struct HealingLedger: Hashable, Codable, Sendable {
     /// Records a person's decision. An approved action runs at the next evaluation, if it is still valid then.
     ///
     /// - Returns: false if that question is no longer open.
-    public mutating func answer(_ id: Int, approves: Bool, by person: String, at time: Int64) -> Bool {
+    package mutating func answer(_ id: Int, approves: Bool, by person: String, at time: Int64) -> Bool {
         guard let question = open?.question, question.id == id, !question.isApproved else { return false }
         let remediation = question.remediation
         open?.note(approves ? .approved : .refused, remediation.words, on: remediation.target, by: person, at: time)

@@ -5,20 +5,20 @@ import ApusPrimitives
 /// After `step`, the caller stores `ledger` with a compare-and-swap. Only if that succeeds does it execute the order
 /// and call `finished`. This keeps budgets and reverts correct if a healer dies, or if several run. One remediation is
 /// verified at a time, so that its effect can be attributed to it. Times are Unix milliseconds.
-public struct HealingMachine: Sendable {
+package struct HealingMachine: Sendable {
     /// The steps that the caller must execute now.
-    public struct Order: Hashable, Sendable {
-        public let steps: [HealingStep]
-        public let incident: Int
+    package struct Order: Hashable, Sendable {
+        package let steps: [HealingStep]
+        package let incident: Int
         /// No step may begin after this time, because another healer may have taken over.
-        public let notAfter: Int64
+        package let notAfter: Int64
         let attempt: Int
     }
 
     /// The duration of a healer's lease on the ledger. Another healer takes over if it is not renewed.
-    public static let ownership: Int64 = 30_000
+    package static let ownership: Int64 = 30_000
     /// The maximum number of attempts to revert a remediation, after which it is left to an operator.
-    public static let maximumUndoings = 5
+    package static let maximumUndoings = 5
     /// At this many incidents, the finished ones are dropped even if the caller has not taken them.
     static let maximumIncidents = 50
     static let undoBackoff: Int64 = 5_000
@@ -29,7 +29,7 @@ public struct HealingMachine: Sendable {
     /// For this long after a healer starts, the absence of symptoms proves nothing.
     static let warmUp: Int64 = 15_000
 
-    public var ledger: HealingLedger
+    package var ledger: HealingLedger
     let name: String
     let level: HealingLevel
     let playbooks: [Playbook]
@@ -44,11 +44,11 @@ public struct HealingMachine: Sendable {
     private var hasSeenLedger = false
 
     /// - Parameter name: must be unique among the running healers.
-    public init(name: String, level: HealingLevel, playbooks: [Playbook], ledger: HealingLedger = HealingLedger()) {
+    package init(name: String, level: HealingLevel, playbooks: [Playbook], ledger: HealingLedger = HealingLedger()) {
         (self.name, self.level, self.playbooks, self.ledger) = (name, level, playbooks, ledger)
     }
 
-    public mutating func step(_ symptoms: [Symptom], in view: SystemView) -> Order? {
+    package mutating func step(_ symptoms: [Symptom], in view: SystemView) -> Order? {
         let now = view.time
         if let last = lastEvaluation, now < last { restartWaits(at: now) }
         // The clock may have been set back before this healer started.
@@ -89,7 +89,7 @@ public struct HealingMachine: Sendable {
     }
 
     /// - Parameter failure: the reason why the order was not fully executed, or nil if it was.
-    public mutating func finished(_ order: Order, failure: String?, at now: Int64) {
+    package mutating func finished(_ order: Order, failure: String?, at now: Int64) {
         guard let attempt = ledger.attempts.first(where: { $0.id == order.attempt }) else { return }
         let words = attempt.remediation.words
         switch (attempt.phase, failure) {

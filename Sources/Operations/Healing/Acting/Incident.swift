@@ -1,8 +1,8 @@
 /// A period in which something was wrong, with its timeline. Times are Unix milliseconds.
-public struct Incident: Hashable, Codable, Sendable {
+package struct Incident: Hashable, Codable, Sendable {
     /// One entry in the timeline.
-    public struct Event: Hashable, Codable, Sendable {
-        public enum Kind: String, Codable, Sendable {
+    package struct Event: Hashable, Codable, Sendable {
+        package enum Kind: String, Codable, Sendable {
             case seen, cause
             /// An action that the healer would take at a higher level, or without a dry run.
             case would
@@ -15,42 +15,42 @@ public struct Incident: Hashable, Codable, Sendable {
             case undone, ended
         }
 
-        public var time: Int64
-        public var kind: Kind
-        public var text: String
+        package var time: Int64
+        package var kind: Kind
+        package var text: String
         /// The target of the action.
-        public var subject: String?
+        package var subject: String?
         /// The person who approved or rejected the action.
-        public var person: String?
+        package var person: String?
     }
 
     /// A request for a person's approval, at the level `ask`.
-    public struct Question: Hashable, Codable, Sendable {
+    package struct Question: Hashable, Codable, Sendable {
         private enum CodingKeys: String, CodingKey {
             case id, isApproved, playbook
             case remediation = "remedy"
         }
 
         /// Identifies the request, so that a decision cannot apply to a later one.
-        public let id: Int
+        package let id: Int
         /// The proposed action, such as "drain order-2".
-        public var words: String { remediation.words }
-        public internal(set) var isApproved = false
+        package var words: String { remediation.words }
+        package internal(set) var isApproved = false
         let playbook: String
         let remediation: Remediation
     }
 
     /// The maximum number of events. Beyond it, the oldest events after the first ten are dropped.
-    public static let maximumEvents = 100
+    package static let maximumEvents = 100
 
     /// The sequence number, from 1.
-    public let number: Int
-    public let began: Int64
-    public internal(set) var ended: Int64?
+    package let number: Int
+    package let began: Int64
+    package internal(set) var ended: Int64?
     /// The causes of the last diagnosis in the timeline, likeliest first.
-    public internal(set) var causes: [Cause] = []
-    public private(set) var events: [Event] = []
-    public internal(set) var question: Question?
+    package internal(set) var causes: [Cause] = []
+    package private(set) var events: [Event] = []
+    package internal(set) var question: Question?
     /// The pairs of playbook and target that were tried. Each pair is tried only once.
     var tried: [[String]] = []
 

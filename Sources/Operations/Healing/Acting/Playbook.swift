@@ -1,17 +1,17 @@
 /// How much a healer may do without a person.
-public enum HealingLevel: String, CaseIterable, Comparable, Sendable {
+package enum HealingLevel: String, CaseIterable, Comparable, Sendable {
     /// It only reports what it would do.
     case tell
     /// It acts only after a person approves.
     case ask
     case act
 
-    public static func < (left: Self, right: Self) -> Bool { left != right && (left == .tell || right == .act) }
+    package static func < (left: Self, right: Self) -> Bool { left != right && (left == .tell || right == .act) }
 }
 
 /// An action, with the causes that trigger it, its budget and its verification; see docs/guides/operations/healing.md.
-public struct Playbook: Hashable, Sendable {
-    public enum Action: Hashable, Sendable {
+package struct Playbook: Hashable, Sendable {
+    package enum Action: Hashable, Sendable {
         /// Replaces the process of an instance. The only action that cannot be undone.
         case restart
         /// Adds this many instances, up to the service's maximum.
@@ -29,33 +29,33 @@ public struct Playbook: Hashable, Sendable {
         case failOver
     }
 
-    public var name: String
-    public var action: Action
+    package var name: String
+    package var action: Action
     /// The kinds of cause that trigger it.
-    public var causes: [Cause.Kind]
+    package var causes: [Cause.Kind]
     /// The signals of which the cause must have at least one.
-    public var signals: [Signal]
+    package var signals: [Signal]
     /// The services that it applies to; empty for all.
-    public var services: [String] = []
+    package var services: [String] = []
     /// How long the cause must have been among the likeliest.
-    public var after = Duration.seconds(2)
+    package var after = Duration.seconds(2)
     /// It runs at most `times` in any `period`.
-    public var times = 3
-    public var period = Duration.seconds(3_600)
+    package var times = 3
+    package var period = Duration.seconds(3_600)
     /// The maximum number of its remediations that may be active concurrently.
-    public var atOnce = 1
+    package var atOnce = 1
     /// The time limit for verification. The action is reverted unless the service stays healthy for `wellFor` by then.
-    public var within = Duration.seconds(30)
-    public var wellFor = Duration.seconds(2)
+    package var within = Duration.seconds(30)
+    package var wellFor = Duration.seconds(2)
     /// How long a successful action is kept before it is reverted; nil keeps it permanently.
-    public var keep: Duration?
+    package var keep: Duration?
     /// The playbook's own level. The lower of this and the healer's level applies.
-    public var level = HealingLevel.act
+    package var level = HealingLevel.act
     /// Whether it only reports what it would do, and leaves the cause to the next playbook.
-    public var isDryRun = false
+    package var isDryRun = false
 
     /// Creates a playbook with the default `causes`, `signals` and `keep` for the action.
-    public init(_ name: String, _ action: Action) {
+    package init(_ name: String, _ action: Action) {
         (self.name, self.action) = (name, action)
         let unfit: [Signal] = [.errors, .latency, .down, .silent, .clock]
         (causes, signals, keep) =
@@ -71,7 +71,7 @@ public struct Playbook: Hashable, Sendable {
     }
 
     /// The default playbooks, in the order in which they are tried.
-    public static let standard: [Playbook] = {
+    package static let standard: [Playbook] = {
         var connections = Playbook("more-connections", .scale(by: 2))
         (connections.causes, connections.signals, connections.after) = (
             [.service, .instance], [.connections], .seconds(1)

@@ -1,5 +1,5 @@
 /// One operation that the healer executes. All except `restart` are idempotent.
-public enum HealingStep: Hashable, Codable, Sendable {
+package enum HealingStep: Hashable, Codable, Sendable {
     case restart(instance: String, force: Bool)
     case route(Place, isOn: Bool)
     /// Scales the service, but only if it still has `from` replicas.

@@ -1,6 +1,6 @@
 /// A possible explanation of symptoms.
-public struct Cause: Hashable, Codable, Sendable, CustomStringConvertible {
-    public enum Kind: String, CaseIterable, Codable, Sendable {
+package struct Cause: Hashable, Codable, Sendable, CustomStringConvertible {
+    package enum Kind: String, CaseIterable, Codable, Sendable {
         case service, instance
         /// A live setting, or a file of the config center.
         case setting
@@ -12,24 +12,24 @@ public struct Cause: Hashable, Codable, Sendable, CustomStringConvertible {
         case deploy
     }
 
-    public var kind: Kind
+    package var kind: Kind
     /// The name of the service or the instance, or what was changed.
-    public var subject: String
+    package var subject: String
     /// The service in which the symptoms originate.
-    public var service: String
+    package var service: String
     /// The signals that are bad for that service, as measured by itself and by its callers.
-    public var signals: [Signal]
+    package var signals: [Signal]
     /// The score relative to the top cause, which has 1. It ranks causes, but is not a probability.
-    public var score: Double
-    public var reasons: [String]
+    package var score: Double
+    package var reasons: [String]
     /// The ID of an example trace.
-    public var traceID: String?
+    package var traceID: String?
     /// The `Change.handle`, if the cause is a change.
-    public var handle: String?
+    package var handle: String?
     /// The `Change.obstacle`, if the cause is a change.
     package var obstacle: String?
     /// The `Change.time`, if the cause is a change.
-    public var changedAt: Int64?
+    package var changedAt: Int64?
 
-    public var description: String { "the \(kind.rawValue) \(subject)" }
+    package var description: String { "the \(kind.rawValue) \(subject)" }
 }

@@ -3,10 +3,10 @@
 /// Failures propagate from a service to its callers, so an origin is an unhealthy service with no unhealthy dependency.
 /// Its score is the weight of all symptoms that it explains. An instance with most of its service's evidence ranks
 /// above the service, and so does a change to the service shortly before the symptoms.
-public struct Diagnosis: Sendable {
-    public static let maximumCauses = 5
+package struct Diagnosis: Sendable {
+    package static let maximumCauses = 5
     /// How long before the symptoms a change is suspected, in milliseconds.
-    public static let changeWindow: Int64 = 600_000
+    package static let changeWindow: Int64 = 600_000
     /// The share of the evidence that singles an instance out.
     private static let majority = 0.75
     /// The age in milliseconds, at the onset of the symptoms, at which the score of a change is halved.
@@ -15,13 +15,13 @@ public struct Diagnosis: Sendable {
     private static let clockSlack: Int64 = 1_000
 
     /// The causes, likeliest first.
-    public private(set) var causes: [Cause] = []
+    package private(set) var causes: [Cause] = []
     /// Whether most services are unhealthy, with three or more origins. That suggests a fault in shared infrastructure.
-    public private(set) var isEverythingIll = false
+    package private(set) var isEverythingIll = false
     let symptoms: [Symptom]
     private let view: SystemView
 
-    public init(_ symptoms: [Symptom], in view: SystemView) {
+    package init(_ symptoms: [Symptom], in view: SystemView) {
         (self.symptoms, self.view) = (symptoms, view)
         guard !symptoms.isEmpty else { return }
         let unhealthy = Set(symptoms.map(blamed))

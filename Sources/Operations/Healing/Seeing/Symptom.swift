@@ -1,5 +1,5 @@
 /// The metric or condition that a symptom concerns.
-public enum Signal: String, CaseIterable, Codable, Sendable {
+package enum Signal: String, CaseIterable, Codable, Sendable {
     /// The share of calls that fail.
     case errors
     /// The mean duration of a call, raised to 250 ms if one call in twenty takes longer than that.
@@ -25,9 +25,9 @@ public enum Signal: String, CaseIterable, Codable, Sendable {
 }
 
 /// A signal that is currently abnormal at one place.
-public struct Symptom: Hashable, Sendable, CustomStringConvertible {
+package struct Symptom: Hashable, Sendable, CustomStringConvertible {
     /// The state of the newest sample. A symptom outlasts its last bad sample, so a flapping fault is one symptom.
-    public enum Course: Sendable {
+    package enum Course: Sendable {
         /// The newest sample is bad.
         case fresh
         /// The newest sample is bad, and the next one is overdue.
@@ -36,22 +36,22 @@ public struct Symptom: Hashable, Sendable, CustomStringConvertible {
         case fading
     }
 
-    public var signal: Signal
+    package var signal: Signal
     /// Where it was measured.
-    public var place: Place
+    package var place: Place
     /// The service that was called; nil if the symptom concerns `place` itself.
-    public var peer: String?
+    package var peer: String?
     /// The start of the symptom, in Unix milliseconds.
-    public var since: Int64
+    package var since: Int64
     /// The detector's confidence, from 0 to 1.
-    public var confidence: Double
+    package var confidence: Double
     /// The measurements behind the symptom, as text.
-    public var detail: String
-    public var course = Course.fresh
+    package var detail: String
+    package var course = Course.fresh
     /// The other instances of its service whose recent samples are about as bad, whether or not they have a symptom yet.
-    public var sharedWith: [Place] = []
+    package var sharedWith: [Place] = []
 
-    public init(
+    package init(
         _ signal: Signal, at place: Place, peer: String? = nil, since: Int64, confidence: Double = 1,
         detail: String = ""
     ) {
@@ -59,7 +59,7 @@ public struct Symptom: Hashable, Sendable, CustomStringConvertible {
         (self.since, self.confidence, self.detail) = (since, confidence, detail)
     }
 
-    public var description: String {
+    package var description: String {
         let calls = peer.map { "calls from \(place) to \($0)" } ?? "calls served by \(place)"
         let what =
             switch signal {

@@ -11,7 +11,7 @@ extension SymptomJudge {
     ///
     /// - Parameter now: in milliseconds since 1970. A metric that has no sample within an hour of it is forgotten.
     /// - Throws: `AnomalySnapshotError`, or `ByteReader.Malformed`.
-    public init(snapshot: [UInt8], at now: Int64) throws {
+    package init(snapshot: [UInt8], at now: Int64) throws {
         self.init()
         var reader = ByteReader(try Self.envelope.open(snapshot))
         while reader.remaining > 0, metrics.count < Self.maximumMetrics {
@@ -27,7 +27,7 @@ extension SymptomJudge {
     }
 
     /// Returns what the detectors have learned, with a format version and a checksum. Current symptoms are left out.
-    public func snapshot() -> [UInt8] {
+    package func snapshot() -> [UInt8] {
         var writer = ByteWriter()
         for key in metrics.keys.sorted() {
             writer.write(key.place.service)

@@ -2,7 +2,7 @@ import ApusAnomaly
 import ApusPrimitives
 
 /// Finds symptoms in successive `SystemView`s, with an `AnomalyDetector` for each metric of each instance and edge.
-public struct SymptomJudge: Sendable {
+package struct SymptomJudge: Sendable {
     struct Key: Hashable, Comparable {
         let place: Place
         let peer: String?
@@ -41,7 +41,7 @@ public struct SymptomJudge: Sendable {
     }
 
     /// The maximum number of metrics. Further ones are ignored.
-    public static let maximumMetrics = 5_000
+    package static let maximumMetrics = 5_000
     /// A sample aggregates at least this many calls, or those of `gathering`, because a single call is too noisy.
     private static let callsOfASample = 4.0
     private static let gathering: Int64 = 2_000
@@ -67,10 +67,10 @@ public struct SymptomJudge: Sendable {
     private var clocks: [Place: Double] = [:]
     private var peers: PeerComparison = PeerComparison()
 
-    public init() {}
+    package init() {}
 
     /// Learns from the view, and returns the current symptoms, oldest first.
-    public mutating func judge(_ view: SystemView) -> [Symptom] {
+    package mutating func judge(_ view: SystemView) -> [Symptom] {
         let now = view.time
         peers.removeExpired(at: now)
         gather(view.calls, at: now)

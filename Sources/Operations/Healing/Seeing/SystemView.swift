@@ -1,62 +1,62 @@
 /// A snapshot of the system for one evaluation. Times are Unix milliseconds.
-public struct SystemView: Sendable {
+package struct SystemView: Sendable {
     /// The calls that have ended since the previous evaluation.
-    public struct Calls: Sendable {
-        public var place: Place
+    package struct Calls: Sendable {
+        package var place: Place
         /// The service that `place` called; nil for calls that it served.
-        public var peer: String?
-        public var count: Double
-        public var errors: Double
+        package var peer: String?
+        package var count: Double
+        package var errors: Double
         /// The total duration of the calls.
-        public var seconds: Double
+        package var seconds: Double
         /// The number of calls that took longer than `slowSeconds`.
-        public var slow: Double = 0
+        package var slow: Double = 0
 
         /// The duration above which a call counts as slow.
-        public static let slowSeconds: Double = 0.25
+        package static let slowSeconds: Double = 0.25
 
-        public init(at place: Place, peer: String? = nil, count: Double, errors: Double, seconds: Double) {
+        package init(at place: Place, peer: String? = nil, count: Double, errors: Double, seconds: Double) {
             (self.place, self.peer) = (place, peer)
             (self.count, self.errors, self.seconds) = (count, errors, seconds)
         }
     }
 
     /// A new sample: seconds for `connections` and `clock`, cores for `cpu`, bytes for `memory`.
-    public struct Gauge: Sendable {
-        public var signal: Signal
-        public var place: Place
-        public var value: Double
+    package struct Gauge: Sendable {
+        package var signal: Signal
+        package var place: Place
+        package var value: Double
 
-        public init(_ signal: Signal, at place: Place, _ value: Double) {
+        package init(_ signal: Signal, at place: Place, _ value: Double) {
             (self.signal, self.place, self.value) = (signal, place, value)
         }
     }
 
     /// A transaction whose commit was slow, on a database that has one write lock for all instances of its service.
-    public struct Transaction: Sendable {
-        public var place: Place
+    package struct Transaction: Sendable {
+        package var place: Place
         /// The end of the commit, in Unix nanoseconds.
-        public var end: Int64
+        package var end: Int64
 
-        public init(at place: Place, end: Int64) { (self.place, self.end) = (place, end) }
+        package init(at place: Place, end: Int64) { (self.place, self.end) = (place, end) }
     }
 
-    public var time: Int64
-    public var calls: [Calls] = []
-    public var gauges: [Gauge] = []
-    public var instances: [InstanceView] = []
+    package var time: Int64
+    package var calls: [Calls] = []
+    package var gauges: [Gauge] = []
+    package var instances: [InstanceView] = []
     /// The sizes of the services that a deployment runs.
-    public var sizes: [String: ServiceSize] = [:]
+    package var sizes: [String: ServiceSize] = [:]
     /// Recent failed and slow spans. Like `transactions` and `changes`, they are needed only while there are symptoms.
-    public var clues: [SpanClue] = []
-    public var transactions: [Transaction] = []
-    public var changes: [Change] = []
+    package var clues: [SpanClue] = []
+    package var transactions: [Transaction] = []
+    package var changes: [Change] = []
     /// The time up to which `changes` is complete. Reading the changes may take longer than one evaluation.
-    public var changesAsOf: Int64
+    package var changesAsOf: Int64
     /// The reason why this view is unreliable, such as "the registry is unavailable"; nil if it is reliable.
-    public var blindness: String?
+    package var blindness: String?
 
-    public init(time: Int64) { (self.time, changesAsOf) = (time, time) }
+    package init(time: Int64) { (self.time, changesAsOf) = (time, time) }
 
     func instances(of service: String) -> [InstanceView] { instances.filter { $0.place.service == service } }
 
@@ -74,62 +74,62 @@ public struct SystemView: Sendable {
 }
 
 /// The state of an instance according to its deployment and the registry.
-public struct InstanceView: Sendable {
-    public enum State: Sendable {
+package struct InstanceView: Sendable {
+    package enum State: Sendable {
         case starting, ready, unready
     }
 
-    public var place: Place
-    public var state = State.ready
+    package var place: Place
+    package var state = State.ready
     /// Whether the registry sends it calls; nil if it is not registered, or serves a partition and cannot be drained.
-    public var isRouted: Bool?
-    public var zone: String?
+    package var isRouted: Bool?
+    package var zone: String?
     /// How often it has exited unexpectedly.
-    public var crashes = 0
+    package var crashes = 0
     /// Whether its telemetry is overdue; nil if it has never sent any.
-    public var isSilent: Bool?
+    package var isSilent: Bool?
     /// Whether it runs another revision than its service has now, as during a rollout.
-    public var isOutdated: Bool = false
+    package var isOutdated: Bool = false
 
-    public init(_ place: Place) { self.place = place }
+    package init(_ place: Place) { self.place = place }
 }
 
 /// The desired and the maximum number of instances of a service.
-public struct ServiceSize: Sendable {
-    public var replicas: Int
-    public var maximum: Int
+package struct ServiceSize: Sendable {
+    package var replicas: Int
+    package var maximum: Int
 
-    public init(replicas: Int, maximum: Int) { (self.replicas, self.maximum) = (replicas, maximum) }
+    package init(replicas: Int, maximum: Int) { (self.replicas, self.maximum) = (replicas, maximum) }
 }
 
 /// A span that failed or was slow.
-public struct SpanClue: Sendable {
+package struct SpanClue: Sendable {
     /// The service or instance that served the call.
-    public var place: Place
+    package var place: Place
     /// Its name, and its error or duration.
-    public var text: String
-    public var traceID: String
+    package var text: String
+    package var traceID: String
     /// When a slow span ended, in Unix milliseconds; nil for a span that failed.
-    public var slowAt: Int64?
+    package var slowAt: Int64?
 
-    public init(at place: Place, text: String, traceID: String) {
+    package init(at place: Place, text: String, traceID: String) {
         (self.place, self.text, self.traceID) = (place, text, traceID)
     }
 }
 
 /// A change to the system that is still in effect.
-public struct Change: Sendable {
-    public var kind: Cause.Kind
+package struct Change: Sendable {
+    package var kind: Cause.Kind
     /// The changed object, such as `resilience/payment-host`. A service counts as affected if its name appears in it.
-    public var subject: String
-    public var author: String
-    public var time: Int64
+    package var subject: String
+    package var author: String
+    package var time: Int64
     /// An opaque reference for rolling the change back; nil if that is not possible.
-    public var handle: String?
+    package var handle: String?
     /// The reason why it cannot be rolled back, if there is a particular one.
     package var obstacle: String?
 
-    public init(_ kind: Cause.Kind, of subject: String, by author: String, at time: Int64, handle: String? = nil) {
+    package init(_ kind: Cause.Kind, of subject: String, by author: String, at time: Int64, handle: String? = nil) {
         (self.kind, self.subject, self.author, self.time, self.handle) = (kind, subject, author, time, handle)
     }
 }

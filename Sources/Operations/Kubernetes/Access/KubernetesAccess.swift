@@ -61,7 +61,7 @@ public struct KubernetesAccess: Sendable {
     ///
     /// - Parameter account: the directory with `token`, `ca.crt` and `namespace`.
     /// - Throws: `.invalid` outside a pod.
-    public static func inCluster(
+    package static func inCluster(
         environment: [String: String] = ProcessInfo.processInfo.environment,
         account: String = "/var/run/secrets/kubernetes.io/serviceaccount"
     ) throws(DeploymentError) -> KubernetesAccess {

@@ -1,48 +1,48 @@
 import ApusPatterns
 
 /// A condition on one label. A label that is missing counts as empty.
-public struct LabelMatcher: Hashable, Sendable, CustomStringConvertible {
+package struct LabelMatcher: Hashable, Sendable, CustomStringConvertible {
     /// The operator.
-    public enum Kind: String, CaseIterable, Codable, Sendable {
+    package enum Kind: String, CaseIterable, Codable, Sendable {
         case equal = "="
         case notEqual = "!="
         case regex = "=~"
         case notRegex = "!~"
     }
 
-    public let name: String
-    public let kind: Kind
-    public let value: String
+    package let name: String
+    package let kind: Kind
+    package let value: String
     private let regex: LinearRegex?
 
-    public init(_ name: String, equals value: String) {
+    package init(_ name: String, equals value: String) {
         (self.name, kind, self.value, regex) = (name, .equal, value, nil)
     }
 
     /// A regular expression has RE2's syntax, must match the whole value, and takes linear time.
     ///
     /// - Throws: `QueryError` if it is invalid.
-    public init(_ name: String, _ kind: Kind, _ value: String) throws(QueryError) {
+    package init(_ name: String, _ kind: Kind, _ value: String) throws(QueryError) {
         (self.name, self.kind, self.value) = (name, kind, value)
         regex = kind == .regex || kind == .notRegex ? try LinearRegex(inQuery: value) : nil
     }
 
-    public func matches(_ text: String) -> Bool {
+    package func matches(_ text: String) -> Bool {
         var text = text
         let found =
             regex.map { regex in text.withUTF8 { regex.matches(UnsafeRawBufferPointer($0)) } } ?? (text == value)
         return found == (kind == .equal || kind == .regex)
     }
 
-    public var description: String { name.asLabelName + kind.rawValue + value.quoted }
+    package var description: String { name.asLabelName + kind.rawValue + value.quoted }
 }
 
 extension [LabelMatcher] {
     /// Whether `labels` satisfies all of them.
-    public func matches(_ labels: Labels) -> Bool { allSatisfy { $0.matches(labels[$0.name]) } }
+    package func matches(_ labels: Labels) -> Bool { allSatisfy { $0.matches(labels[$0.name]) } }
 
     /// The metric name that the matchers require, if any, so that a store can skip all other metrics.
-    public var metricName: String? { first { $0.name == Labels.metricName && $0.kind == .equal }?.value }
+    package var metricName: String? { first { $0.name == Labels.metricName && $0.kind == .equal }?.value }
 }
 
 extension LinearRegex {

@@ -1,31 +1,31 @@
 /// The name-value pairs that identify a series, sorted by name. As in Prometheus, an empty value means no label.
-public struct Labels: Hashable, Sendable {
+package struct Labels: Hashable, Sendable {
     /// One name with its value.
-    public struct Pair: Hashable, Sendable {
-        public let name: String
-        public let value: String
+    package struct Pair: Hashable, Sendable {
+        package let name: String
+        package let value: String
     }
 
     /// The label that holds the name of the metric.
-    public static let metricName = "__name__"
+    package static let metricName = "__name__"
 
     /// Sorted by name; no value is empty.
-    public private(set) var pairs: [Pair] = []
+    package private(set) var pairs: [Pair] = []
 
-    public init() {}
+    package init() {}
 
-    public init(_ values: [String: String]) {
+    package init(_ values: [String: String]) {
         pairs = values.filter { !$0.value.isEmpty }.map { Pair(name: $0, value: $1) }.sorted { $0.name < $1.name }
     }
 
     /// The labels of a series of the metric `name`.
-    public init(name: String, _ values: [String: String] = [:]) {
+    package init(name: String, _ values: [String: String] = [:]) {
         self.init(values)
         self[Self.metricName] = name
     }
 
     /// The value of a label, or an empty string if it is absent. Setting an empty value removes it.
-    public subscript(name: String) -> String {
+    package subscript(name: String) -> String {
         get { pairs.first { $0.name == name }?.value ?? "" }
         set {
             let index = pairs.firstIndex { $0.name >= name } ?? pairs.endIndex
@@ -35,37 +35,37 @@ public struct Labels: Hashable, Sendable {
     }
 
     /// The name of the metric; empty if there is none.
-    public var name: String { self[Self.metricName] }
-    public var withoutName: Labels { filter { $0 != Self.metricName } }
-    public var dictionary: [String: String] { Dictionary(uniqueKeysWithValues: pairs.map { ($0.name, $0.value) }) }
+    package var name: String { self[Self.metricName] }
+    package var withoutName: Labels { filter { $0 != Self.metricName } }
+    package var dictionary: [String: String] { Dictionary(uniqueKeysWithValues: pairs.map { ($0.name, $0.value) }) }
 
     /// The labels whose names pass the test.
-    public func filter(_ isKept: (String) -> Bool) -> Labels {
+    package func filter(_ isKept: (String) -> Bool) -> Labels {
         var result = self
         result.pairs.removeAll { !isKept($0.name) }
         return result
     }
 
     /// Whether `name` is `[a-zA-Z_][a-zA-Z0-9_]*`.
-    public static func isLabelName(_ name: String) -> Bool { isMetricName(name) && !name.utf8.contains(0x3A) }
+    package static func isLabelName(_ name: String) -> Bool { isMetricName(name) && !name.utf8.contains(0x3A) }
 
     /// Whether `name` is `[a-zA-Z_:][a-zA-Z0-9_:]*`.
-    public static func isMetricName(_ name: String) -> Bool {
+    package static func isMetricName(_ name: String) -> Bool {
         name.utf8.first?.isDigit == false && name.utf8.allSatisfy { $0.isWordPart || $0 == 0x3A }
     }
 }
 
 extension Labels: Comparable, Codable, CustomStringConvertible, ExpressibleByDictionaryLiteral {
-    public init(dictionaryLiteral elements: (String, String)...) {
+    package init(dictionaryLiteral elements: (String, String)...) {
         for (name, value) in elements { self[name] = value }
     }
 
-    public init(from decoder: any Decoder) throws { self.init(try [String: String](from: decoder)) }
+    package init(from decoder: any Decoder) throws { self.init(try [String: String](from: decoder)) }
 
-    public func encode(to encoder: any Encoder) throws { try dictionary.encode(to: encoder) }
+    package func encode(to encoder: any Encoder) throws { try dictionary.encode(to: encoder) }
 
     /// As a selector: `up{job="order"}`, or `{"a.b", "c.d"="e"}` with names that need quotes.
-    public var description: String {
+    package var description: String {
         let rest = withoutName.pairs.map { "\($0.name.asLabelName)=\($0.value.quoted)" }.joined(separator: ", ")
         guard name.isEmpty || Self.isMetricName(name) else {
             return "{\(name.quoted)\(rest.isEmpty ? "" : ", ")\(rest)}"
@@ -73,7 +73,7 @@ extension Labels: Comparable, Codable, CustomStringConvertible, ExpressibleByDic
         return rest.isEmpty && !name.isEmpty ? name : "\(name){\(rest)}"
     }
 
-    public static func < (left: Labels, right: Labels) -> Bool {
+    package static func < (left: Labels, right: Labels) -> Bool {
         left.pairs.lexicographicallyPrecedes(right.pairs) { ($0.name, $0.value) < ($1.name, $1.value) }
     }
 }

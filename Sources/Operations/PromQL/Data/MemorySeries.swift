@@ -1,13 +1,13 @@
 /// An unbounded in-memory source of series, for rule tests and other small data sets.
-public struct MemorySeries: SeriesSource {
+package struct MemorySeries: SeriesSource {
     private var all: [Series] = []
     private var indexes: [Labels: Int] = [:]
     private var byName: [String: [Int]] = [:]
 
-    public init(_ series: [Series] = []) { append(series) }
+    package init(_ series: [Series] = []) { append(series) }
 
     /// Samples that are not newer than the last of their series are dropped.
-    public mutating func append(_ series: [Series]) {
+    package mutating func append(_ series: [Series]) {
         for one in series {
             let index = indexes[one.labels] ?? all.count
             if index == all.count {
@@ -21,7 +21,7 @@ public struct MemorySeries: SeriesSource {
         }
     }
 
-    public func series(matching matchers: [LabelMatcher], from: Int64, to: Int64) -> [Series] {
+    package func series(matching matchers: [LabelMatcher], from: Int64, to: Int64) -> [Series] {
         let candidates = matchers.metricName.map { byName[$0] ?? [] } ?? Array(all.indices)
         return candidates.compactMap { index in
             let samples = all[index].samples.between(from, to)

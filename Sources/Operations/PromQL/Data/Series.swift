@@ -1,34 +1,34 @@
 /// One value of a series.
-public struct Sample: Equatable, Sendable {
+package struct Sample: Equatable, Sendable {
     /// Prometheus' stale marker: a NaN that no arithmetic produces. It ends a series immediately, instead of letting
     /// the last value count until the lookback is over.
-    public static let staleValue = Double(bitPattern: 0x7FF0_0000_0000_0002)
+    package static let staleValue = Double(bitPattern: 0x7FF0_0000_0000_0002)
 
     /// Unix time in milliseconds.
-    public var time: Int64
-    public var value: Double
+    package var time: Int64
+    package var value: Double
 
-    public init(time: Int64, value: Double) {
+    package init(time: Int64, value: Double) {
         self.time = time
         self.value = value
     }
 
-    public var isStale: Bool { value.bitPattern == Self.staleValue.bitPattern }
+    package var isStale: Bool { value.bitPattern == Self.staleValue.bitPattern }
 }
 
 /// The samples of one set of labels, oldest first, no two at the same time.
-public struct Series: Equatable, Sendable {
-    public var labels: Labels
-    public var samples: [Sample]
+package struct Series: Equatable, Sendable {
+    package var labels: Labels
+    package var samples: [Sample]
 
-    public init(labels: Labels, samples: [Sample]) {
+    package init(labels: Labels, samples: [Sample]) {
         self.labels = labels
         self.samples = samples
     }
 }
 
 /// The storage from which queries read series.
-public protocol SeriesSource: Sendable {
+package protocol SeriesSource: Sendable {
     /// The series that satisfy all of `matchers`, each once and in any order, with their samples from `from` to `to`
     /// (Unix milliseconds, both included), stale markers too.
     func series(matching matchers: [LabelMatcher], from: Int64, to: Int64) throws -> [Series]

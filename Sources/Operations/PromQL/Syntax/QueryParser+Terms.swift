@@ -138,7 +138,7 @@ extension QueryParser {
 
 extension Labels {
     /// Reads `up{job="order"}`, as `description` writes it.
-    public init(parsing text: String) throws(QueryError) {
+    package init(parsing text: String) throws(QueryError) {
         var parser = try QueryParser(text)
         self.init(name: parser.scanner.name() ?? "")
         for matcher in try parser.matchers() {

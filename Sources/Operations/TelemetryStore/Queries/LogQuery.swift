@@ -1,21 +1,21 @@
-public import ApusObservability
-public import Logging
+package import ApusObservability
+package import Logging
 
 /// Which log lines to find. A line must meet every condition that is set.
-public struct LogQuery: Hashable, Sendable {
-    public var service: String?
+package struct LogQuery: Hashable, Sendable {
+    package var service: String?
     /// The lowest level to find.
-    public var level: Logger.Level
-    public var traceID: TraceContext.TraceID?
+    package var level: Logger.Level
+    package var traceID: TraceContext.TraceID?
     /// Words that are each part of the message or an attribute. The case of ASCII letters does not matter. A `key=value`
     /// or `key="a value"` must match exactly, and `key=` matches any value.
-    public var text: String
+    package var text: String
     /// The range of the lines' times, in nanoseconds since 1970.
-    public var time: ClosedRange<Int64>
+    package var time: ClosedRange<Int64>
     /// The maximum number of lines, up to `TelemetryStore.maximumResults`.
-    public var limit: Int
+    package var limit: Int
 
-    public init(
+    package init(
         service: String? = nil, level: Logger.Level = .trace, traceID: TraceContext.TraceID? = nil, text: String = "",
         time: ClosedRange<Int64> = 0 ... .max, limit: Int = 100
     ) {
@@ -31,23 +31,23 @@ public struct LogQuery: Hashable, Sendable {
 }
 
 /// Log lines, and a cursor for those that arrive later.
-public struct LogPage: Sendable {
+package struct LogPage: Sendable {
     /// The lines, oldest first.
-    public var lines: [LogRecord]
-    public var cursor: LogCursor
+    package var lines: [LogRecord]
+    package var cursor: LogCursor
 }
 
 /// A position among the log lines, in order of arrival. It stays valid when the store is reopened.
-public struct LogCursor: Hashable, Sendable, LosslessStringConvertible {
+package struct LogCursor: Hashable, Sendable, LosslessStringConvertible {
     let position: RecordPosition
 
     init(_ position: RecordPosition) { self.position = position }
 
-    public init?(_ text: String) {
+    package init?(_ text: String) {
         let parts = text.split(separator: "-", omittingEmptySubsequences: false)
         guard parts.count == 2, let segment = UInt64(parts[0]), let byte = UInt32(parts[1]) else { return nil }
         position = RecordPosition(segment: segment, byte: Int(byte))
     }
 
-    public var description: String { "\(position.segment)-\(position.byte)" }
+    package var description: String { "\(position.segment)-\(position.byte)" }
 }

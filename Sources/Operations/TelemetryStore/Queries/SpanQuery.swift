@@ -1,21 +1,21 @@
 import ApusObservability
 
 /// Which spans to find. A span must meet every condition that is set.
-public struct SpanQuery: Hashable, Sendable {
-    public var service: String?
+package struct SpanQuery: Hashable, Sendable {
+    package var service: String?
     /// The whole name, such as `GET /orders/:id`.
-    public var name: String?
-    public var onlyFailed: Bool
-    public var slowerThan: Duration?
+    package var name: String?
+    package var onlyFailed: Bool
+    package var slowerThan: Duration?
     /// Words that are each part of the name, the error, an event or an attribute, such as the ID of an order. The case of
     /// ASCII letters does not matter. A `key=value` or `key="a value"` must match exactly, and `key=` matches any value.
-    public var text: String
+    package var text: String
     /// When the span began, in nanoseconds since 1970.
-    public var time: ClosedRange<Int64>
+    package var time: ClosedRange<Int64>
     /// The maximum number of spans, up to `TelemetryStore.maximumResults`.
-    public var limit: Int
+    package var limit: Int
 
-    public init(
+    package init(
         service: String? = nil, name: String? = nil, onlyFailed: Bool = false, slowerThan: Duration? = nil,
         text: String = "", time: ClosedRange<Int64> = 0 ... .max, limit: Int = 100
     ) {

@@ -1,4 +1,4 @@
-public import ApusObservability
+package import ApusObservability
 import ApusPrimitives
 import ApusRuntime
 
@@ -6,7 +6,7 @@ extension TelemetryStore {
     /// The spans and log lines of a trace; nil if there are none.
     ///
     /// - Throws: `CancellationError`.
-    public func trace(_ id: TraceContext.TraceID) async throws -> Trace? {
+    package func trace(_ id: TraceContext.TraceID) async throws -> Trace? {
         let (key, most) = (KeyFilter.key(id), Self.maximumResults)
         var spans: [SpanRecord] = []
         var indices: [SpanIdentity: Int] = [:]
@@ -30,7 +30,7 @@ extension TelemetryStore {
     /// The latest spans that match, newest first. Of a span that was sent several times, only the last copy counts.
     ///
     /// - Throws: `CancellationError`.
-    public func spans(_ query: SpanQuery) async throws -> [SpanRecord] {
+    package func spans(_ query: SpanQuery) async throws -> [SpanRecord] {
         let words = SearchWords(query.text)
         let all: [RecordBlock] = await blocks { $0.spans }
         let candidates = all.filter { block in
@@ -47,7 +47,7 @@ extension TelemetryStore {
     /// follow the log, pass the cursor of each result: no line is missed or repeated unless it has expired.
     ///
     /// - Throws: `CancellationError`.
-    public func logs(_ query: LogQuery, after cursor: LogCursor? = nil) async throws -> LogPage {
+    package func logs(_ query: LogQuery, after cursor: LogCursor? = nil) async throws -> LogPage {
         let words = SearchWords(query.text)
         let all = await blocks { $0.logs }
         let end = LogCursor(all.last?.end ?? RecordPosition(segment: 0, byte: 0))

@@ -1,6 +1,6 @@
-public import ApusObservability
+package import ApusObservability
 import ApusPrimitives
-public import ApusPromQL
+package import ApusPromQL
 
 extension TelemetryStore: SeriesSource {
     static let histogramSuffixes = ["_bucket", "_count", "_sum"]
@@ -8,7 +8,7 @@ extension TelemetryStore: SeriesSource {
     /// The series as Prometheus would have them. Times are Unix milliseconds.
     ///
     /// - Throws: `QueryError.Code.limit` for more samples than a query may hold.
-    public func series(matching matchers: [LabelMatcher], from: Int64, to: Int64) throws -> [Series] {
+    package func series(matching matchers: [LabelMatcher], from: Int64, to: Int64) throws -> [Series] {
         var (found, indices, left) = ([Series](), [Labels: Int](), QueryLimits().maxSamples)
         for (stream, wanted) in select(matchers, from: from, to: to) {
             let rows = stream.rows(from: from, to: to)
@@ -30,12 +30,12 @@ extension TelemetryStore: SeriesSource {
     }
 
     /// Returns the sorted labels of the series that overlap `from` to `to`, in Unix milliseconds.
-    public func labels(matching matchers: [LabelMatcher], from: Int64, to: Int64) -> [Labels] {
+    package func labels(matching matchers: [LabelMatcher], from: Int64, to: Int64) -> [Labels] {
         Set(select(matchers, from: from, to: to).flatMap { $0.series.map(\.labels) }).sorted()
     }
 
     /// Recorded traces behind the series that match, largest value first: the latest of each bucket.
-    public func exemplars(matching matchers: [LabelMatcher], last window: Duration) -> [MetricRecord.Exemplar] {
+    package func exemplars(matching matchers: [LabelMatcher], last window: Duration) -> [MetricRecord.Exemplar] {
         exemplars(of: select(matchers, from: .min, to: .max).map(\.stream), last: window)
     }
 

@@ -1,33 +1,33 @@
-public import ApusObservability
+package import ApusObservability
 
 /// The stored spans and log lines of one trace, as a tree in waterfall order.
-public struct Trace: Sendable {
-    public struct Row: Sendable {
-        public let span: SpanRecord
+package struct Trace: Sendable {
+    package struct Row: Sendable {
+        package let span: SpanRecord
         /// The depth in the tree, which is 0 for a root.
-        public let depth: Int
+        package let depth: Int
         /// Whether it is shown as a root because its parent is missing, or is its own descendant.
-        public let isOrphan: Bool
+        package let isOrphan: Bool
         /// The lines written in this span, oldest first.
-        public let logs: [LogRecord]
+        package let logs: [LogRecord]
     }
 
-    public let id: TraceContext.TraceID
+    package let id: TraceContext.TraceID
     /// One row for each span, in depth-first order, with siblings sorted by their start.
-    public let rows: [Row]
+    package let rows: [Row]
     /// All lines of the trace, oldest first.
-    public let logs: [LogRecord]
+    package let logs: [LogRecord]
     /// Those of `logs` whose span is missing.
-    public let logsWithoutSpan: [LogRecord]
+    package let logsWithoutSpan: [LogRecord]
     /// The start of the earliest span, or the time of the earliest line if there is no span.
-    public let startUnixNanoseconds: Int64
+    package let startUnixNanoseconds: Int64
     /// The time from the start of the trace to the end of its last span.
-    public let durationNanoseconds: Int64
+    package let durationNanoseconds: Int64
     /// Whether the trace has more spans or lines than `TelemetryStore.maximumResults`.
-    public let isTruncated: Bool
+    package let isTruncated: Bool
 
     /// If two spans have the same ID, as after a repeated export, the last is used.
-    public init(id: TraceContext.TraceID, spans: [SpanRecord], logs: [LogRecord], isTruncated: Bool = false) {
+    package init(id: TraceContext.TraceID, spans: [SpanRecord], logs: [LogRecord], isTruncated: Bool = false) {
         var known = Set<TraceContext.SpanID>()
         let spans = spans.reversed().filter { known.insert($0.spanID).inserted }.reversed()
             .sorted { $0.startUnixNanoseconds < $1.startUnixNanoseconds }

@@ -1,4 +1,4 @@
-public import ApusObservability
+package import ApusObservability
 import ApusPrimitives
 import ApusPromQL
 
@@ -13,7 +13,7 @@ extension TelemetryStore {
     /// Returns the rate, errors and latency of each route that a running process has ever served, by service and route.
     /// They come from metrics, which count every call, sampled or not. A service without such metrics is counted by its
     /// spans.
-    public func routes(last window: Duration = .seconds(60)) -> [RouteSummary] {
+    package func routes(last window: Duration = .seconds(60)) -> [RouteSummary] {
         var routes: [Pair: CallTally] = [:]
         for (stream, increase, seconds) in increases(last: window) {
             guard let route = stream.route else { continue }
@@ -26,7 +26,7 @@ extension TelemetryStore {
     }
 
     /// The services and the calls between them. An edge stays, with no calls, for as long as its caller runs.
-    public func serviceGraph(last window: Duration = .seconds(60)) -> ServiceGraph {
+    package func serviceGraph(last window: Duration = .seconds(60)) -> ServiceGraph {
         var (nodes, edges) = ([String: CallTally](), [Pair: CallTally]())
         for (stream, increase, seconds) in increases(last: window) {
             for name in [stream.service, stream.peer].compactMap(\.self) { nodes[name] = nodes[name] ?? CallTally() }
@@ -43,7 +43,7 @@ extension TelemetryStore {
     }
 
     /// Recorded traces of one of `routes`, slowest first.
-    public func exemplars(service: String, route: String, last window: Duration) -> [MetricRecord.Exemplar] {
+    package func exemplars(service: String, route: String, last window: Duration) -> [MetricRecord.Exemplar] {
         let streams = metrics.withLock { $0.table.streams(named: CallStream.metrics) }.filter {
             CallStream($0.key).map { $0.service == service && $0.route == route } ?? false
         }

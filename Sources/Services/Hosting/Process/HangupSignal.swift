@@ -1,8 +1,8 @@
 import ApusPrimitives
 import ApusRuntime
 import Foundation
-public import Logging
-public import ServiceLifecycle
+package import Logging
+package import ServiceLifecycle
 import UnixSignals
 
 /// Runs the services of a server until SIGTERM or SIGINT, and then shuts them down in reverse order. SIGHUP calls the
@@ -12,7 +12,7 @@ import UnixSignals
 ///   - shutdownTimeout: the time after which a graceful shutdown becomes a cancellation; nil for no limit.
 ///   - cancellationTimeout: the further time after which the process aborts; nil for no limit.
 /// - Throws: the error of a service.
-public func runServer(
+package func runServer(
     _ services: [any Service], shutdownTimeout: Duration? = nil, cancellationTimeout: Duration? = nil, logger: Logger
 ) async throws {
     try await HangupSignal.handling(logger: logger) {

@@ -3,7 +3,7 @@ import Logging
 
 extension TelemetryBatch {
     /// The maximum number of records in one request.
-    public static let maxRecords = 65_536
+    package static let maxRecords = 65_536
 
     /// Reads the body of an OTLP request of any sender.
     ///

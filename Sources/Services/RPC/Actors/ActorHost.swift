@@ -34,7 +34,7 @@ public final class ActorHost: Service {
     }
 
     /// The maximum length of an actor's key, in UTF-8 bytes.
-    public static let maxKeyBytes = 1024
+    package static let maxKeyBytes = 1024
 
     private let system: ServiceActorSystem
     private let instance: String

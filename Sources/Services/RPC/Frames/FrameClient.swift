@@ -3,28 +3,28 @@ import ApusGRPC
 import ApusHTTP
 import ApusPrimitives
 import ApusResilience
-public import NIOCore
-public import NIOPosix
+package import NIOCore
+import NIOPosix
 
 /// A client that sends all its calls over one connection to a `FrameServer`. It does not reconnect or find servers by
 /// name; use `ServiceClient` for that.
 ///
 ///     let client = FrameClient(host: "127.0.0.1", port: 9090)
 ///     let product = try await client.call(Arith.multiply, Factors(a: 6, b: 7))
-public final class FrameClient: Sendable {
+package final class FrameClient: Sendable {
     /// The connection ended before the server's `hello` frame arrived.
     package struct ConnectionError: Error {
         package let reason: String
     }
 
     /// An executor for the connection's event loop. Calling from a task that runs on it saves two thread hops.
-    public let taskExecutor: any TaskExecutor
+    package let taskExecutor: any TaskExecutor
     private let handler: FrameClientHandler
     private let loop: any EventLoop
     private let carriesContext: Bool
 
     /// Starts connecting. Calls wait until the connection is ready.
-    public init(
+    package init(
         host: String, port: Int, settings: FrameSettings = FrameSettings(),
         group: any EventLoopGroup = MultiThreadedEventLoopGroup.singleton
     ) {
@@ -51,7 +51,7 @@ public final class FrameClient: Sendable {
     ///
     /// - Throws: the service's `Problem`; 502 if the connection failed, 503 if the call was not sent, 504 if the
     ///   deadline passed; `CancellationError`.
-    public func call<Input, Output>(_ method: RPCMethod<Input, Output>, _ input: Input) async throws -> Output {
+    package func call<Input, Output>(_ method: RPCMethod<Input, Output>, _ input: Input) async throws -> Output {
         let (head, bytes) = (self.head(of: method.signature.name), try FrameValue.encode(input))
         do {
             guard let deadline = Deadline.current else {
@@ -68,7 +68,7 @@ public final class FrameClient: Sendable {
     /// returns. A non-streaming input or output consists of one value.
     ///
     /// - Throws: the errors of the unary `call`, and any error of `sending` or `receiving`.
-    public func call<Input, Output, Result: Sendable>(
+    package func call<Input, Output, Result: Sendable>(
         _ method: RPCStreamingMethod<Input, Output>,
         sending: @escaping @Sendable (RPCSender<Input>) async throws -> Void,
         receiving: (RPCValues<Output>) async throws -> Result
@@ -81,7 +81,7 @@ public final class FrameClient: Sendable {
     }
 
     /// Closes the connection. Calls in flight fail with 502.
-    public func close() async {
+    package func close() async {
         try? await loop.submit { [handler] in handler.end("the client was closed") }.get()
     }
 

@@ -14,7 +14,7 @@ public enum RPCWire: String, CaseIterable, Hashable, Sendable {
     case frames
 
     /// The key of this protocol's port in an instance's metadata, such as "port.grpc".
-    public var metadataKey: String { "port.\(rawValue)" }
+    package var metadataKey: String { "port.\(rawValue)" }
 
     package static func metadata(port: Int, rpcPort: Int?, hasJSONRPC: Bool) -> [String: String] {
         var metadata = [rest.metadataKey: "\(port)"]

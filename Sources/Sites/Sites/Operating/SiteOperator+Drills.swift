@@ -13,7 +13,7 @@ extension SiteOperator {
     ///   - force: Proceeds even if no site would be up afterwards, or if a `.fail` drill would leave no majority.
     ///   - timeout: How long to wait for the drill to take effect; see `DrillReport.waitingFor`.
     /// - Throws: `SiteError`: `.invalidRequest`, `.unreachable`, `.refused`; `CancellationError`.
-    public func run(
+    package func run(
         _ drill: SiteDrill?, at site: String, force: Bool = false, timeout: Duration = .seconds(60)
     ) async throws -> DrillReport {
         _ = try map.site(named: site)

@@ -4,24 +4,24 @@ import ApusResilience
 import ApusSiteHealth
 
 /// Queries the status of all site endpoints, and runs failover drills. It needs the `SiteKey`, and belongs to no site.
-public struct SiteOperator: Sendable {
+package struct SiteOperator: Sendable {
     /// The timeout of a call to one endpoint. It allows four round trips on a slow link, and some retransmissions.
     private static let timeout = Duration.seconds(6)
 
     let map: SiteMap
 
-    public init(_ map: SiteMap) {
+    package init(_ map: SiteMap) {
         self.map = map
     }
 
     /// Queries the status of all endpoints concurrently. The result also lists the endpoints that did not respond.
-    public func survey() async -> SiteSurvey { await withLinks { await survey($0).survey } }
+    package func survey() async -> SiteSurvey { await withLinks { await survey($0).survey } }
 
     /// Returns the service instances of every site, as known to the one site that is asked.
     ///
     /// - Parameter site: The site to ask, or nil for the first that responds.
     /// - Throws: `SiteError`: `.invalidRequest`, `.unreachable`.
-    public func services(at site: String? = nil) async throws -> [SiteInstances] {
+    package func services(at site: String? = nil) async throws -> [SiteInstances] {
         if let site { _ = try map.site(named: site) }
         return try await withLinks { links in
             try await call(

@@ -1,30 +1,30 @@
 import ApusPrimitives
-public import ApusSiteHealth
+package import ApusSiteHealth
 
 /// The status of all sites, as collected by a `SiteOperator`.
-public struct SiteSurvey: Sendable, Codable {
-    public struct Entry: Sendable, Codable {
-        public var name: String
+package struct SiteSurvey: Sendable, Codable {
+    package struct Entry: Sendable, Codable {
+        package var name: String
         /// The site's condition, as seen by another site that can reach a majority of the sites. If no such site knows
         /// the condition, this is the site's own view.
-        public var condition: SiteCondition
+        package var condition: SiteCondition
         /// The status of the site's first responding endpoint, if any.
-        public var status: SiteEndpointStatus?
+        package var status: SiteEndpointStatus?
         /// The error of each endpoint that did not respond.
-        public var failures: [String]
+        package var failures: [String]
         /// For a site that did not respond, the latest report that another site has kept.
-        public var lastReport: SiteEndpointStatus.LastReport?
+        package var lastReport: SiteEndpointStatus.LastReport?
     }
 
     /// The largest difference between two sites' clocks that causes no warning.
-    public static let clockTolerance = Duration.seconds(1)
+    package static let clockTolerance = Duration.seconds(1)
 
     /// The status of each site, in the order of the site file.
-    public var sites: [Entry]
+    package var sites: [Entry]
     /// Warnings about clock skew, broken links, mismatched site files, and sites that allow connections without TLS.
-    public var warnings: [String]
+    package var warnings: [String]
 
-    public subscript(name: String) -> Entry? { sites.first { $0.name == name } }
+    package subscript(name: String) -> Entry? { sites.first { $0.name == name } }
 
     init(names: [String], statuses: [String: SiteEndpointStatus], failures: [String: [String]]) {
         let all = names.compactMap { statuses[$0] }

@@ -43,7 +43,7 @@ public final class SiteActivity: Sendable {
     }
 
     /// The longest time that `wait` pauses a background loop. The loop then runs anyway, in case a change was missed.
-    public static let resyncInterval: Duration = .seconds(60)
+    package static let resyncInterval: Duration = .seconds(60)
 
     /// How long a data change counts as recent. Replication between sites pauses when there is no recent change.
     private let linger: Duration

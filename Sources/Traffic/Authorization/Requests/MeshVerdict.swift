@@ -27,7 +27,7 @@ public enum MeshVerdict: Hashable, Sendable {
         public init() {}
 
         /// Whether the request is forwarded unchanged.
-        public var changesNothing: Bool { path == nil && removedHeaders.isEmpty }
+        package var changesNothing: Bool { path == nil && removedHeaders.isEmpty }
     }
 
     public struct Denial: Hashable, Sendable {

@@ -1,9 +1,9 @@
 /// The attributes by which policies select a service.
 public struct MeshWorkload: Hashable, Sendable {
     /// Policies of this namespace apply in every namespace.
-    public static let rootNamespace = "istio-system"
+    package static let rootNamespace = "istio-system"
     /// The name that policies use as an alias for the workload's actual trust domain.
-    public static let defaultTrustDomain = "cluster.local"
+    package static let defaultTrustDomain = "cluster.local"
 
     /// The name that logs and reports show.
     public var name: String

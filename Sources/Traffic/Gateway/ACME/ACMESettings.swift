@@ -34,7 +34,7 @@ public struct ACMESettings: Sendable, Hashable {
     public var externalAccount: ExternalAccount?
 
     /// Creates settings for Let's Encrypt.
-    public init(stateDirectory: String) {
+    package init(stateDirectory: String) {
         self.stateDirectory = stateDirectory
     }
 

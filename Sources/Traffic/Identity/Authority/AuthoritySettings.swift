@@ -4,10 +4,10 @@ public import ApusSecurity
 /// The key directory, listeners and accepted proofs of a `MeshAuthority`.
 public struct AuthoritySettings: Sendable {
     /// Asks Kubernetes for the service account of a token. Returns nil for an invalid token, and throws on failure.
-    public typealias ServiceAccountReview =
+    package typealias ServiceAccountReview =
         @Sendable (_ token: String) async throws -> (namespace: String, account: String)?
 
-    public static let defaultPort = 15012
+    package static let defaultPort = 15012
 
     /// The directory that contains `authority.key`.
     public var folder: String
@@ -18,7 +18,7 @@ public struct AuthoritySettings: Sendable {
     /// The path of a Unix socket on which callers are identified by their Unix user, or nil for none.
     public var socket: String?
     /// The reviewer of service account tokens. If nil, such tokens are rejected.
-    public var serviceAccounts: ServiceAccountReview?
+    package var serviceAccounts: ServiceAccountReview?
     /// How long an expired certificate is still accepted for renewal, so that workloads recover on their own after an
     /// outage. Peers never accept it.
     public var renewalGrace = Duration.seconds(86_400)

@@ -71,7 +71,7 @@ struct Trust: Codable, Hashable, Sendable {
 }
 
 /// The phase of a root rollover. The authorities advance it.
-public enum RolloverPhase: String, Sendable {
+package enum RolloverPhase: String, Sendable {
     /// There is one root. `TrustDomain.rotateRoot` moves to `publishing`.
     case steady
     /// Workloads receive both roots, and the old one signs. Moves to `retiring` when all workloads have both.

@@ -16,7 +16,8 @@ extension TrustDomain {
     /// - Returns: false if the store already has this directory's trust domain, which is left unchanged.
     /// - Throws: `.conflict` if it has a different one.
     @discardableResult
-    public func create(_ settings: TrustSettings = TrustSettings(), folder: String, rootKey: String? = nil) async throws
+    package func create(_ settings: TrustSettings = TrustSettings(), folder: String, rootKey: String? = nil)
+        async throws
         -> Bool
     {
         try await create(settings, folder: folder, rootKey: rootKey) { _ in }
@@ -54,7 +55,7 @@ extension TrustDomain {
     /// Undoes `create`: removes the trust domain with its tokens and rules from the store, and its keys from the disk.
     ///
     /// - Parameter folder: nil if the keys are lost, in which case only the store is changed.
-    public func destroy(folder: String?, rootKey: String? = nil) async throws {
+    package func destroy(folder: String?, rootKey: String? = nil) async throws {
         var files: [PrivateFile] = []
         if let folder {
             let record = try await read().record
@@ -69,7 +70,7 @@ extension TrustDomain {
     }
 
     /// Replaces the intermediate that the authorities sign with. Certificates of the old one stay valid.
-    public func rotateIntermediate(folder: String, rootKey: String? = nil) async throws {
+    package func rotateIntermediate(folder: String, rootKey: String? = nil) async throws {
         let (key, file) = (try AuthorityKey(folder: folder), Self.file(rootKey, in: folder))
         try await changeTrust(key) { trust in
             try trust.requireSteady()
@@ -87,7 +88,7 @@ extension TrustDomain {
     ///
     /// - Returns: false when a rollover is under way already. One that was interrupted is resumed.
     @discardableResult
-    public func rotateRoot(folder: String, rootKey: String? = nil) async throws -> Bool {
+    package func rotateRoot(folder: String, rootKey: String? = nil) async throws -> Bool {
         let (key, file) = (try AuthorityKey(folder: folder), Self.file(rootKey, in: folder))
         let begins = try await changeTrust(key) { trust in
             try Self.finishReplacing(file, for: trust)

@@ -1,7 +1,7 @@
-public import ApusCoordination
+package import ApusCoordination
 import ApusKV
 package import ApusPrimitives
-public import ApusSecurity
+package import ApusSecurity
 import Foundation
 import X509
 
@@ -14,8 +14,8 @@ import X509
 /// ```
 ///
 /// The methods throw `IdentityError` and the errors of the store.
-public struct TrustDomain: Sendable {
-    public static let maxTokenLife = Duration.seconds(30 * 86_400)
+package struct TrustDomain: Sendable {
+    package static let maxTokenLife = Duration.seconds(30 * 86_400)
     /// The key of a random value which says that the store has all policies of the mesh, even if those are none.
     /// Without it, the store may have lost them, so workloads that start do not load the rest.
     package static let policyMarker: Bytes = "apus/mesh/policies/v1/marker"
@@ -24,14 +24,14 @@ public struct TrustDomain: Sendable {
     let store: any CoordinationStore
     let clock: WallClock
 
-    public init(store: any CoordinationStore, clock: WallClock = .system) {
+    package init(store: any CoordinationStore, clock: WallClock = .system) {
         (self.store, self.clock) = (store, clock)
     }
 
     /// Creates a single-use join token for this identity. The store keeps only its hash.
     ///
     /// - Parameter life: how long the token can be redeemed: one second to `maxTokenLife`.
-    public func makeToken(namespace: String, account: String, life: Duration = .seconds(3600)) async throws -> String {
+    package func makeToken(namespace: String, account: String, life: Duration = .seconds(3600)) async throws -> String {
         guard life >= .seconds(1), life <= Self.maxTokenLife else {
             throw IdentityError(.invalid, "a join token lives from 1 s to \(Self.maxTokenLife.roughly)")
         }
@@ -48,7 +48,7 @@ public struct TrustDomain: Sendable {
 
     /// Gives this identity to the processes of a Unix user, on every authority's socket. Replaces the user's last rule.
     @discardableResult
-    public func allow(user: UInt32, namespace: String, account: String) async throws -> SPIFFEID {
+    package func allow(user: UInt32, namespace: String, account: String) async throws -> SPIFFEID {
         try await change { record in
             let id = try SPIFFEID(trustDomain: record.trust.domain, namespace: namespace, account: account)
             record.users["\(user)"] = id
@@ -59,14 +59,14 @@ public struct TrustDomain: Sendable {
 
     /// - Returns: whether the user had a rule.
     @discardableResult
-    public func deny(user: UInt32) async throws -> Bool {
+    package func deny(user: UInt32) async throws -> Bool {
         try await change { $0.users.removeValue(forKey: "\(user)") != nil }
     }
 
     /// Prevents the identity's existing certificates and join tokens from obtaining new certificates. Peers accept the
     /// existing certificates until they expire.
     @discardableResult
-    public func revoke(namespace: String, account: String) async throws -> SPIFFEID {
+    package func revoke(namespace: String, account: String) async throws -> SPIFFEID {
         try await change { record in
             let id = try SPIFFEID(trustDomain: record.trust.domain, namespace: namespace, account: account)
             record.generations[id.description, default: 0] += 1
@@ -76,7 +76,7 @@ public struct TrustDomain: Sendable {
     }
 
     /// - Returns: nil when the store has no trust domain.
-    public func status() async throws -> TrustStatus? {
+    package func status() async throws -> TrustStatus? {
         try await find().map { try TrustStatus($0.record, now: clock.seconds) }
     }
 

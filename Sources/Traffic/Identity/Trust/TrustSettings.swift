@@ -1,6 +1,6 @@
 /// The settings of a trust domain, which are fixed when it is created.
 public struct TrustSettings: Sendable {
-    public static let lifeLimits = Duration.seconds(2)...Duration.seconds(7 * 86_400)
+    package static let lifeLimits = Duration.seconds(2)...Duration.seconds(7 * 86_400)
 
     /// The name of the trust domain, which is the first part of every SPIFFE ID.
     public var name: String

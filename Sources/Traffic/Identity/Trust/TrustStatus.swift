@@ -1,15 +1,15 @@
-public import Foundation
+package import Foundation
 import SwiftASN1
 import X509
 
 /// A snapshot of the state of a trust domain.
-public struct TrustStatus: Sendable {
+package struct TrustStatus: Sendable {
     /// A root or an intermediate.
-    public struct Authority: Sendable {
+    package struct Authority: Sendable {
         /// The SHA-256 of its public key, as in a join token.
-        public let pin: String
-        public let expires: Date
-        public let pem: String
+        package let pin: String
+        package let expires: Date
+        package let pem: String
 
         fileprivate init(_ der: Data) throws {
             let certificate = try Certificate(der: der)
@@ -18,16 +18,16 @@ public struct TrustStatus: Sendable {
         }
     }
 
-    public let name: String
-    public let certificateLife: Duration
+    package let name: String
+    package let certificateLife: Duration
     /// The roots, oldest first.
-    public let roots: [Authority]
-    public let intermediate: Authority
-    public let phase: RolloverPhase
+    package let roots: [Authority]
+    package let intermediate: Authority
+    package let phase: RolloverPhase
     /// How long an authority must run before it advances a rollover to the next phase.
-    public let phaseDuration: Duration
+    package let phaseDuration: Duration
     /// The identities of Unix users, sorted by user ID.
-    public let users: [(user: UInt32, id: SPIFFEID)]
+    package let users: [(user: UInt32, id: SPIFFEID)]
     private let now: Date
 
     init(_ record: TrustRecord, now: Int64) throws {
@@ -41,10 +41,10 @@ public struct TrustStatus: Sendable {
     }
 
     /// The roots in PEM, for `IdentitySettings.bundleFile`.
-    public var bundle: String { roots.map(\.pem).joined() }
+    package var bundle: String { roots.map(\.pem).joined() }
 
     /// Returns a warning for the root and for the intermediate if they expire within `horizon`. Each says what to do.
-    public func expiring(within horizon: Duration = .seconds(30 * 86_400)) -> [String] {
+    package func expiring(within horizon: Duration = .seconds(30 * 86_400)) -> [String] {
         // A root that is being replaced, and its intermediate, need no warning.
         let watched = [("root", roots.last), ("intermediate", phase == .steady ? intermediate : nil)]
         return watched.compactMap { kind, authority in

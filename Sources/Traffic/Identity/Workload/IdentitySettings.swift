@@ -3,7 +3,7 @@ public import ApusSecurity
 
 /// Where a workload finds the authority, and how it proves who it is.
 public struct IdentitySettings: Sendable {
-    public enum Proof: Hashable, Sendable {
+    package enum Proof: Hashable, Sendable {
         /// A token from `apus mesh token`. It obtains the first certificate, and each certificate obtains the next.
         case joinToken(String)
         /// The user of this process. The authority must have a `unix:` address.
@@ -14,11 +14,11 @@ public struct IdentitySettings: Sendable {
         case savedCertificate
     }
 
-    public static let defaultAuthority = "127.0.0.1:\(AuthoritySettings.defaultPort)"
+    package static let defaultAuthority = "127.0.0.1:\(AuthoritySettings.defaultPort)"
 
     /// `host:port` or `unix:path`. Several comma-separated addresses are tried in random order.
     public var authority: String
-    public var proof: Proof
+    package var proof: Proof
     /// The directory that keeps the key and certificate across restarts; nil keeps them only in memory.
     public var folder: String?
     /// A file with the output of `apus mesh roots --pem`, which verifies the authority if there is no join token.
@@ -26,7 +26,7 @@ public struct IdentitySettings: Sendable {
     public var clock = WallClock.system
     public var time = TimeSource.continuous
 
-    public init(authority: String = defaultAuthority, proof: Proof, folder: String? = nil, bundleFile: String? = nil) {
+    package init(authority: String = defaultAuthority, proof: Proof, folder: String? = nil, bundleFile: String? = nil) {
         (self.authority, self.proof, self.folder, self.bundleFile) = (authority, proof, folder, bundleFile)
     }
 

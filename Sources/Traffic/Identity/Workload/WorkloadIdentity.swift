@@ -84,7 +84,7 @@ public final class WorkloadIdentity: Service {
     /// Waits until there is a certificate and the observers have been called.
     ///
     /// - Throws: the error that ended `run` before then, or `CancellationError`.
-    public func waitForCertificate() async throws {
+    package func waitForCertificate() async throws {
         try await first.value
     }
 

@@ -1,18 +1,18 @@
 import ApusChannels
-public import ApusHTTP
+package import ApusHTTP
 import ApusNet
 import ApusObservability
 import ApusPrimitives
 package import ApusRPC
-public import Logging
+package import Logging
 import NIOCore
-public import ServiceLifecycle
+import ServiceLifecycle
 
 /// Serves a broker to `RemoteBroker`s over the frame protocol.
 ///
 /// Without a `certificate`, it listens only on the loopback, and admits only its own Unix user. Clients prove that with
 /// the secret in `~/.local/state/apus/broker.secret`, which the server creates; `XDG_STATE_HOME` moves that file.
-public struct BrokerServer: Service {
+package struct BrokerServer: Service {
     private struct Member {
         let consumer: any MessageConsumer
         let lock = Semaphore(permits: 1)
@@ -34,10 +34,10 @@ public struct BrokerServer: Service {
     private let members = Locked([Int: Member]())
     private let bound = Signal<Int>()
     /// The certificate that callers must have; nil requires the secret of the Unix user instead.
-    public var certificate: SharedCertificate?
+    package var certificate: SharedCertificate?
 
     /// - Parameter port: 0 picks a free port.
-    public init(
+    package init(
         _ broker: any ReplayableBroker, host: String = "127.0.0.1", port: Int = RemoteBroker.defaultPort,
         logger: Logger = Logger(label: "apus.messages")
     ) {
@@ -45,11 +45,11 @@ public struct BrokerServer: Service {
     }
 
     /// The bound port. Reading it waits until `run` is listening.
-    public var port: Int { get async throws { try await bound.value } }
+    package var port: Int { get async throws { try await bound.value } }
 
     /// - Throws: the error of binding the port; without a `certificate`, `MessagingError` if the address is not on the
     ///   loopback, or if the user's secret cannot be read or created.
-    public func run() async throws {
+    package func run() async throws {
         do {
             guard certificate != nil || SocketAddress.isLoopback(address.host) else {
                 throw MessagingError(.invalid, "a broker on \(address.host) needs a certificate")

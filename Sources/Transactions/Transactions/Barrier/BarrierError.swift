@@ -14,9 +14,9 @@ public struct BarrierError: Error, Hashable, Sendable, CustomStringConvertible {
         /// The call contradicts the earlier calls for the same step: a confirm without a try, both a confirm and a
         /// cancel, or a mix of saga and try-confirm-cancel operations. Either two transactions share an ID, or the
         /// database has lost the record of an earlier call.
-        public static let contradiction = Code(rawValue: "contradiction")
+        package static let contradiction = Code(rawValue: "contradiction")
         /// An ID or the operation is missing or malformed.
-        public static let invalidCall = Code(rawValue: "invalidCall")
+        package static let invalidCall = Code(rawValue: "invalidCall")
     }
 
     public let code: Code

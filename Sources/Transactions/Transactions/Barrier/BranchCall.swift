@@ -3,7 +3,7 @@
 /// It is `Codable`, so that it can travel as a field of any request.
 public struct BranchCall: Codable, Hashable, Sendable, CustomStringConvertible {
     /// The maximum UTF-8 length of `transactionID` and of `branch`, so that both fit into a PostgreSQL index entry.
-    public static let maxIDBytes = 1_000
+    package static let maxIDBytes = 1_000
 
     /// The ID of the saga or the try-confirm-cancel transaction.
     public var transactionID: String

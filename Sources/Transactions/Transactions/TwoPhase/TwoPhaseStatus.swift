@@ -1,6 +1,6 @@
 /// The prepared branches that await a commit or a rollback in one database, as of the last recovery pass.
 public struct TwoPhaseStatus: Hashable, Sendable {
-    public enum Fate: String, Hashable, Sendable {
+    package enum Fate: String, Hashable, Sendable {
         /// The outcome is not known yet: another coordinator may still decide to commit, or the log cannot be read.
         case undecided
         case commit
@@ -12,7 +12,7 @@ public struct TwoPhaseStatus: Hashable, Sendable {
     public struct Branch: Hashable, Sendable {
         /// The transaction's `gid` in PostgreSQL's `pg_prepared_xacts`.
         public let name: String
-        public let fate: Fate
+        package let fate: Fate
         /// The time since this coordinator first saw the branch waiting for a commit or a rollback.
         public let age: Duration
     }

@@ -8,7 +8,7 @@ public struct WorkflowError: Error, Hashable, Sendable, CustomStringConvertible 
         }
 
         /// A step threw `WorkflowAbort`.
-        public static let stepAborted = Code(rawValue: "stepAborted")
+        package static let stepAborted = Code(rawValue: "stepAborted")
         /// A step has used up its attempts, or its result cannot be stored. The step may have taken effect.
         public static let stepFailed = Code(rawValue: "stepFailed")
         /// The run whose result was requested, such as a child run, threw an error.
@@ -24,7 +24,7 @@ public struct WorkflowError: Error, Hashable, Sendable, CustomStringConvertible 
         /// An identifier, a name, a value, a setting or a file is not acceptable; trying again does not help.
         public static let invalid = Code(rawValue: "invalid")
         /// The workflow's current code does not match the recorded history of a run, so the run cannot be replayed.
-        public static let cannotReplay = Code(rawValue: "cannotReplay")
+        package static let cannotReplay = Code(rawValue: "cannotReplay")
     }
 
     public let code: Code

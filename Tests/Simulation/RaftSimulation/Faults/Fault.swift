@@ -1,5 +1,5 @@
 /// A kind of fault that can be removed from a plan, in order to shrink a failure.
-public enum Fault: String, CaseIterable, Sendable {
+package enum Fault: String, CaseIterable, Sendable {
     /// Messages are lost, duplicated, delayed or reordered.
     case drops, doubles, delays, reordering
     /// Links or groups of nodes are partitioned, in one direction or both.

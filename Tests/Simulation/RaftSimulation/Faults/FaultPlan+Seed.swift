@@ -3,7 +3,7 @@ import ApusRaft
 
 extension FaultPlan {
     /// The plan of `seed`, always the same.
-    public init(seed: UInt64) {
+    package init(seed: UInt64) {
         self.init()
         var random = SeededRandom(seed: seed ^ 0x5EED_0F_FA17)
         voters = [1, 2, 3, 3, 3, 3, 4, 5, 5, 5, 6, 7][random.below(12)]
@@ -91,7 +91,7 @@ extension FaultPlan {
     }
 
     /// Returns the same plan without one kind of fault.
-    public func without(_ fault: Fault) -> FaultPlan {
+    package func without(_ fault: Fault) -> FaultPlan {
         var plan = self
         switch fault {
         case .drops: plan.dropPerMille = 0

@@ -1,8 +1,9 @@
 /// Finds the faults that a failing seed needs in order to fail.
-public enum Shrinking {
+package enum Shrinking {
     /// Removes each kind of fault in order, and leaves it out if the seed still violates the same rule. Then shortens
     /// the safety phase. Takes about fifty runs at most.
-    public static func shrink(seed: UInt64, plan: FaultPlan, rule: Broken.Rule) -> (plan: FaultPlan, without: [Fault]) {
+    package static func shrink(seed: UInt64, plan: FaultPlan, rule: Broken.Rule) -> (plan: FaultPlan, without: [Fault])
+    {
         var plan = plan
         var without: [Fault] = []
         for fault in Fault.allCases {

@@ -4,8 +4,8 @@
 /// Uses the search of Wing and Gong ("Testing and verifying concurrent objects", 1993) with the memoization of Lowe
 /// ("Testing for linearizability", 2017), as Porcupine does. Each key is checked separately, since linearizability is
 /// local (Herlihy and Wing).
-public struct LinearizabilityChecker {
-    public enum Verdict: Hashable, Sendable {
+package struct LinearizabilityChecker {
+    package enum Verdict: Hashable, Sendable {
         case linearizable
         /// No order explains the outputs of `key`: every order fails by the time that `operation` returns.
         case violated(key: Int, operation: Operation)
@@ -14,14 +14,14 @@ public struct LinearizabilityChecker {
     }
 
     /// Bounds the search for one key: the problem is NP-complete.
-    public var stepLimit: Int
+    package var stepLimit: Int
 
-    public init(stepLimit: Int = 1_000_000) {
+    package init(stepLimit: Int = 1_000_000) {
         self.stepLimit = stepLimit
     }
 
     /// A violation on any key takes precedence over an `unknown` verdict.
-    public func check(_ history: [Operation]) -> Verdict {
+    package func check(_ history: [Operation]) -> Verdict {
         var byKey: [Int: [Operation]] = [:]
         for operation in history where !(operation.output == nil && operation.input == .read) {
             byKey[operation.key, default: []].append(operation)

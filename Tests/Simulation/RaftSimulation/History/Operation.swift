@@ -1,16 +1,16 @@
 /// One request of a client, from its invocation to its response.
-public struct Operation: Hashable, Sendable {
-    public let client: Int
-    public let key: Int
-    public let input: Register.Input
+package struct Operation: Hashable, Sendable {
+    package let client: Int
+    package let key: Int
+    package let input: Register.Input
     /// Nil while there is no response: the operation may have taken effect, may do so later, or never.
-    public var output: UInt64?
+    package var output: UInt64?
     /// In microseconds of virtual time.
-    public let invoked: UInt64
+    package let invoked: UInt64
     /// Not less than `invoked`; of no meaning without an output.
-    public var returned: UInt64
+    package var returned: UInt64
 
-    public init(
+    package init(
         client: Int, key: Int = 0, input: Register.Input, output: UInt64? = nil, invoked: UInt64,
         returned: UInt64 = .max
     ) {
@@ -24,7 +24,7 @@ public struct Operation: Hashable, Sendable {
 }
 
 extension Operation: CustomStringConvertible {
-    public var description: String {
+    package var description: String {
         let answer = output.map { "= \(String($0, radix: 16)) at \(Virtual.text(returned))" } ?? "unanswered"
         let asked =
             switch input {

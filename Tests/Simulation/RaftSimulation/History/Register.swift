@@ -1,7 +1,7 @@
 /// The data model of the simulated clients: a number under each key. This is the sequential specification that a
 /// history is checked against, and the simulated state machines run it too.
-public enum Register {
-    public enum Input: Hashable, Sendable {
+package enum Register {
+    package enum Input: Hashable, Sendable {
         case read
         /// Returns 0, so that only reads reveal the order of two such writes.
         case write(UInt64)
@@ -11,7 +11,7 @@ public enum Register {
     }
 
     /// Returns the new state and the output of applying `input` to `state`.
-    public static func apply(_ input: Input, to state: UInt64) -> (state: UInt64, output: UInt64) {
+    package static func apply(_ input: Input, to state: UInt64) -> (state: UInt64, output: UInt64) {
         switch input {
         case .read: return (state, state)
         case .write(let value): return (value, 0)

@@ -33,7 +33,7 @@ extension ServiceClient {
 
 extension Request {
     /// Whether another partition has forwarded the request, in which case it is not forwarded again.
-    public var isForwardedByPartition: Bool { headers.contains(.partitionForwarded) }
+    package var isForwardedByPartition: Bool { headers.contains(.partitionForwarded) }
 }
 
 extension ServiceRequest {
