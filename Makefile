@@ -56,7 +56,7 @@ help:
 	@echo '  tsan                run channels and locks under the thread sanitizer;  TSAN_SECONDS=20 SEED='
 	@echo '  clean               remove all build products'
 	@echo 'Check a release:'
-	@echo '  release-check       build the package and check it against earlier releases;  PARTS="guides package smoke samples tutorial"'
+	@echo '  release-check       build the package and check it against earlier releases;  PARTS="guides public package smoke samples tutorial"'
 	@echo '  prove               run the labs, and every test and search at full size, as root, in shards of under an hour;  SHARD=raft APUS_SEED=7 PROVE_SEEDS=100000'
 	@echo '  prove-shop          the shards that explore the shop and its planted mistakes;  APUS_EXPLORE_MINUTES=45'
 	@echo '  prove-package       the shards that test the package, its units, the image, Apus as a dependency, and three sites, as root'
