@@ -12,7 +12,7 @@ package struct PolicyNode: Sendable {
     /// The documents of a YAML or JSON text, without the empty ones.
     package static func documents(in text: String, file: String) throws -> [PolicyNode] {
         do {
-            return try YAMLDocuments.read(text)
+            return try YAMLDocuments.readCheckingPasting(text)
                 .map { PolicyNode(file: file, line: $0.line, field: "", content: $0.content) }.filter { !$0.isNull }
         } catch {
             throw PolicyError(error.message, file: file, line: error.line)

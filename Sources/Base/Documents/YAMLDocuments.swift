@@ -27,7 +27,7 @@ package struct YAMLDocuments {
         try read(text, checksPasting: false)
     }
 
-    /// Reads documents, and rejects characters that look like syntax but would become text. Use it where no schema would.
+    /// Reads documents, and rejects characters that look like syntax but would become text.
     package static func readCheckingPasting(_ text: String) throws(DocumentError) -> [ConfigNode] {
         try read(text, checksPasting: true)
     }

@@ -56,6 +56,8 @@ import Testing
         ("dnsRefreshInterval: 0s", "1: dnsRefreshInterval: expected 10ms"),
         ("listen: 1\n---\nlisten: 2", "3: listen: already set at p.yaml:1"),
         ("routes:\n\t- to: a", "2: indented with a tab"),
+        ("routes:\n- to: a\n  path: /api\u{A0}", "3: the no-break space"),
+        ("routes:\n- to: a\n  path: /api\u{A0}# the API", "3: the no-break space"),
         (istio("EnvoyFilter", "it", "{}"), "2: kind: EnvoyFilter"),
         (object("UDPRoute", "it", "{}"), "2: kind: UDPRoute"),
         (istio("VirtualService", "it", "hosts: [a]\ntcp: [{}]"), "6: spec.tcp[0]: 'route' is missing"),

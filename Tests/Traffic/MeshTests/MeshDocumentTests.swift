@@ -163,6 +163,13 @@ struct MeshDocumentTests {
         #expect(problems(Self.rule("{}").replacing("istio.io", with: "isito.io")).hasPrefix("p.yaml:1: apiVersion"))
     }
 
+    @Test func `a pasted no-break space is rejected, unless it is quoted as in a stored policy`() throws {
+        func text(_ value: String) -> String { Self.rule("{when: [{key: 'request.headers[a]', values: [\(value)]}]}") }
+        #expect(problems(text("admin\u{A0}")).contains("the no-break space"))
+        let quoted = try documents(text("'admin\u{A0}'"))[0]
+        #expect(try documents(quoted.text)[0].policy == quoted.policy)
+    }
+
     @Test func `the stored text reads as the same policy, whatever its values`() throws {
         let values = #"["null", "~", "a: b", "x #y", "\"\\", "é😀\t\n", "- a", "007", "{}"]"#
         let text = object(
