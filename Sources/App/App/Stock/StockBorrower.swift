@@ -36,7 +36,7 @@ public final class StockBorrower<Product: StockProduct>: Sendable {
         /// The IDs of the claims that were sent since the last response.
         var unanswered: [String] = []
         var hasResponse: Bool = false
-        /// Whether the units that migrations have added are gone. No claim has a share before.
+        /// Whether the changes that migrations have made to the shelves are undone. No claim has a share before.
         var hasOnlyLentUnits: Bool = false
         /// The verification rounds of the home and of this partition for which all loans were last put into the working set.
         var homeRound: Int64 = 0
@@ -232,7 +232,7 @@ public final class StockBorrower<Product: StockProduct>: Sendable {
     /// Returns whether nothing is left to report or return.
     private func reportAndReceive() async throws -> Bool {
         if state.withLock({ !$0.hasOnlyLentUnits }) {
-            try await database.transaction { [table] in try table.discardUnlentUnits($0) }
+            try await database.transaction { [table] in try table.resetShelvesToLoans($0) }
             state.withLock { $0.hasOnlyLentUnits = true }
         }
         let isLeaving = isLeaving()

@@ -52,8 +52,9 @@ extension StockTable {
                 "SELECT product_id FROM stock_loans WHERE lent > returned + reserved + sold \(condition)"))
     }
 
-    /// Removes the units of a borrower that the home has not lent to it, such as those that a migration has added everywhere.
-    func discardUnlentUnits(_ connection: any SQLConnection) throws {
+    /// Gives a borrower exactly the units that the home has lent to it. A migration changes the supply in every partition, but
+    /// must count only at the home.
+    func resetShelvesToLoans(_ connection: any SQLConnection) throws {
         let loans: SQLQuery = "FROM stock_loans AS loans WHERE loans.product_id = \(name).id"
         let moved: SQLQuery = "FROM moved_stock AS moved WHERE moved.product_id = \(name).id"
         let held: SQLQuery = """
@@ -69,7 +70,8 @@ extension StockTable {
             """,
             """
             UPDATE \(name) SET initial = initial - available + \(shelf), available = \(shelf)
-            WHERE available > 0 AND available > \(held)
+            WHERE id IN (SELECT product_id FROM stock_loans UNION SELECT product_id FROM moved_stock)
+                AND available <> \(shelf)
             """,
         ])
     }

@@ -45,6 +45,25 @@ struct UnlentStockTests {
     }
 
     @Test(.tags(.engines), arguments: Tier.cases([false], system: [true]))
+    func `subtracted units are missing once`(onServer: Bool) async throws {
+        try await run(onServer: onServer) { seats, databases in
+            try await seats.add(100)
+            try await seats.sync()
+            #expect(try await seats.book(1, at: 2) == .sold)
+            try await seats.sync()
+            try await seats.disconnect()
+            for database in databases {
+                try await database.execute("UPDATE concerts SET initial = initial - 10, available = available - 10")
+            }
+            for number in 1...2 { try await seats.restart(number, timeout: .zero) }
+            try await seats.disconnect()
+            #expect(try await 1 + sellAll(seats, at: 1) + sellAll(seats, at: 2) == 90)
+            try await seats.sync()
+            #expect(try await seats.totals() == [0, 90, 0])
+        }
+    }
+
+    @Test(.tags(.engines), arguments: Tier.cases([false], system: [true]))
     func `a seeded product has its units and its sales at the home only`(onServer: Bool) async throws {
         try await run(onServer: onServer) { seats, databases in
             try await seats.disconnect()
