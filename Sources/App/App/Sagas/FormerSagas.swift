@@ -46,6 +46,21 @@ struct FormerSagas: Sendable {
         return continues ? .unrelated : .unknown(name: former)
     }
 
+    /// Returns a reason to keep all keys in their partition while it has a former saga, which has no key and cannot follow one.
+    static func obstacleToMove(_ connection: any SQLConnection) throws -> String? {
+        let ids: [String] = try connection.strings(
+            """
+            SELECT id FROM apus_sagas
+            WHERE created_at_ms < (SELECT MIN(applied_at_ms) FROM apus_migrations WHERE "group" = 'apus.app')
+                AND NOT EXISTS (SELECT 1 FROM apus_saga_ids WHERE apus_saga_ids.id = apus_sagas.id)
+            ORDER BY created_at_ms LIMIT 1
+            """)
+        return ids.first.map {
+            "the saga '\($0)' is from before the component, so a repeated request would start it again in another "
+                + "partition; wait until such sagas are purged, seven days after their end, or delete them"
+        }
+    }
+
     /// Former sagas are older than all that a handle has started, so the oldest saga shows whether one is left.
     private func exist() async throws -> Bool {
         if let known = mayExist.withLock({ $0 }) { return known }

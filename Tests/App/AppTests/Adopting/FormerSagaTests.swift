@@ -100,6 +100,21 @@ struct FormerSagaTests {
         }
     }
 
+    @Test func `no key leaves the partition that has a former saga`() async throws {
+        let schema = RowCopyTests.schema(["CREATE TABLE notes (author TEXT NOT NULL)"])
+        let bank = PartitionedBank(try await CopyBench.fixture(schema, onServer: false))
+        let insert: SQLQuery = """
+            INSERT INTO apus_sagas (id, name, phase, state, steps, token, due_at_ms, created_at_ms, ended_at_ms)
+            VALUES ('7', 'order', 'succeeded', '{}', '[]', 1, \(Int64.max), 1, \(Int64.max))
+            """
+        try await bank.run { _ in
+            try await bank.query(insert, at: 1)
+            await expectAppError("'7' is from before the component") { try await bank.begin("--to", "2") }
+            try await bank.query("DELETE FROM apus_sagas", at: 1)
+            try await bank.reshard("--to", "2")
+        }
+    }
+
     @Test func `a replacement must be declared`() async throws {
         await expectAppError("'chekout' in `replacedSagas`") {
             try await SingleApp<Misspelt>.runAssembled(in: TemporaryDirectory())

@@ -11,6 +11,7 @@ extension PartitionRows {
         }
         for source in plan.members where !plan.movingSlots(from: source.number).isEmpty {
             try await inspect(source) { rows in
+                for component in rows.components { try await component.checkHasNoFormerSagas() }
                 for target in plan.members where !plan.movingSlots(from: source.number, to: target.number).isEmpty {
                     try await inspect(target) { others in
                         for (component, other) in zip(rows.components, others.components) {
@@ -73,6 +74,14 @@ extension PartitionRows.Component {
                 "\(table.name).\(column.name) has the type \(column.type), whose values would change from SQLite to "
                     + "PostgreSQL; first `move` the data to PostgreSQL")
         }
+    }
+
+    /// These stay for days, which is too long for a resharding to wait. None is added later, so one check is enough.
+    fileprivate func checkHasNoFormerSagas() async throws {
+        guard groups.contains(where: { $0.name == "apus_saga_ids" }),
+            let reason = try await read({ try FormerSagas.obstacleToMove($0) })
+        else { return }
+        throw AppError("the rows of \(stored.schema.name) cannot move: \(reason)")
     }
 
     fileprivate func checkDecimals(fit target: Self) async throws {
