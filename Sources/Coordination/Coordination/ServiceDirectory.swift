@@ -1,4 +1,4 @@
-import ApusChannels
+package import ApusChannels
 import ApusObservability
 import ApusPrimitives
 public import ApusResilience
@@ -118,6 +118,13 @@ public final class ServiceDirectory: Sendable, Service {
                 try await group.next()
             }
         }
+    }
+
+    /// Waits for `isNeeded`, and then runs. While it waits, a host does not report the directory as not running.
+    package func run(after isNeeded: Signal<Void>) async throws {
+        monitor.markStarted()
+        try await isNeeded.value
+        try await run()
     }
 
     private func receive(_ update: PrefixFollower.Update) {

@@ -56,8 +56,7 @@ final class ProviderClient: Sendable {
 
     /// Watches the registry, but only from the first check on, so that workloads without checks have no overhead.
     func run() async throws {
-        try await isNeeded.value
-        try await directory?.run()
+        try await directory?.run(after: isNeeded)
     }
 
     /// - Throws: if the provider has failed or timed out.
