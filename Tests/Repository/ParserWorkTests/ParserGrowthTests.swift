@@ -12,10 +12,16 @@ import Testing
 
     @Test func `ten times the input costs every parser about ten times the instructions`() async throws {
         let directory = try TemporaryDirectory()
+        // Valgrind 3.19 gives up on the DWARF 5 that Clang writes for the C of dependencies.
+        let program = directory.file("parser-work")
+        _ = try await ForeignProgram([
+            "strip", "--strip-debug", "-o", program, try BuiltProgram.url("parser-work").path,
+        ])
+        .run()
         let output = try await ForeignProgram([
             "SWIFT_DETERMINISTIC_HASHING=1", "valgrind", "--quiet", "--tool=callgrind", "--dump-line=no",
             "--dump-before=parser_work_mark", "--callgrind-out-file=\(directory.file("count"))",
-            "--log-file=\(directory.file("log"))", try BuiltProgram.url("parser-work").path,
+            "--log-file=\(directory.file("log"))", program,
             "\(Search.count(1, of: 8))", "\(Search.count(10, of: 1))",
         ]).run()
         func instructions(_ number: Int) throws -> Int {
