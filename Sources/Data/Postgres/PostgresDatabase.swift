@@ -59,8 +59,8 @@ public final class PostgresDatabase: SQLDatabase {
     }
 
     @TaskLocal package static var use: Use = .brief
-    /// Set it to false for a transaction whose lock timeouts or settings must not affect others in the same commit.
-    @TaskLocal package static var sharesCommits: Bool = true
+    /// Whether a transaction waits for all other writers of the schema, and then keeps them out however slow it is.
+    @TaskLocal package static var excludesOthers: Bool = false
 
     /// The address of the primary, completed with what libpq has found in the environment and in files.
     public let address: PostgresAddress
@@ -110,7 +110,7 @@ public final class PostgresDatabase: SQLDatabase {
         _ body: @escaping @Sendable (any SQLConnection) throws -> T
     ) async throws -> T {
         let inTurn = pool.target.settings.writesTakeTurns
-        let shares: Bool = inTurn && Self.sharesCommits
+        let shares: Bool = inTurn && !Self.excludesOthers
         return try await SQLSpan("transaction", on: "postgresql").around(body) { body in
             try await pool.run(.init(lane: inTurn ? .turn : .open, writes: true, shares: shares)) {
                 try PostgresConnection.lend($0, to: body)

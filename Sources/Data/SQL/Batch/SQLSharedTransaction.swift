@@ -11,6 +11,12 @@ package protocol SQLSavepoints {
     func runShared(_ bodies: () throws -> Void) throws
     /// Runs a write that no body depends on by the end of `runShared`, where those of all bodies can become one statement.
     func executeLater(_ query: SQLQuery) throws
+    /// Returns once all bodies that commit before this one have run, which is before code reads or writes state of the process.
+    func waitForEarlierBodies() throws
+}
+
+extension SQLSavepoints {
+    package func waitForEarlierBodies() throws {}
 }
 
 extension SQLError.Code {

@@ -55,7 +55,7 @@ extension PartitionRows {
             _ body: @escaping @Sendable (any SQLConnection) throws -> Value
         ) async throws -> Value {
             do {
-                return try await PostgresDatabase.$sharesCommits.withValue(false) {
+                return try await PostgresDatabase.$excludesOthers.withValue(true) {
                     try await MisplacedWriteCheck.$isSuspended.withValue(true) { try await database.transaction(body) }
                 }
             } catch let error as SQLError where error.code == .busy {
