@@ -595,6 +595,7 @@ house.program("ClusterTickets", product: "cluster-tickets", on: ["App", "Cluster
 house.program("Crowded", product: "crowded", on: ["App", "Channels", "Primitives"])
 house.program("Depot", product: "depot", on: ["App"])
 house.program("ShardMover", product: "shard-mover", on: ["SQL", "Sharding", "Postgres"])
+house.program("TransactionHistory", product: "transaction-history", on: ["Primitives", "SQL", "Postgres"])
 house.program(
     "MessageWorker", product: "message-worker",
     on: ["Channels", "Resilience", "SQL", "Messaging", "Postgres", "RabbitMQ"])
@@ -721,9 +722,9 @@ house.enter("Tests/Data")
 house.tests(
     "SQL", on: ["Primitives", "Resilience", "SQL"], support: ["SQLConformance", "TestSupport"], using: [.grdb])
 house.tests(
-    "Postgres", on: ["Primitives", "Resilience", "Observability", "SQL", "Postgres"],
+    "Postgres", on: ["transaction-history", "Primitives", "Resilience", "Observability", "SQL", "Postgres"],
     support: ["SQLConformance", "TestSupport", "TestTiers"],
-    using: [.logging], except: ["cut_commit.py"])
+    using: [.logging], except: ["cut_commit.py", "faulty_proxy.py"])
 house.tests(
     "Sharding",
     on: [

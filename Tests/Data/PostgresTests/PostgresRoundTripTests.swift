@@ -1,0 +1,68 @@
+import ApusObservability
+import ApusPostgres
+import ApusPrimitives
+import ApusSQL
+import SQLConformance
+import TestSupport
+import TestTiers
+import Testing
+
+@Suite(.tags(.system)) struct PostgresRoundTripTests {
+    @Test func `waiting transactions share their round trips, and a hot row costs one for each statement`() async throws
+    {
+        let url: String = try await Bank.server.url()
+        // The metric counts the round trips of the whole process.
+        await #expect(processExitsWith: .success) { [url = url as String] in try await checkRoundTrips(at: url) }
+    }
+}
+
+private func checkRoundTrips(at url: String) async throws {
+    let registry = ApusObservability.bootstrap(service: "test")
+    let bank = try await Bank(at: url)
+    defer { bank.close() }
+    var excesses: [String] = []
+
+    /// The count includes the commit of the transaction behind which the calls have gathered.
+    func expect(
+        _ name: String, calls: Int = 64, atMost goal: Int, _ call: @escaping @Sendable (Int) async throws -> Void
+    )
+        async throws
+    {
+        func total() -> Int { Int(SQLCounts(of: "postgresql", in: registry.exposition()).roundTrips) }
+        // The first try prepares the statements.
+        let best = try await bestOfTries(goal: goal) {
+            var before = total()
+            if calls == 1 {
+                try await call(0)
+            } else {
+                let results = try await SQLConformance.gathered(
+                    Array(0..<calls), on: bank.database, calling: call, meanwhile: { _ in before = total() })
+                for result in results { try result.get() }
+            }
+            return total() - before
+        }
+        if !(1...goal).contains(best) { excesses.append("\(name): \(best) round trips instead of \(goal)") }
+    }
+
+    try await expect("a lone transfer", calls: 1, atMost: 4) { try await bank.transfer(from: $0, to: 100) }
+    try await expect("64 transfers", atMost: 9) { try await bank.transfer(from: $0, to: 100 + $0) }
+    try await expect("64 transfers to one account", atMost: 9) { try await bank.transfer(from: $0, to: 100) }
+
+    let once = try await SQLConformance.makeOnce(on: bank.database)
+    let lastKey = Locked(0)
+    try await expect("64 bodies of a shared transaction", atMost: 14) { account in
+        let key = lastKey.withLock { exchange(&$0, with: $0 + 1) }
+        _ = try await once(key) { try Bank.transfer(from: account, to: 100 + account, on: $0) }
+    }
+
+    let increments = Locked(0)
+    try await expect("64 readers of a hot row", atMost: 64 * 2 + 10) { _ in
+        try await bank.database.transaction { sql in
+            let cents: Int = try sql.queryValue("SELECT cents FROM accounts WHERE id = \(199)") ?? 0
+            try sql.execute("UPDATE accounts SET cents = \(cents + 1) WHERE id = \(199)")
+        }
+        increments.withLock { $0 += 1 }
+    }
+    try #require(try await bank.gain(of: 199) == increments.withLock { $0 })
+    try #require(excesses.isEmpty, "\(excesses)")
+}
