@@ -663,6 +663,8 @@ if includesBenchmarks {
     house.program("Program", product: "raftlog", on: ["Node", "Primitives", "Raft"])
     house.enter("Benchmarks/Traffic/gateway")
     house.program("Program", product: "hello-benchmark", on: ["HTTP", "Hosting"], using: [.hummingbird])
+    house.enter("Benchmarks/Programs/features")
+    house.program("Program", product: "feature-benchmark", on: ["App", "Primitives"])
 }
 
 house.enter("Tests/Base")
