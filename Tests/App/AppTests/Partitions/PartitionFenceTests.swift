@@ -60,6 +60,17 @@ struct PartitionFenceTests {
         }
     }
 
+    @Test(.tags(.system)) func `a slow transaction of a former owner does not commit after a takeover`() async throws {
+        try await withTakeovers(onServer: true) { takeOver in
+            let database = try #require(try await takeOver().database(of: "receipts"))
+            let slow = try await SlowTransaction(in: database, steps: 3) { try $0.execute(Self.insert) }
+            let successor = try #require(try await takeOver().database(of: "receipts"))
+            let atTakeover = try await successor.query("SELECT id FROM receipts").count
+            _ = try? await slow.finish()
+            #expect(try await successor.query("SELECT id FROM receipts").count == atTakeover)
+        }
+    }
+
     private func expectFenced(_ write: () async throws -> Void) async {
         let error = await #expect(throws: SQLError.self) { try await write() }
         #expect(error?.code == .unavailable)

@@ -219,6 +219,54 @@ struct StockFailoverTests {
         #expect(verification.admits("a"))
     }
 
+    @Test(.tags(.system)) func `a transaction that is older than a loan reports no loss`() async throws {
+        let databases = try #require(try await databases(on: "postgres", takingTurns: false))
+        try await SeatPartitions.run(on: databases) { seats in
+            try await seats.add(150)
+            let table = try seats.lender.recall.table
+            let slow = try await SlowTransaction(in: databases[0]) { _ in
+            } end: {
+                _ = try StockBatch(of: ["gala"], in: table, $0)
+            }
+            try await seats.sync()
+            try await slow.finish()
+            #expect(!seats.hasLogged("lacks the last change"))
+        }
+    }
+
+    @Test func `no batch looks for a loan before its commit`() async throws {
+        try await SeatPartitions.run { seats in
+            let recall = try seats.lender.recall
+            let loan = StockGate.Mark(productID: "gala", borrower: 3, progress: 1)
+            let database = try SQLiteDatabase.inMemory()
+            let seen = Locked<[StockGate.Mark?]>([])
+            let observed = ObservedDatabase(base: database) { seen.withLock { $0.append(recall.gate.mark) } }
+            try await seats.disconnect()
+            try await recall.gate.transaction(in: observed) { _ in recall.gate.note(loan) }
+            #expect(seen.withLock { $0 } == [nil])
+            #expect(recall.gate.mark == loan)
+        }
+    }
+
+    /// Calls `beforeCommit` after the body of each transaction.
+    private struct ObservedDatabase: SQLDatabase {
+        let base: SQLiteDatabase
+        let beforeCommit: @Sendable () -> Void
+
+        func read<T: Sendable>(_ body: @escaping @Sendable (any SQLConnection) throws -> T) async throws -> T {
+            try await base.read(body)
+        }
+
+        func transaction<T: Sendable>(_ body: @escaping @Sendable (any SQLConnection) throws -> T) async throws -> T {
+            try await base.transaction { connection in
+                defer { beforeCommit() }
+                return try body(connection)
+            }
+        }
+
+        func migrate(_ migrations: [SQLMigration]) async throws { try await base.migrate(migrations) }
+    }
+
     /// Makes the borrower sell more than its share.
     private func sell(_ units: Int64, in seats: SeatPartitions) async throws {
         let recall = try seats.lender.recall
@@ -229,13 +277,13 @@ struct StockFailoverTests {
         }
     }
 
-    private func databases(on engine: String) async throws -> [any SQLDatabase]? {
+    private func databases(on engine: String, takingTurns: Bool = true) async throws -> [any SQLDatabase]? {
         guard engine == "postgres" else { return nil }
         var databases: [any SQLDatabase] = []
         for _ in 1...2 {
             var settings = PostgresDatabase.Settings()
             settings.schema = "s\(UInt64.random(in: 0 ... .max))"
-            settings.writesTakeTurns = true
+            settings.writesTakeTurns = takingTurns
             let address = try await PostgresAddress(PostgresServer.shared.url())
             databases.append(try await PostgresDatabase(address, settings: settings))
         }
