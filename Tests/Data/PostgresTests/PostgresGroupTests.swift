@@ -16,7 +16,7 @@ import Testing
         [("UPDATE items SET n = 7 WHERE id = #", 1), ("DELETE FROM items WHERE n = 0 AND id = #", 0)],
         [("UPDATE items SET m = 1, N = 7 WHERE id = #", 1), (#"DELETE FROM "items" WHERE "n" = 7 AND id = #"#, 1)],
         [("UPDATE items SET (m, n) = (1, 7) WHERE id = #", 1), ("DELETE FROM ITEMS i WHERE i.n = 7 AND id = #", 1)],
-        [("UPDATE items SET n = 7 WHERE id = #", 1), ("DELETE FROM items WHERE twice = 14 AND id = #", 1)],
+        [("UPDATE doubles SET n = 7 WHERE id = #", 1), ("DELETE FROM doubles WHERE twice = 14 AND id = #", 1)],
         [("UPDATE items SET n = 7 WHERE id = #", 1), ("DELETE FROM items WHERE is_seven(items) AND id = #", 1)],
         [("UPDATE items SET n = 7 WHERE id = #", 1), ("DELETE FROM items WHERE items.is_seven AND id = #", 1)],
         [("UPDATE items SET id = id + 1000 WHERE id = #", 1), ("UPDATE items SET n = 1 WHERE id = #", 0)],
@@ -47,8 +47,10 @@ import Testing
     ]
 
     private static let tables: [SQLQuery] = [
-        "CREATE TABLE items (id BIGINT PRIMARY KEY, n BIGINT, m BIGINT, twice BIGINT GENERATED ALWAYS AS (n * 2) STORED)",
+        "CREATE TABLE items (id BIGINT PRIMARY KEY, n BIGINT, m BIGINT)",
         "INSERT INTO items SELECT id, 0, 0 FROM generate_series(0, 299) id",
+        "CREATE TABLE doubles (id BIGINT, n BIGINT, twice BIGINT GENERATED ALWAYS AS (n * 2) STORED)",
+        "INSERT INTO doubles SELECT id, 0 FROM items",
         "CREATE TABLE plain (id BIGINT)",
         "CREATE FUNCTION is_seven(items) RETURNS BOOLEAN IMMUTABLE LANGUAGE sql AS 'SELECT $1.n = 7'",
         "CREATE FUNCTION is_plain(BIGINT) RETURNS BOOLEAN STABLE LANGUAGE sql AS 'SELECT $1 IN (SELECT id FROM plain)'",

@@ -19,6 +19,9 @@ import Testing
         """,
     ]
 
+    /// It is too slow for a group, so what follows it runs beside the turn.
+    private static let leaveGroup: SQLQuery = "SELECT pg_sleep(0.3)"
+
     /// Writes in each way to accounts that no held call uses, and reads the result.
     private func expectProgress(of banks: Bank...) async throws {
         for bank in banks {
@@ -87,12 +90,12 @@ import Testing
         defer { for each in [bank, frozen] { each.close() } }
         let call = startCall {
             try await frozen.database.transaction { sql in
-                _ = try sql.query("UPDATE accounts SET cents = cents + 1 WHERE id = 1 RETURNING id")
+                try sql.execute(Self.leaveGroup)
+                try sql.execute("UPDATE accounts SET cents = cents + 1 WHERE id = 1")
                 gate.pass()
             }
         }
-        // The first run has left its group, and the second holds the row.
-        try await gate.waitForArrivals(2)
+        try await gate.waitForArrivals()
         proxy.freeze()
 
         let needy = startCall {
@@ -108,7 +111,7 @@ import Testing
         try await expectTruth(of: call, in: bank, otherGains: 10)
     }
 
-    @Test(arguments: ["query", "write", "execute", "shared"])
+    @Test(arguments: ["query", "write", "timeout", "execute", "shared"])
     func `a long statement delays no other write, and then commits once`(kind: String) async throws {
         let bank = try await Bank(statements: Self.serverGate)
         let other = try await Bank(beside: bank)
@@ -123,6 +126,11 @@ import Testing
                     try Bank.transfer(from: 2, to: 1, on: sql)
                 }
             case "write": _ = try await bank.database.transaction { try $0.execute(write) }
+            case "timeout":
+                try await bank.database.transaction { sql in
+                    try sql.execute("SET LOCAL statement_timeout = '1h'")
+                    try sql.execute(write)
+                }
             case "execute": try await bank.database.execute(write)
             default: _ = try await once(1) { try $0.execute(write) }
             }
@@ -172,6 +180,59 @@ import Testing
             do { try await call.value() } catch is CancellationError where cancelled.contains(account) { expected = 0 }
             #expect(try await bank.gain(of: 100 + account) == expected)
         }
+    }
+
+    @Test func `bodies of many short statements are overtaken by a later write`() async throws {
+        let bank = try await Bank()
+        defer { bank.close() }
+        let calls = (0..<12).map { account in
+            startCall {
+                try await bank.database.transaction { sql in
+                    try sql.execute("UPDATE accounts SET cents = cents + 1 WHERE id = \(account)")
+                    for _ in 0..<15 { try sql.execute("SELECT pg_sleep(0.1)") }
+                }
+            }
+        }
+        defer { for call in calls { call.cancel() } }
+        try await waitForSession(of: bank, in: "Timeout")
+
+        try await startCall { try await bank.transfer(from: 150, to: 151) }.value()
+        #expect(calls.count { $0.isRunning } > 1)
+    }
+
+    @Test func `a commit that fails beside the turn leaves no lock in the session of a pooler`() async throws {
+        let pooler = try await PgBouncer(before: Bank.server, ["server_round_robin = 1"])
+        let gate = Gate()
+        defer {
+            pooler.stop()
+            gate.open()
+        }
+        let bank = try await Bank(statements: [
+            "CREATE TABLE cards (account BIGINT REFERENCES accounts DEFERRABLE INITIALLY DEFERRED)"
+        ])
+        let pooled = try await Bank(at: pooler.url(), beside: bank)
+        defer { for each in [bank, pooled] { each.close() } }
+        // The pooler opens a second session, which it then alternates with the first.
+        let reads = (0..<2).map { _ in
+            startCall {
+                try await pooled.database.read { sql in
+                    _ = try sql.query("SELECT 1")
+                    gate.pass()
+                }
+            }
+        }
+        try await gate.waitForArrivals(2)
+        gate.open()
+        for read in reads { try await read.value() }
+
+        let call = startCall {
+            try await pooled.database.transaction { sql in
+                try sql.execute(Self.leaveGroup)
+                try sql.execute("INSERT INTO cards VALUES (500)")
+            }
+        }
+        #expect(try await failure { try await call.value() }?.code == .foreignKeyViolation)
+        try await expectProgress(of: bank, pooled)
     }
 
     @Test func `a caller that is cancelled in a statement makes no other body of its group run again`() async throws {
@@ -227,9 +288,9 @@ import Testing
         #expect(try await bank.gain(of: 1) == 1)
     }
 
-    @Test(arguments: [3, 8])
-    func `long reads leave a connection for writes and queries`(count: Int) async throws {
-        let bank = try await Bank()
+    @Test(arguments: [(3, 6), (8, 6), (8, 12)])
+    func `long reads leave a connection for writes and queries`(count: Int, budget: Int) async throws {
+        let bank = try await Bank { $0.connections = PostgresConnections(limit: budget) }
         // In an `App`, one connection of the budget is reserved, and one listens.
         let reserving = try await Bank(beside: bank) {
             $0.connections = bank.settings.connections
@@ -266,7 +327,7 @@ import Testing
             proxy.stop()
             gate.open()
         }
-        let bank = try await Bank(at: proxy.url())
+        let bank = try await Bank(at: proxy.url()) { $0.busyTimeout = PostgresDatabase.Settings().busyTimeout }
         defer { bank.close() }
         // The pool gets several connections, which all fall silent.
         let reads = (0..<2).map { _ in startCall { try await bank.database.read { _ in gate.pass() } } }
