@@ -9,6 +9,8 @@ struct Workload: Sendable {
 
     private static let processes: Int = 2
     private static let hotCells: Int = 3
+    /// Only slow calls write these, so that no conflict of two writes hides a stale read of theirs.
+    private static let quietCells: Range<Int> = Script.cellCount - 4..<Script.cellCount
     private static let maxWaveSize: Int = 20
     private static let wavesBetweenSlowCalls: Int = 5
     private static let tables = SQLMigration(
@@ -113,9 +115,12 @@ struct Workload: Sendable {
 
     private static func script(id: Int, wave: Int, versions: [Int], using random: inout SeededRandom) -> Script {
         func number(below limit: Int) -> Int { Int.random(in: 0..<limit, using: &random) }
-        func cell() -> Int { number(below: number(below: 3) == 0 ? hotCells : Script.cellCount) }
+        func cell() -> Int { number(below: number(below: 3) == 0 ? hotCells : quietCells.lowerBound) }
+        func quietCell() -> Int { quietCells.lowerBound + number(below: quietCells.count) }
         func claim() -> Int { Script.cellCount + wave * 2 + number(below: 4) }
-        func read() -> Script.Operation { .read(number(below: 6) == 0 ? claim() : cell()) }
+        func read() -> Script.Operation {
+            .read([claim(), quietCell(), quietCell(), cell(), cell()][number(below: 5)])
+        }
         func write(_ key: Int) -> Script.Operation {
             switch number(below: 12) {
             case 0: .appendAndRead(key)
@@ -147,10 +152,12 @@ struct Workload: Sendable {
     /// Returns a script that is slow between a read and a write. Some stay slow until they exclude all others.
     private static func slowing(_ quick: Script, using random: inout SeededRandom) -> Script {
         var script: Script = quick
-        let key = Int.random(in: 0..<(Bool.random(using: &random) ? hotCells : Script.cellCount), using: &random)
+        if Int.random(in: 0..<3, using: &random) > 0 { script.operations = [] }
+        let read = Int.random(in: Bool.random(using: &random) ? 0..<hotCells : quietCells, using: &random)
+        let written = Int.random(in: quietCells, using: &random)
         let place = Int.random(in: 0...script.operations.count, using: &random)
-        script.operations.insert(Bool.random(using: &random) ? .slowCode : .slowStatement, at: place)
-        script.operations = [.read(key)] + script.operations + [.append(key ^ 1)]
+        script.operations.insert(Int.random(in: 0..<3, using: &random) == 0 ? .slowCode : .slowStatement, at: place)
+        script.operations = [.read(read)] + script.operations + [.append(written)]
         script.slowRuns = [2, 2, 2, 3, 5].randomElement(using: &random) ?? 0
         return script
     }
