@@ -71,42 +71,45 @@ struct SQLBatchTests {
         #expect(sizes.withLock { $0 } == [20, 10])
     }
 
-    @Test(arguments: zip([300, 5_000], [600, 2_000]))
-    func `an interrupted batch is not interrupted again for twice its time, and 2 s at most`(
-        ranMilliseconds: Int, protectedMilliseconds: Int
-    ) async throws {
-        let base = try SQLiteDatabase.inMemory()
-        defer { base.close() }
-        let database = BlockedDatabase(base, clock: clock)
-        // The batch finds the lane of its database while that is alive.
-        let lane = SQLBatchLane.of(database, writes: true, time: clock.ownedSource { nil })
-        defer { withExtendedLifetime(lane) {} }
-        let batch: SQLBatch<Int, Int> = database.batched { (inputs: [Int], _: any SQLConnection) -> [Int] in inputs }
-        func call(_ input: Int) -> Task<Int, any Error> { Task.immediate { try await batch(input) } }
-
-        // The others gather behind the first one.
-        let first: Task<Int, any Error> = call(0)
+    /// Returns the calls of three inputs that share the second attempt, which is blocked.
+    private func share(_ batch: SQLBatch<Int, Int>, on database: BlockedDatabase) async throws -> [Task<Int, any Error>]
+    {
+        let first = Task.immediate { try await batch(0) }
         try await database.waitForAttempt(1)
-        let others: [Task<Int, any Error>] = [call(1), call(2), call(3)]
-        first.cancel()
-        try await database.waitForAttempt(2)
-
-        clock.advance(by: .milliseconds(ranMilliseconds))
-        others[0].cancel()
-        try await database.waitForAttempt(3)
-
-        others[1].cancel()
-        try await clock.waitForSleepers(2)
-        clock.advance(by: .milliseconds(protectedMilliseconds - 1))
-        #expect(clock.sleeperCount >= 2)
-        #expect(database.attempts.withLock { $0 } == 3)
-        clock.advance(by: .milliseconds(1))
-        try await database.waitForAttempt(4)
-
+        let others = (1...3).map { input in Task.immediate { try await batch(input) } }
         clock.advance(by: .seconds(60))
-        var outputs: [Int?] = []
-        for task in others { outputs.append(try? await task.value) }
-        #expect(outputs == [nil, nil, 3])
+        _ = try await first.value
+        try await database.waitForAttempt(2)
+        return others
+    }
+
+    @Test func `a cancelled caller leaves a batch that waits, and interrupts no other`() async throws {
+        let database = BlockedDatabase(try SQLiteDatabase.inMemory(), clock: clock)
+        let seen = Locked<[[Int]]>([])
+        let batch: SQLBatch<Int, Int> = database.batched { (inputs: [Int], _: any SQLConnection) -> [Int] in
+            seen.withLock { $0.append(inputs) }
+            return inputs
+        }
+        let calls = try await share(batch, on: database)
+        calls[0].cancel()
+        await #expect(throws: CancellationError.self) { try await calls[0].value }
+        try await eventually {
+            clock.advance(by: .seconds(60))
+            return seen.withLock { $0.count } == 2
+        }
+        #expect(try await calls[2].value == 3)
+        #expect(seen.withLock { $0 } == [[0], [2, 3]])
+        #expect(database.attempts.withLock { $0 } == 2)
+    }
+
+    @Test func `a batch is interrupted once all its callers are cancelled`() async throws {
+        let database = BlockedDatabase(try SQLiteDatabase.inMemory(), clock: clock)
+        let batch: SQLBatch<Int, Int> = database.batched { (inputs: [Int], _: any SQLConnection) -> [Int] in inputs }
+        let calls = try await share(batch, on: database)
+        for call in calls { call.cancel() }
+        for call in calls { await #expect(throws: CancellationError.self) { try await call.value } }
+        try await eventually { clock.sleeperCount == 0 }
+        #expect(database.attempts.withLock { $0 } == 2)
     }
 
     @Test func `only its code makes an error a reason to run a body again in its own transaction`() async throws {

@@ -1,6 +1,9 @@
+import ApusPostgres
 import ApusPrimitives
 import ApusSQL
+import Dispatch
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusTransactions
@@ -44,6 +47,96 @@ struct SagaRenewalTests {
                 bench.clock.advance(by: .milliseconds(200))
                 return hasEnded.withLock { $0 }
             }
+        }
+    }
+
+    private func expiry(of id: String, in database: any SQLDatabase) async throws -> Int64 {
+        try await database.query("SELECT due_at_ms FROM apus_sagas WHERE id = \(id)")[0].decode(at: 0)
+    }
+
+    /// Returns a saga whose step calls `body`, and records each attempt in the bench's world.
+    private func saga(of bench: Bench, _ body: @escaping @Sendable () async throws -> Void) -> Saga<Trip> {
+        let step = SagaStep<Trip>("slow", timeout: .seconds(86_400)) { _, context in
+            try bench.world.call(context)
+            try await body()
+        }
+        return Saga<Trip>("slow", steps: [step])
+    }
+
+    private func coordinator(of bench: Bench, on database: any SQLDatabase) -> SagaCoordinator {
+        bench.coordinator(on: database) { $0.pollInterval = .seconds(86_400) }
+    }
+
+    @Test func `a step that keeps the writer of SQLite for longer than its claim lasts runs once`() async throws {
+        let bench = try await Bench()
+        let (isWriting, release) = (Locked(false), DispatchSemaphore(value: 0))
+        let saga = saga(of: bench) {
+            try await bench.database.transaction { _ in
+                if !isWriting.withLock({ exchange(&$0, with: true) }) { release.wait() }
+            }
+            // The step outlasts the renewal that has waited for it.
+            try await eventually { try await expiry(of: "s", in: bench.database) == 1_022_000 }
+        }
+        let coordinator = coordinator(of: bench, on: bench.database)
+        coordinator.register(saga)
+        try await whileRunning(coordinator) {
+            defer { release.signal() }
+            try await coordinator.start(saga, id: "s", state: Trip())
+            try await eventually { isWriting.withLock { $0 } }
+            try await bench.clock.waitForSleeper(until: .seconds(10) / 3)
+            bench.clock.advance(by: .seconds(4))
+            try await bench.clock.waitForSleeper(until: .seconds(10))
+            bench.clock.advance(by: .seconds(8))
+            release.signal()
+            try await eventually { try await coordinator.status(of: "s")?.phase.isFinal == true }
+        }
+        #expect(bench.world.names == ["+slow"])
+    }
+
+    @Test(.tags(.system))
+    func `claims are renewed while a transaction has the only connection, the turn and one of their rows`() async throws
+    {
+        let bench = try await Bench()
+        var settings = PostgresDatabase.Settings()
+        settings.writesTakeTurns = true
+        settings.allWritersTakeTurns = true
+        settings.maxConnections = 1
+        let address = try await PostgresAddress(PostgresServer.shared.newDatabase())
+        let database = try await PostgresDatabase(address, settings: settings)
+        defer { database.close() }
+        let observer = try await PostgresDatabase(address)
+        defer { observer.close() }
+        try await database.migrate(SagaCoordinator.migrations)
+        let saga = saga(of: bench) { try await ManualTime().source.sleep(for: .seconds(1)) }
+        let coordinator = coordinator(of: bench, on: database)
+        coordinator.register(saga)
+        let (isWriting, release) = (Locked(false), DispatchSemaphore(value: 0))
+        try await whileRunning(coordinator) {
+            defer { release.signal() }
+            for id in ["free", "locked"] { try await coordinator.start(saga, id: id, state: Trip()) }
+            try await eventually { bench.world.calls.count == 2 }
+            try await bench.clock.waitForSleeper(until: .seconds(10) / 3)
+            let holder = Task {
+                try await PostgresDatabase.$excludesOthers.withValue(true) {
+                    try await database.transaction { connection in
+                        _ = try connection.query("SELECT 1 FROM apus_sagas WHERE id = 'locked' FOR UPDATE")
+                        isWriting.withLock { $0 = true }
+                        release.wait()
+                    }
+                }
+            }
+            try await eventually { isWriting.withLock { $0 } }
+            bench.clock.advance(by: .seconds(4))
+            try await eventually { try await expiry(of: "free", in: observer) == 1_014_000 }
+            #expect(try await expiry(of: "locked", in: observer) == 1_010_000)
+            release.signal()
+            try await holder.value
+            // The next regular renewal is not due before 7.3 s.
+            try await eventually {
+                if bench.now < 1_007_000 { bench.clock.advance(by: .milliseconds(10)) }
+                return try await expiry(of: "locked", in: observer) > 1_014_000
+            }
+            #expect(bench.world.calls.count == 2)
         }
     }
 }
