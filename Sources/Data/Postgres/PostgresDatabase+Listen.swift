@@ -102,6 +102,12 @@ extension PostgresDatabase {
                 events.append(.notification(payload: payload))
             }
             guard events.isEmpty else { return events }
+            guard .now - began < PostgresListener.pingInterval else {
+                // A pooler that has stopped serving this connection would otherwise never be noticed.
+                try session.queue(command: "")
+                try session.roundTrip(within: PostgresListener.pingInterval)
+                return []
+            }
             try session.wait(since: began, tick: 100)
         }
         throw PostgresPool.closed

@@ -23,7 +23,7 @@ extension PostgresDatabase: PreparingDatabase {
     ) async throws -> T {
         let command = "PREPARE TRANSACTION \(try Self.literal(name))"
         return try await pool.run(.init(lane: .open, use: .blocking)) { [turnedOff] session in
-            let begun = try session.beginWriting(inTurn: false)
+            let begun = try session.beginWriting()
             let value = try PostgresConnection.lend(session, to: body)
             try session.roundTrip()
             _ = try session.confirm(begun)

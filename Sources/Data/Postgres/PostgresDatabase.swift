@@ -11,7 +11,7 @@ public final class PostgresDatabase: SQLDatabase {
         /// has it, and then the schemas of extensions. Nil uses the server's `search_path`.
         public var schema: String?
         /// The maximum number of connections to each server, at least 1. Without `connections`, each `listen` adds one,
-        /// and two-phase commit adds up to the same number again.
+        /// and two-phase commit and the renewals of claims add up to the same number again.
         public var maxConnections = 10
         /// A budget that bounds the connections of all databases that name it. Nil gives the database its own connections.
         public var connections: PostgresConnections?
@@ -32,12 +32,12 @@ public final class PostgresDatabase: SQLDatabase {
         public var maxResultBytes: Int = SQLResultSize.defaultLimit
         /// An unused connection is closed after this time.
         public var maxIdle: Duration = .seconds(60)
-        /// Whether the transactions of the schema run one at a time, over all processes, and share commits, as on SQLite. Faster
-        /// where most of them would conflict; slower where they are independent, or one is long.
+        /// Whether the transactions of the schema commit in turn, over all processes. Those that wait together share their round
+        /// trips and their commit, and a slow one runs beside them.
         public var writesTakeTurns = false
         /// With `writesTakeTurns`: promises that every program that writes to the schema sets it too, and that none
         /// prepares transactions. The schema's lock then makes transactions serializable, so the server need not track
-        /// their reads. A body's last `execute(each:)` statements are sent with the commit, and cannot be cancelled.
+        /// their reads, except while a slow one runs beside the turn.
         public var allWritersTakeTurns = false
         /// Streaming replicas, which serve `read` whenever they have all that was committed before it began.
         public var replicas: [PostgresAddress] = []
@@ -52,6 +52,10 @@ public final class PostgresDatabase: SQLDatabase {
     /// How long a call holds its connection, which a budget takes into account.
     package enum Use: Sendable {
         case brief
+        /// It may take long, and so never gets the last connection of a budget.
+        case reading
+        /// It is known to be slow. Such calls get at most half of a budget, and never its last connection.
+        case slow
         /// It is likely to wait for a lock that only a later call can release. Such calls get at most half of a budget.
         case blocking
         /// The caller makes other calls before it ends this one. It may exceed the budget, because waiting could deadlock.
@@ -109,12 +113,9 @@ public final class PostgresDatabase: SQLDatabase {
     public func transaction<T: Sendable>(
         _ body: @escaping @Sendable (any SQLConnection) throws -> T
     ) async throws -> T {
-        let inTurn = pool.target.settings.writesTakeTurns
-        let shares: Bool = inTurn && !Self.excludesOthers
+        let route: PostgresJob.Route = routeInTurn ?? .init(lane: .open, writes: true)
         return try await SQLSpan("transaction", on: "postgresql").around(body) { body in
-            try await pool.run(.init(lane: inTurn ? .turn : .open, writes: true, shares: shares)) {
-                try PostgresConnection.lend($0, to: body)
-            }
+            try await pool.transaction(route, body: body)
         }
     }
 
@@ -125,10 +126,17 @@ public final class PostgresDatabase: SQLDatabase {
     }
 
     @discardableResult public func execute(_ query: SQLQuery) async throws -> Int {
-        let lane: PostgresLane = pool.target.settings.writesTakeTurns ? .turn : .statements
+        let route: PostgresJob.Route = routeInTurn ?? .init(lane: .statements, writes: true, shares: true)
         return try await SQLSpan("statement", on: "postgresql").around(query) {
-            try await pool.run(query.ignoringRows, .init(lane: lane, writes: true, shares: true)) { $0.changedRows }
+            try await pool.run(query.ignoringRows, route) { $0.changedRows }
         }
+    }
+
+    /// The route of a write; nil without `writesTakeTurns`.
+    private var routeInTurn: PostgresJob.Route? {
+        guard pool.target.settings.writesTakeTurns else { return nil }
+        if Self.excludesOthers || Self.use != .brief { return .init(lane: .exclusive, writes: true, turn: .exclusive) }
+        return .init(lane: .turn, writes: true, turn: .grouped, shares: true)
     }
 
     /// Fails waiting and future calls with `closed`. Running calls complete, and their connections are then closed.

@@ -98,7 +98,7 @@ extension SQLError {
 
     /// Whether the other jobs of a shared transaction can continue without the one that failed with this error.
     var isOfOneJob: Bool {
-        isAboutStatement && (cause as? PostgresError)?.isStalePlan != true
+        isAboutStatement && !code.isTurnLimit && (cause as? PostgresError)?.isStalePlan != true
             || [.interrupted, .permissionDenied].contains(code)
     }
 

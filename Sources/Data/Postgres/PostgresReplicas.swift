@@ -60,7 +60,8 @@ struct PostgresReplicas: Sendable {
 
     /// Runs `body` on a replica, or on the primary if none can serve it.
     func read<T: Sendable>(_ body: @escaping @Sendable (any SQLConnection) throws -> T) async throws -> T {
-        func readPrimary() async throws -> T { try await primary.run { try $0.reading(body) } }
+        let route = PostgresJob.Route(lane: .open, use: PostgresDatabase.use == .brief ? .reading : .brief)
+        func readPrimary() async throws -> T { try await primary.run(route) { try $0.reading(body) } }
         guard let replica = replicas.filter(\.isUsable).randomElement() else { return try await readPrimary() }
         let position: Position
         do {

@@ -83,6 +83,25 @@ public struct SQLQuery: Sendable {
         return padded
     }
 
+    /// Returns a query that begins with `text`, and continues like this one from the binding at `index` on.
+    package func replacingText(beforeBinding index: Int, with text: String) -> SQLQuery {
+        var query: SQLQuery = self
+        query.head = text
+        query.tails.removeFirst(index)
+        query.bindings.removeFirst(index)
+        return query
+    }
+
+    /// Returns a query of texts, each followed by one of the bindings of this one.
+    package func picking(_ terms: [(text: String, binding: Int)]) -> SQLQuery {
+        var query = SQLQuery(stringLiteral: terms.first?.text ?? "")
+        query.bindings = terms.map { bindings[$0.binding] }
+        query.tails = zip(terms, terms.dropFirst().map(\.text) + [""]).map {
+            Tail(type: tails[$0.binding].type, text: $1)
+        }
+        return query
+    }
+
     /// - Throws: if the query has a value that cannot be stored, or a `\(raw:)` that is not an identifier.
     public func validate() throws(SQLError) {
         guard let failure, var error = failure as? SQLError else { return }

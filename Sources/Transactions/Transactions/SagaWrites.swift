@@ -97,7 +97,7 @@ struct SagaWrite: Sendable {
     }
 
     fileprivate static let single = SagaWrites<Single>(timer: SQLBodyTimer()) { writes, connection in
-        for write in writes { try write.run(connection) }
+        try connection.run(all: writes.map(\.run))
     }
 
     let body: Body

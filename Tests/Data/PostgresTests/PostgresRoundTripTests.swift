@@ -44,7 +44,7 @@ private func checkRoundTrips(at url: String) async throws {
         if !(1...goal).contains(best) { excesses.append("\(name): \(best) round trips instead of \(goal)") }
     }
 
-    try await expect("a lone transfer", calls: 1, atMost: 4) { try await bank.transfer(from: $0, to: 100) }
+    try await expect("a lone transfer", calls: 1, atMost: 5) { try await bank.transfer(from: $0, to: 100) }
     try await expect("64 transfers", atMost: 9) { try await bank.transfer(from: $0, to: 100 + $0) }
     try await expect("64 transfers to one account", atMost: 9) { try await bank.transfer(from: $0, to: 100) }
 

@@ -13,7 +13,7 @@ import Testing
         let cause: any Error
     }
 
-    @Test func `a body takes about one round trip, also if half of the bodies fail`() async throws {
+    @Test func `bodies share their round trips, also if half of them fail`() async throws {
         let url: String = try await PostgresServer.shared.newDatabase()
         // The metric counts the round trips of the whole process.
         await #expect(processExitsWith: .success) { [url = url as String] in try await checkRoundTrips(at: url) }
@@ -91,7 +91,7 @@ private func takeTurns(_ settings: inout PostgresDatabase.Settings) {
 private func checkRoundTrips(at url: String) async throws {
     struct Rejection: Error {}
     let bodies: Int = 64
-    let maxRoundTrips: Double = 1.25
+    let maxRoundTrips: Double = 0.5
 
     let registry = ApusObservability.bootstrap(service: "test")
     var settings = PostgresDatabase.Settings()
@@ -113,6 +113,6 @@ private func checkRoundTrips(at url: String) async throws {
         try #require(successes == (failsHalf ? bodies / 2 : bodies))
         // The first round prepares the statements.
         guard round > 0 else { continue }
-        try #require(counts.roundTrips >= 1 && counts.roundTrips <= maxRoundTrips, "round \(round): \(counts)")
+        try #require(counts.roundTrips > 0 && counts.roundTrips <= maxRoundTrips, "round \(round): \(counts)")
     }
 }

@@ -37,9 +37,8 @@ extension SagaStep {
         func committing(_ write: @escaping Write) -> Body {
             let writes = SagaWrites<KeyedCall<State>>(timer: SQLBodyTimer()) { calls, sql in
                 func run(_ indices: [Int]) throws -> [Bool] {
-                    do { for index in indices { try write(calls[index].input, sql) } } catch {
-                        throw showingReason(error)
-                    }
+                    let bodies: [SQLBody] = indices.map { calls[$0].input }.map { state in { try write(state, $0) } }
+                    do { try sql.run(all: bodies) } catch { throw showingReason(error) }
                     return indices.map { _ in true }
                 }
                 // A step whose writes failed is compensated too, so an undo needs a barrier.

@@ -38,7 +38,7 @@ extension PostgresDatabase {
         async throws -> T
     {
         let schema: String? = pool.target.settings.schema
-        return try await pool.run(.init(lane: .turn, writes: true, mayIdle: true)) { session in
+        return try await pool.run(.init(lane: .exclusive, writes: true, turn: .exclusive, mayIdle: true)) { session in
             // IF NOT EXISTS would need the right to create it, even where it exists.
             if let schema, try session.run("SELECT FROM pg_namespace WHERE nspname = \(schema)").rows.isEmpty {
                 try session.run("CREATE SCHEMA \"\(raw: schema)\"")

@@ -1,16 +1,16 @@
 import ApusSQL
 import Foundation
 
-/// One attempt at a job, and at those that share its transaction.
+/// One attempt at a job, and at those that share its round trip or its transaction.
 ///
-/// They run one after the other, so each is as serializable as alone. When one fails, all are rolled back and run again, each
-/// within a savepoint, which costs a round trip for each. If that fails too, they run alone.
+/// Writes that share a transaction form a `BodyGroup`. If the transaction as a whole fails, each runs again alone.
 final class PostgresBatch {
     static let maxCount = 128
     /// After this time, a pipelined batch frees its slot in the lane, so that other jobs can overtake it.
     private static let slow = Duration.milliseconds(20)
     /// Statements younger than this are left to finish, because cancelling one closes its connection.
     private static let worthCancelling = Duration.milliseconds(100)
+    private static let unexpectedWriters = SQLError(.conflict, "a transaction has begun beside the turn")
 
     /// Nil once the batch has freed its slot in the lane.
     private(set) var lane: PostgresLane?
@@ -18,12 +18,14 @@ final class PostgresBatch {
     private let session: PostgresSession
     private let pool: PostgresPool
     private var jobs: [PostgresJob] = []
-    private var current: Int = 0
-    /// The jobs that were removed from the batch because one needs its own transaction.
+    /// The jobs that have left the group.
     private var displaced: [PostgresJob] = []
     private(set) var error: (any Error)?
-    /// The errors of the jobs that failed within their savepoints, by index in `jobs`.
-    private var ownErrors: [Int: any Error] = [:]
+    /// The reply to the statement that begins a transaction that writes.
+    private var begun: PostgresReply?
+    private var expectsOthers: Bool = false
+    /// Whether it was cancelled to free its connection for writes.
+    private var hasYielded: Bool = false
 
     init(_ route: PostgresJob.Route, on session: PostgresSession, of pool: PostgresPool) {
         (self.route, lane, self.session, self.pool) = (route, route.lane, session, pool)
@@ -33,6 +35,13 @@ final class PostgresBatch {
     func run(beginningWith first: PostgresJob) -> [PostgresJob] {
         pool.expire()
         guard admit(first) else { return [] }
+        let previous: (Duration) -> Bool = session.givesUp
+        // Callers can cancel only the work, and not the commit or rollback that follows.
+        session.givesUp = { [unowned self] waited in
+            if waited > TurnLimits.silence { leaveLane() }
+            return previous(waited)
+        }
+        defer { session.givesUp = previous }
         do {
             if let id = try work() { try commit(id) }
             return displaced
@@ -43,12 +52,12 @@ final class PostgresBatch {
     }
 
     func resumeCallers() {
-        for (index, job) in jobs.enumerated() { job.caller.resume(error ?? ownErrors[index]) }
+        for job in jobs { job.resume(error ?? job.member?.error) }
     }
 
     private func admit(_ job: PostgresJob) -> Bool {
         guard !job.isCancelled, job.hasBegun || job.caller.begin() else {
-            job.caller.resume(CancellationError())
+            job.resume(CancellationError())
             return false
         }
         jobs.append(job)
@@ -66,58 +75,101 @@ final class PostgresBatch {
 
     /// - Returns: the ID of the transaction that is to be committed.
     private func work() throws -> String? {
-        // Callers can cancel only the work, and not the commit or rollback that follows.
         let previous = session.givesUp
         session.givesUp = givesUp
-        session.beforeChangingState = isolate
-        defer {
-            session.givesUp = previous
-            session.beforeChangingState = nil
-        }
+        defer { session.givesUp = previous }
         // All jobs join before the snapshot, or one would miss what any program has committed since.
         while admitCompanion() {}
-        let settings = pool.target.settings
-        let isAlone = route.isReadCommitted || settings.writesTakeTurns && settings.allWritersTakeTurns
-        let begun = route.writes ? try session.beginWriting(inTurn: route.lane == .turn, isAlone: isAlone) : nil
-        var replies: [(reply: PostgresReply, keep: (PostgresReply) -> Void)] = []
-        func perform() throws {
-            switch jobs[current].work {
-            case .statement(let query, let keep): replies.append((try session.queue(query), keep))
-            case .body(let body): try body(session)
-            }
+        guard route.writes else {
+            if case .statement = jobs[0].work { try session.pinned(performAlone) } else { try performAlone() }
+            return nil
         }
-        let hasSavepoints: Bool = jobs.count > 1 && jobs.contains(where: \.needsSavepoint)
-        func performAll() throws {
-            while current < jobs.count {
-                if hasSavepoints { ownErrors[current] = try session.inSavepoint(perform) } else { try perform() }
-                current += 1
-            }
+        let begun: PostgresReply = try begin()
+        self.begun = begun
+        let isGroup: Bool = route.turn == .grouped || route.shares
+        if isGroup { try performInGroup() } else { try performAlone() }
+        if isGroup, !jobs.contains(where: { $0.member?.error == nil }) {
+            // Nothing is left to commit, but the reads on which the rejections rest were made in the turn.
+            session.rollBack()
+            return nil
         }
-        if hasSavepoints { try session.roundTrip() }
-        if !route.writes, case .statement = jobs[0].work { try session.pinned(performAll) } else { try performAll() }
+        if route.turn == .beside { try session.joinTurn() }
         // A commit cannot be cancelled and has a timeout, so only statements that cannot block may be sent with it.
-        let mayDefer = isAlone && !route.mayIdle
-        if route.writes && !mayDefer || !replies.isEmpty { try session.roundTrip() }
-        for (reply, keep) in replies { keep(reply) }
-        return try begun.map(session.confirm)
+        if route.turn != .grouped, !route.isReadCommitted { try session.roundTrip() }
+        let id: String = try session.confirm(begun)
+        if route.turn == .grouped {
+            pool.expectsWritersBesideTurn = !begun.lastValueIsTrue
+            guard expectsOthers || begun.lastValueIsTrue else { throw session.fail(Self.unexpectedWriters) }
+        }
+        return id
     }
 
-    /// Gives the running job a transaction of its own. A reset after it would come too early for its deferred triggers.
-    private func isolate() throws {
-        guard jobs.count > 1 else { return }
-        jobs[current].route.shares = false
-        let kept: Int = current == 0 ? 1 : 0
-        displaced = Array(jobs[kept...])
-        jobs.removeSubrange(kept...)
-        if jobs.isEmpty { throw session.fail(SQLError(.conflict, "the statement needs a transaction of its own")) }
+    private func begin() throws -> PostgresReply {
+        let settings: PostgresDatabase.Settings = pool.target.settings
+        let isAlone: Bool = settings.writesTakeTurns && settings.allWritersTakeTurns
+        switch route.turn {
+        case .grouped:
+            expectsOthers = pool.expectsWritersBesideTurn
+            return try session.beginGroup(isAlone: isAlone, expectsOthers: expectsOthers)
+        case .beside:
+            pool.expectsWritersBesideTurn = true
+            return try session.beginBeside(prefersIndexes: jobs[0].conflictsBeside > 0)
+        case .exclusive:
+            return try session.beginExclusive(isAlone: isAlone, mayBeEnded: !route.mayIdle && route.use != .held)
+        case nil:
+            return try session.beginWriting(isAlone: route.isReadCommitted)
+        }
+    }
+
+    /// Runs one job on this thread, or the statements of several that only read.
+    private func performAlone() throws {
+        var replies: [(reply: PostgresReply, keep: (PostgresReply) -> Void)] = []
+        for job in jobs {
+            switch job.work {
+            case .statement(let query, let keep): replies.append((try session.queue(query), keep))
+            case .body(let body): try body(session)
+            case .transaction(let body): try PostgresConnection.lend(session, to: body)
+            }
+        }
+        if !replies.isEmpty { try session.roundTrip() }
+        for (reply, keep) in replies { keep(reply) }
+    }
+
+    private func performInGroup() throws {
+        let members: [GroupMember] = jobs.indices.map { jobs[$0].joinGroup() }
+        let group = BodyGroup(of: members, on: session, rejectsState: members.count > 1)
+        defer {
+            jobs.removeAll { job in
+                guard let next = job.afterLeavingGroup() else { return false }
+                displaced.append(next)
+                return true
+            }
+        }
+        try group.run(commitsNext: route.turn == .grouped)
+    }
+
+    private func leaveLane() {
+        if let lane = lane.take() { pool.leave(lane) }
     }
 
     private func givesUp(after waited: Duration) -> Bool {
         guard waited > Self.slow else { return false }
-        if lane?.isPipelined == true, let lane = lane.take() { pool.leave(lane) }
+        if route.lane.isPipelined { leaveLane() }
         pool.expire()
-        if let limit = pool.target.settings.maxSilence, waited > limit, !route.mayIdle { return true }
-        return waited > Self.worthCancelling && jobs.contains(where: \.isCancelled)
+        let settings: PostgresDatabase.Settings = pool.target.settings
+        let mayBeBlocked: Bool = route.turn != nil && (!route.mayIdle || begun?.hasSucceeded == false)
+        if mayBeBlocked, waited > TurnLimits.evictionInterval { pool.evictFrozenWriters() }
+        let forTurn: Duration = session.limitedSince == nil ? settings.busyTimeout : .zero
+        if route.turn == .grouped, waited > forTurn + TurnLimits.silence { return true }
+        if route.lane == .eviction, waited > TurnLimits.silence { return true }
+        if let limit = settings.maxSilence, waited > limit, !route.mayIdle { return true }
+        if route.lane == .queries, waited > TurnLimits.statement, pool.starvesWriters {
+            hasYielded = true
+            return true
+        }
+        guard waited > Self.worthCancelling else { return false }
+        // One caller's cancellation does not undo the work of the others.
+        return route.writes && route.turn != nil ? jobs.allSatisfy(\.isCancelled) : jobs.contains(where: \.isCancelled)
     }
 
     private func commit(_ id: String) throws {
@@ -158,10 +210,15 @@ final class PostgresBatch {
         }
         var again: [PostgresJob] = []
         jobs.removeAll { job in
+            job.member?.run?.revoke()
             if session.isBroken, job.isCancelled {
-                job.caller.resume(CancellationError())
+                job.resume(CancellationError())
+            } else if hasYielded {
+                again.append(job.asLongRead())
             } else {
-                guard let next = job.again(after: failure, wasShared: wasShared) else { return false }
+                guard let next = job.again(after: failure, wasShared: wasShared, wasSilent: session.wasAbandoned) else {
+                    return false
+                }
                 again.append(next)
             }
             return true

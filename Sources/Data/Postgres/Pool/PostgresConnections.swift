@@ -9,6 +9,8 @@ public final class PostgresConnections: Sendable, Equatable {
         /// Shared with the other addresses of the server.
         let schedule: Locked<PostgresSchedule>
         let listener: PostgresListener = PostgresListener()
+        /// When a connection was last closed because it had not responded. Those that have been idle since may be dead too.
+        let lastAbandonedAt: Locked<ContinuousClock.Instant?> = Locked(nil)
 
         init(_ schedule: Locked<PostgresSchedule>) {
             self.schedule = schedule

@@ -9,15 +9,23 @@ enum PostgresLane: Int, CaseIterable {
     case queries
     /// Single statements that write.
     case statements
-    /// Transactions that run one at a time under the schema's advisory lock (`writesTakeTurns`).
+    /// Transactions that run under the schema's advisory lock (`writesTakeTurns`).
     case turn
+    /// Transactions that have been too slow for that.
+    case beside
+    /// Transactions that have met a locked row. One waits for it beside the turn, and the others then return to a group.
+    case blocked
+    /// Transactions that wait for those beside the turn, which must not hold up the groups.
+    case exclusive
+    /// The search for frozen holders of locks.
+    case eviction
 
     /// The maximum number of connections that serve the lane concurrently.
     var width: Int {
         switch self {
-        case .open: .max
+        case .open, .beside: .max
         case .queries: 2
-        case .statements, .turn: 1
+        case .statements, .turn, .blocked, .exclusive, .eviction: 1
         }
     }
 
@@ -29,12 +37,16 @@ struct PostgresJob: Sendable {
     enum Work: Sendable {
         case statement(SQLQuery, keep: @Sendable (PostgresReply) -> Void)
         case body(@Sendable (PostgresSession) throws -> Void)
+        /// A body that needs only a connection, and so can run in a group.
+        case transaction(SQLBody)
     }
 
     struct Route: Sendable {
         var lane: PostgresLane
         /// Whether it runs in a serializable transaction that is committed for it.
         var writes = false
+        /// Nil if it does not take the schema's lock.
+        var turn: PostgresTurn?
         /// Whether it may run in one transaction with others of its lane.
         var shares = false
         /// Whether it is exempt from `maxSilence`.
@@ -55,47 +67,116 @@ struct PostgresJob: Sendable {
     /// Bounds the retries of a body that breaks its own connection.
     static let maxLosses = 3
     static let maxConflicts = 100
-    /// After this many conflicts, a job moves to the `turn` lane instead of racing the other retries.
+    /// After this many conflicts, a job moves to the `exclusive` lane instead of racing the other retries.
     static let conflictsBeforeTurn = 2
 
     let work: Work
     var route: Route
     let caller: Caller
-    let submitted = ContinuousClock.now
+    var submitted = ContinuousClock.now
     /// It overtakes the jobs that were submitted up to this long before it.
     var headStart: Duration = .zero
     var hasBegun = false
-    /// Set once a job has failed in a transaction that this one shared.
-    var needsSavepoint = false
+    /// Its part in the group that it has joined last.
+    var member: GroupMember?
     var losses = 0
     var conflicts = 0
+    var conflictsBeside: Int = 0
 
     /// Jobs start in ascending order of this.
     var rank: ContinuousClock.Instant { submitted - headStart }
 
     var isCancelled: Bool { caller.isCancelled.withLock { $0 } }
 
+    /// Resumes the caller once no run of the body is left.
+    func resume(_ error: (any Error)?) {
+        guard let member else { return caller.resume(error) }
+        member.discardRun { [caller] in caller.resume(error) }
+    }
+
+    mutating func joinGroup() -> GroupMember {
+        if let member { return member }
+        let joined: GroupMember =
+            switch work {
+            case .statement(let query, let keep): GroupMember(.statement(query, keep: keep))
+            case .transaction(let body): GroupMember(.body(body))
+            case .body: preconditionFailure("a job that needs the session has a route that shares it")
+            }
+        member = joined
+        return joined
+    }
+
+    /// Returns the job to queue again, or nil if it has not left its group.
+    func afterLeavingGroup() -> PostgresJob? {
+        var job = self
+        switch member?.outcome {
+        case .done, nil: return nil
+        case .postponed:
+            // Behind those that have arrived since, which may be quick.
+            job.submitted = .now
+            return job
+        case .blocked: job.move(to: .blocked)
+        case .slow: job.move(to: .beside)
+        case .exclusive: job.move(to: .exclusive)
+        case .stateful: job.stopSharing()
+        }
+        member?.run?.revoke()
+        return job
+    }
+
+    func asLongRead() -> PostgresJob {
+        var job = self
+        job.stopSharing()
+        job.route.use = .reading
+        return job
+    }
+
+    private mutating func stopSharing() {
+        route.shares = false
+        if route.lane.isPipelined { route.lane = .open }
+    }
+
+    /// Gives a transaction with `writesTakeTurns` the route of one of its lanes.
+    mutating func move(to lane: PostgresLane) {
+        let turn: PostgresTurn = lane == .turn ? .grouped : lane == .exclusive ? .exclusive : .beside
+        route = Route(
+            lane: lane, writes: true, turn: turn, shares: lane == .turn, use: turn == .beside ? .slow : .brief)
+    }
+
     /// Returns the job to retry after a rollback, or nil if its caller should get the error.
     ///
     /// - Parameter failure: the session's error; nil if only a body has thrown.
-    func again(after failure: SQLError?, wasShared: Bool) -> PostgresJob? {
+    func again(after failure: SQLError?, wasShared: Bool, wasSilent: Bool) -> PostgresJob? {
         var job = self
+        member?.outcome = nil
+        if route.lane == .blocked, failure?.code == .conflict {
+            // The row is free now, and has changed. Beside the turn, this job would only block the next group.
+            job.move(to: .turn)
+            return job
+        }
+        if route.turn == .beside, failure?.code == .conflict || failure?.code == .needsOwnTransaction {
+            job.conflictsBeside += 1
+            if job.conflictsBeside >= TurnLimits.conflictsBeside || failure?.code != .conflict {
+                job.move(to: .exclusive)
+            }
+            return job
+        }
         if failure?.code == .conflict {
             job.conflicts += 1
-            if route.writes, route.lane != .turn, job.conflicts >= Self.conflictsBeforeTurn {
-                job.route.lane = .turn
+            if route.writes, route.turn == nil, job.conflicts >= Self.conflictsBeforeTurn {
+                job.route.lane = .exclusive
+                job.route.turn = .exclusive
             }
             return job.conflicts < Self.maxConflicts ? job : nil
         }
         // Retried separately, each job would wait for the whole timeout again.
-        if failure?.code == .busy, route.lane == .turn { return nil }
-        if wasShared, route.writes, !needsSavepoint, failure?.isOfOneJob ?? true {
-            job.needsSavepoint = true
+        if failure?.code == .busy, route.turn != nil { return nil }
+        if wasShared {
+            job.stopSharing()
             return job
         }
-        if wasShared {
-            job.route.shares = false
-            if route.lane.isPipelined { job.route.lane = .open }
+        if failure?.code.isTurnLimit == true || wasSilent && route.turn == .grouped {
+            job.move(to: failure?.code == .blocked ? .blocked : .beside)
             return job
         }
         if (failure?.cause as? PostgresError)?.isStalePlan == true {

@@ -25,7 +25,7 @@ final class PostgresListener: Sendable {
     }
 
     /// How often the server is pinged, and how long it may take to respond.
-    private static let pingInterval: Duration = .seconds(10)
+    static let pingInterval: Duration = .seconds(10)
     private static let backoff: Duration = .seconds(1)
 
     private let state: Locked<(subscribers: [Subscriber], isRunning: Bool)> = Locked(([], false))

@@ -29,6 +29,7 @@ final class PostgresPool: @unchecked Sendable {
     private(set) var isShut: Bool = false
     /// Whether its last batch in the `turn` lane timed out on a lock.
     private var isStalled: Bool = false
+    private let turnState: Locked<(expectsOthers: Bool, evictsFrom: ContinuousClock.Instant)> = Locked((false, .now))
     /// OpenTelemetry's `db.client.connection.wait_time`.
     private let waits: CoreMetrics.Timer
 
@@ -46,6 +47,18 @@ final class PostgresPool: @unchecked Sendable {
     /// Whether the server rejects connections, and exclusive pools have all that it has granted.
     var starvesOthers: Bool { login.schedule.withLock { $0.wasRefused && !$0.slots.contains(where: \.circulates) } }
 
+    /// Whether a group of any pool is ready, and lacks only a connection.
+    var starvesWriters: Bool {
+        target.settings.connections != nil
+            && login.schedule.withLock { $0.waiting.contains { !$0.isStalled && $0.queue.isReady(.turn) } }
+    }
+
+    /// Whether the latest group has found a transaction of any process beside the turn, or one of this pool has begun since.
+    var expectsWritersBesideTurn: Bool {
+        get { turnState.withLock { $0.expectsOthers } }
+        set { turnState.withLock { $0.expectsOthers = newValue } }
+    }
+
     func close() { update { if !exchange(&isShut, with: true) { count(-1, in: &$0) } } }
 
     private func count(_ change: Int, in schedule: inout PostgresSchedule) {
@@ -53,16 +66,22 @@ final class PostgresPool: @unchecked Sendable {
         if role == .reserved { schedule.reservations += change }
     }
 
-    /// Call it under the lock of the schedule. Migrations are exempt, because an index build waits for them with a connection.
+    /// Call it under the lock of the schedule.
     func use(of route: PostgresJob.Route) -> PostgresDatabase.Use {
         guard target.settings.connections != nil else { return .brief }
-        return route.use == .brief && route.lane == .turn && !route.mayIdle && isStalled ? .blocking : route.use
+        return route.use == .brief && route.lane == .turn && isStalled ? .blocking : route.use
     }
 
     func run<T: Sendable>(
         _ route: PostgresJob.Route = .init(lane: .open), body: @escaping @Sendable (PostgresSession) throws -> T
     ) async throws -> T {
         try await submit(route) { keep in .body { keep(try body($0)) } }
+    }
+
+    func transaction<T: Sendable>(
+        _ route: PostgresJob.Route, body: @escaping @Sendable (any SQLConnection) throws -> T
+    ) async throws -> T {
+        try await submit(route) { keep in .transaction { keep(try body($0)) } }
     }
 
     func run<T: Sendable>(
@@ -105,7 +124,7 @@ final class PostgresPool: @unchecked Sendable {
             hasRoom = queue.count < limit
             if hasRoom { queue.append(job) }
         }
-        if !hasRoom { job.caller.resume(SQLError(.overloaded, "\(limit) calls are already waiting")) }
+        if !hasRoom { job.resume(SQLError(.overloaded, "\(limit) calls are already waiting")) }
     }
 
     private func recordWait(of job: PostgresJob?) {
@@ -125,7 +144,7 @@ final class PostgresPool: @unchecked Sendable {
             while let slot = schedule.removeSurplus() { slot.bell.signal() }
             while let delivery = schedule.next() { deliveries.append(delivery) }
         }
-        for job in rejected { job.caller.resume(Self.closed) }
+        for job in rejected { job.resume(Self.closed) }
         for (job, pool, slot, isNew) in deliveries {
             pool.recordWait(of: job)
             slot.mailbox.withLock { $0 = (job, pool) }
@@ -145,11 +164,52 @@ extension PostgresPool {
 
     func leave(_ lane: PostgresLane) { update { _ in queue.leave(lane) } }
 
+    /// Looks for a frozen holder of a lock on another connection, unless that was done recently.
+    func evictFrozenWriters() {
+        let isDue: Bool = turnState.withLock { state in
+            guard state.evictsFrom <= .now else { return false }
+            state.evictsFrom = .now + TurnLimits.evictionInterval
+            return true
+        }
+        guard isDue else { return }
+        // All connections of the budget may be waiting for such holders.
+        let route = PostgresJob.Route(lane: .eviction, use: .held)
+        let caller = PostgresJob.Caller(begin: { true }, resume: { _ in }, isCancelled: Locked(false))
+        let job = PostgresJob(work: .body { try $0.evictFrozenWriters() }, route: route, caller: caller)
+        update { _ in if queue.isVacant(.eviction) { queue.append(job) } }
+    }
+
     func finish(_ slot: PostgresSlot, _ batch: PostgresBatch, again: [PostgresJob]) {
+        var ready: [PostgresJob] = []
+        var late: [PostgresJob] = []
+        defer { for job in late { job.resume(batch.error) } }
+        for job in again {
+            guard let run = job.member?.run, !run.isStopped else {
+                ready.append(job)
+                continue
+            }
+            run.whenStopped { [self] in
+                // The time that its body has computed is no wait for others.
+                var job: PostgresJob = job
+                job.submitted = .now
+                update { _ in queue.putBack([job]) }
+            }
+        }
         update { schedule in
             if let lane = batch.lane { queue.leave(lane) }
             if batch.lane == .turn { isStalled = (batch.error as? SQLError)?.code == .busy }
-            queue.putBack(again)
+            if batch.lane == .blocked {
+                let isStillLocked: Bool = (batch.error as? SQLError)?.code == .busy
+                for var job in queue.removeAll(in: .blocked) {
+                    if isStillLocked, .now - job.submitted > target.settings.busyTimeout {
+                        late.append(job)
+                    } else {
+                        job.move(to: .turn)
+                        ready.append(job)
+                    }
+                }
+            }
+            queue.putBack(ready)
             slot.use = nil
             slot.idleSince = .now
             schedule.slots.removeAll { $0 === slot }
@@ -168,7 +228,7 @@ extension PostgresPool {
             }
         }
         for (job, limit) in late {
-            job.caller.resume(
+            job.resume(
                 SQLError(
                     job.conflicts > 0 ? .conflict : .busy, "blocked by other calls for \(DurationText.rounded(limit))"))
         }
@@ -195,7 +255,7 @@ extension PostgresPool {
                 rejected += pool.queue.remove { _ in true }
             }
         }
-        for job in rejected { job.caller.resume(error) }
+        for job in rejected { job.resume(error) }
     }
 
     /// Removes an idle worker. Returns false if it has been assigned a job, or is kept for an exclusive pool.

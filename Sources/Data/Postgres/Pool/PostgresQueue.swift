@@ -7,6 +7,11 @@ struct PostgresQueue {
 
     var count: Int { jobs.reduce(0) { $0 + $1.count } }
 
+    /// Whether a job of the lane could start if it had a connection.
+    func isReady(_ lane: PostgresLane) -> Bool { room[lane.rawValue] > 0 && !jobs[lane.rawValue].isEmpty }
+
+    func isVacant(_ lane: PostgresLane) -> Bool { room[lane.rawValue] == lane.width && jobs[lane.rawValue].isEmpty }
+
     mutating func append(_ job: PostgresJob) {
         let lane: Int = job.route.lane.rawValue
         jobs[lane].insert(job, at: jobs[lane].lastIndex { $0.rank <= job.rank }.map { $0 + 1 } ?? 0)
@@ -27,6 +32,11 @@ struct PostgresQueue {
         guard let lane = ready.min(by: { jobs[$0][0].rank < jobs[$1][0].rank }) else { return nil }
         room[lane] -= 1
         return jobs[lane].removeFirst()
+    }
+
+    mutating func removeAll(in lane: PostgresLane) -> [PostgresJob] {
+        defer { jobs[lane.rawValue] = [] }
+        return Array(jobs[lane.rawValue])
     }
 
     mutating func leave(_ lane: PostgresLane) { room[lane.rawValue] += 1 }

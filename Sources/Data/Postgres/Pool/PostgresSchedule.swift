@@ -94,13 +94,24 @@ struct PostgresSchedule {
         return idle.first { !mayWait || !$0.isRecent }
     }
 
-    /// Keeps one database, and all jobs that are likely to wait for a lock, from taking the last connection.
+    /// Keeps one database, and all jobs that may take long or wait for a lock, from taking the last connection.
     private func isWithinShare(_ use: PostgresDatabase.Use, of pool: PostgresPool) -> Bool {
+        let isLong: Bool = use == .reading || use == .slow
+        let ownLong: Int = slots.count { $0.pool === pool && ($0.use == .reading || $0.use == .slow) }
+        if isLong, pool.target.settings.writesTakeTurns, ownLong >= max(1, pool.target.settings.maxConnections - 1) {
+            return false
+        }
         guard pool.target.settings.connections != nil else { return true }
         let shared: Int = limit - min(1, reservations) - slots.count { $0.pool.role == .exclusive }
         guard pool.role != .exclusive else { return shared >= 2 }
-        let own: Int = slots.count { $0.pool === pool && $0.use != nil }
-        guard own < min(pool.target.settings.maxConnections, max(2, shared - 1)) else { return false }
+        let own: [PostgresDatabase.Use] = slots.compactMap { $0.pool === pool ? $0.use : nil }
+        let long: [PostgresDatabase.Use] = slots.compactMap(\.use).filter { [.reading, .slow, .blocking].contains($0) }
+        guard own.count < pool.target.settings.maxConnections else { return false }
+        if isLong {
+            return long.count < max(1, shared - 1)
+                && (use == .reading || long.count { $0 == .slow } < max(1, shared / 2))
+        }
+        guard own.count - ownLong < max(2, shared - 1) else { return false }
         guard use == .blocking else { return true }
         let free: Int = shared - shared / 2 - slots.count { $0.use == .blocking }
         return free > 1 || free == 1 && !slots.contains { $0.pool === pool && $0.use == .blocking }

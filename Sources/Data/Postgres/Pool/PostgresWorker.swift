@@ -6,11 +6,16 @@ import Foundation
 final class PostgresWorker {
     /// How long the queued commit of a read waits for another job whose round trip it can share.
     private static let linger = DispatchTimeInterval.milliseconds(5)
+    /// How long a command that cannot block may take before its connection counts as dead.
+    private static let maxPing: Duration = .seconds(1)
 
     private var pool: PostgresPool
     private let slot: PostgresSlot
     private var session: PostgresSession? {
-        didSet { pool.login.schedule.withLock { _ in slot.isConnected = session != nil } }
+        didSet {
+            if oldValue?.wasAbandoned == true { pool.login.lastAbandonedAt.withLock { $0 = .now } }
+            pool.login.schedule.withLock { _ in slot.isConnected = session != nil }
+        }
     }
 
     init(_ pool: PostgresPool, _ slot: PostgresSlot) {
@@ -39,6 +44,11 @@ final class PostgresWorker {
     }
 
     private func connection() throws -> PostgresSession {
+        if let current = session, let time = pool.login.lastAbandonedAt.withLock({ $0 }), current.lastResponseAt < time
+        {
+            // A pooler may have stopped serving all of its open connections.
+            if (try? current.queue(command: "")) == nil { session = nil } else { flush() }
+        }
         if let current = session {
             do {
                 try current.adopt(pool.target)
@@ -53,7 +63,7 @@ final class PostgresWorker {
     }
 
     private func flush() {
-        do { try session?.roundTrip() } catch { session = nil }
+        do { try session?.roundTrip(within: Self.maxPing) } catch { session = nil }
     }
 
     /// Nil when the worker is to end.

@@ -1,14 +1,23 @@
+import ApusPrimitives
 import ApusSQL
 
 /// The connection that is passed to one body. It is invalid after the body ends.
 final class PostgresConnection: SQLConnection, SQLMigrationCache, SQLSavepoints, MigratingConnection {
+    /// A body has either a session to itself, or a run in a group.
     private var session: PostgresSession?
+    private var run: BodyRun?
     /// Whether this body may have applied a migration, which a rollback would undo.
     private var hasChangedSchema = false
     /// The statements of `executeLater`; nil outside `runShared`.
     private var delayed: [SQLQuery]?
+    /// The number of its open savepoints, in which it deals with errors by itself.
+    private var depth: Int = 0
+    private var timeLimit: Duration = TurnLimits.body
     /// It lasts for the transaction, in which several lists of migrations may run.
-    private(set) lazy var migrationEngine: (any MigrationEngine)? = session.map { PostgresMigrationEngine($0, self) }
+    private(set) lazy var migrationEngine: (any MigrationEngine)? = {
+        run?.demandExclusiveTurn()
+        return session.map { PostgresMigrationEngine($0, self) }
+    }()
 
     /// - Throws: also the error of a statement that `body` has swallowed.
     static func lend<T>(_ session: PostgresSession, to body: (any SQLConnection) throws -> T) throws -> T {
@@ -23,10 +32,17 @@ final class PostgresConnection: SQLConnection, SQLMigrationCache, SQLSavepoints,
         return value
     }
 
+    static func lend(_ run: BodyRun, to body: SQLBody) throws {
+        let connection = PostgresConnection()
+        connection.run = run
+        defer { connection.run = nil }
+        try body(connection)
+    }
+
     /// Runs the common checks, and also rejects statements that would interfere with the pool's use of the session.
     @discardableResult
-    static func admit(_ query: SQLQuery, afterFailure: Bool = false) throws(SQLError) -> FirstWord {
-        let first = try query.admit(afterFailure: afterFailure)
+    static func admit(_ query: SQLQuery) throws(SQLError) -> FirstWord {
+        let first = try query.admit()
         switch first.word {
         case "COPY": throw SQLError(.misuse, "use insert(_:into:columns:) for COPY", sql: query.sql)
         case "LISTEN": throw SQLError(.misuse, "use listen(to:_:) for LISTEN", sql: query.sql)
@@ -36,90 +52,198 @@ final class PostgresConnection: SQLConnection, SQLMigrationCache, SQLSavepoints,
         }
     }
 
-    func query(_ query: SQLQuery) throws -> [SQLRow] { try run(query).rows }
+    func query(_ query: SQLQuery) throws -> [SQLRow] {
+        let first: FirstWord = try Self.admit(query)
+        run?.latest = query
+        if let rows = run?.rehearse(read: query) { return rows }
+        return try withSession(for: query, isRecorded: true) { session, _ in
+            let rows: [SQLRow] = try send(query, first, on: session).rows
+            run?.record.append(.read(query, rows: rows))
+            // What follows a statement that may have written cannot be rehearsed, should the body pause.
+            run?.record.noteUnknownChanges()
+            return rows
+        }
+    }
 
-    func execute(_ query: SQLQuery) throws -> Int { try run(query.ignoringRows).changedRows }
+    func execute(_ query: SQLQuery) throws -> Int {
+        let first: FirstWord = try Self.admit(query)
+        run?.latest = query
+        if let count = run?.rehearse(write: query) { return count }
+        return try withSession(for: query, isRecorded: true) { session, group in
+            let count: Int =
+                try group.flatMap { try queueInsertion(query, in: $0) }
+                ?? send(query.ignoringRows, first, on: session).changedRows
+            run?.record.append(.write(query, count: count))
+            run?.record.noteUnknownChanges()
+            return count
+        }
+    }
 
     func query(each queries: [SQLQuery]) throws -> [[SQLRow]] {
-        let replies = try queue(each: queries)
-        if !replies.isEmpty { try session?.roundTrip() }
-        return replies.flatMap { $1 == 1 ? [$0.rows] : $0.rows(ofItems: $1) }
+        guard !queries.isEmpty else { return [] }
+        let changesSchema: Bool = try Self.admit(each: queries)
+        return try withSession(for: queries[0]) { session, _ in
+            let replies: PostgresSession.Replies = try session.queue(mixed: queries)
+            if changesSchema { try schemaChanged(in: session) }
+            try session.roundTrip()
+            return replies.rowsOfEach
+        }
     }
 
     func execute(each queries: [SQLQuery]) throws {
-        // A read does not wait for its commit, so its statements must be sent now.
-        if try !queue(each: queries.map(\.ignoringRows)).isEmpty, session?.isWriting == false {
-            try session?.roundTrip()
+        guard !queries.isEmpty else { return }
+        let queries: [SQLQuery] = queries.map(\.ignoringRows)
+        let changesSchema: Bool = try Self.admit(each: queries)
+        if !changesSchema, run?.rehearse(blind: queries) == true { return }
+        try withSession(for: queries[0], isRecorded: true) { session, group in
+            let replies: PostgresSession.Replies = try session.queue(mixed: queries)
+            if depth == 0 { group?.expect(.blind(queries), from: replies.map(\.reply)) }
+            run?.record.append(.blind(queries))
+            if changesSchema { try schemaChanged(in: session) }
+            // A read does not wait for its commit, so its statements must be sent now.
+            if !session.isWriting { try session.roundTrip() }
         }
     }
 
     func insert(_ rows: [[SQLValue]], into table: String, columns: [String]) throws {
-        guard let session else { throw SQLError.usedTooLate }
         let command: SQLQuery = "COPY \(try SQLQuery.target(of: rows, table: table, columns: columns)) FROM STDIN"
-        try command.admit(afterFailure: session.failure != nil)
-        if !rows.isEmpty { try session.copy(rows, by: command.sql) }
+        try command.admit()
+        try withSession(for: command) { session, _ in if !rows.isEmpty { try session.copy(rows, by: command.sql) } }
     }
 
     func isApplied(_ migration: SQLMigration, lookUp: () throws -> Bool) throws -> Bool {
-        guard let session else { throw SQLError.usedTooLate }
-        if session.appliedMigrations.contains(where: { $0 == (migration.group, migration.name) }) { return true }
-        let isFound: Bool = try (!session.isInTransaction || session.missingMigration != migration.label) && lookUp()
-        if !hasChangedSchema, isFound { session.appliedMigrations.append((migration.group, migration.name)) }
-        if !hasChangedSchema, !isFound { session.missingMigration = migration.label }
+        let key: (group: String, name: String) = (migration.group, migration.name)
+        if !hasChangedSchema, run?.appliedMigrations.contains(where: { $0 == key }) == true { return true }
+        let known: Bool? = try withSession { session, _ in
+            if session.appliedMigrations.contains(where: { $0 == key }) { return true }
+            return session.isInTransaction && session.missingMigration == migration.label ? false : nil
+        }
+        if let known { return known }
+        let isFound: Bool = try lookUp()
+        try withSession { session, _ in
+            if !hasChangedSchema, isFound { session.appliedMigrations.append(key) }
+            if !hasChangedSchema, !isFound { session.missingMigration = migration.label }
+        }
         return isFound
     }
 
     func inSavepoint(_ body: () throws -> Void) throws -> (any Error)? {
-        guard let session else { throw SQLError.usedTooLate }
-        if let failure = session.failure { throw failure }
-        // The failure of an earlier statement would otherwise be taken for that of `body`.
-        if session.hasQueuedStatements { try session.roundTrip() }
-        return try session.inSavepoint {
-            try body()
-            if let failure = session.failure { throw failure }
+        try withSession { session, _ in
+            try session.settleQueued()
+            try session.beginSavepoint()
         }
+        var thrown: (any Error)?
+        depth += 1
+        do { try body() } catch { thrown = error }
+        depth -= 1
+        return try withSession { session, _ in try session.endSavepoint(after: thrown) }
     }
 
     func runShared(_ bodies: () throws -> Void) throws {
-        guard let session else { throw SQLError.usedTooLate }
-        session.rejectsState = true
+        let previous: Bool = try withSession { session, _ in exchange(&session.rejectsState, with: true) }
         delayed = []
-        defer { (session.rejectsState, delayed) = (false, nil) }
+        let result = Result(catching: bodies)
+        let queries: [SQLQuery] = delayed.take() ?? []
+        let failure: SQLError? = try withSession { session, _ in
+            session.rejectsState = previous
+            return session.failure
+        }
         // A body may swallow this error, or replace it with its own.
-        do { try bodies() } catch  where session.failure?.code == .needsOwnTransaction {}
-        if let failure = session.failure { throw failure }
-        try execute(each: delayed ?? [])
+        if failure?.code != .needsOwnTransaction { try result.get() }
+        if let failure { throw failure }
+        try execute(each: queries)
     }
 
     func executeLater(_ query: SQLQuery) throws {
         if delayed == nil { try execute(each: [query]) } else { delayed?.append(query) }
     }
 
-    private func schemaChanged(in session: PostgresSession) throws {
-        hasChangedSchema = true
-        (session.appliedMigrations, session.missingMigration) = ([], nil)
-        try session.forgetStatements()
+    func waitForEarlierBodies() throws { try withSession { _, _ in } }
+
+    func runEach(_ bodies: [SQLBody]) throws -> [(any Error)?] {
+        // The bodies must not begin before the results of the earlier ones have been compared.
+        try withSession { session, _ in try session.settleQueued() }
+        return try withSession { session, _ in try Self.runGroup(of: bodies, on: session) }
     }
 
-    private func queue(each queries: [SQLQuery]) throws -> PostgresSession.Replies {
-        guard let session else { throw SQLError.usedTooLate }
-        var (rest, replies): (_, PostgresSession.Replies) = (queries[...], [])
-        while let first = rest.first {
-            let word = try Self.admit(first, afterFailure: session.failure != nil)
-            let same = rest.prefix { $0.hasText(of: first) }
-            for query in same.dropFirst() { try query.validate() }
-            replies += try session.queue(each: same)
-            if word.isSchemaChange { try schemaChanged(in: session) }
-            rest.removeFirst(same.count)
+    func runAll(_ bodies: [SQLBody]) throws {
+        guard delayed != nil else { return try bodies.forEach { try $0(self) } }
+        guard let error = try runEach(bodies).lazy.compactMap({ $0 }).first else { return }
+        guard let own = error as? SQLError, own.code == .needsOwnTransaction else { throw error }
+        throw try withSession { session, _ in session.fail(own) }
+    }
+
+    private static func runGroup(of bodies: [SQLBody], on session: PostgresSession) throws -> [(any Error)?] {
+        let members: [GroupMember] = bodies.map { GroupMember(.body($0)) }
+        defer { for member in members { member.run?.revoke() } }
+        try BodyGroup(of: members, on: session, rejectsState: true).run(commitsNext: false)
+        return members.map { member in
+            switch member.outcome {
+            case .done(let error): error
+            case .stateful: SQLError(.needsOwnTransaction, "the statement changes the session")
+            default: SQLError.tooSlowToShare
+            }
         }
-        return replies
     }
 
-    private func run(_ query: SQLQuery) throws -> PostgresReply {
+    /// Returns whether any of them changes the schema.
+    private static func admit(each queries: [SQLQuery]) throws(SQLError) -> Bool {
+        var changesSchema: Bool = false
+        for index in queries.indices {
+            if index > 0, queries[index].hasText(of: queries[index - 1]) {
+                try queries[index].validate()
+            } else if try admit(queries[index]).isSchemaChange {
+                changesSchema = true
+            }
+        }
+        return changesSchema
+    }
+
+    /// - Parameters:
+    ///   - query: the statement that `operation` sends, which is rejected if an earlier one has failed.
+    ///   - isRecorded: whether `operation` adds what it does to the run's record.
+    private func withSession<Value>(
+        for query: SQLQuery? = nil, isRecorded: Bool = false,
+        _ operation: (PostgresSession, BodyGroup?) throws -> Value
+    ) throws -> Value {
+        func perform(on session: PostgresSession, in group: BodyGroup?) throws -> Value {
+            if !isRecorded {
+                run?.record.abandon()
+                timeLimit = TurnLimits.batch
+            }
+            try group?.checkTime(against: timeLimit)
+            if session.failure != nil { try query?.admit(afterFailure: true) }
+            return try operation(session, group)
+        }
+        if let run { return try run.withSession { try perform(on: $0.session, in: $0) } }
         guard let session else { throw SQLError.usedTooLate }
-        let first = try Self.admit(query, afterFailure: session.failure != nil)
+        return try perform(on: session, in: nil)
+    }
+
+    /// Queues a plain `INSERT`, whose count is known unless it fails. Returns nil for a statement that the body must wait for.
+    private func queueInsertion(_ query: SQLQuery, in group: BodyGroup) throws -> Int? {
+        let session: PostgresSession = group.session
+        guard depth == 0, run?.isEager == false, group.mayDefer,
+            case .insertion(let insertion) = session.notes.shape(of: query), insertion.bindingsUnlessConflict == nil,
+            try session.notes.facts(of: insertion.table, readingOn: session).isPlain
+        else { return nil }
+        group.expect(.write(query, count: insertion.rows), from: [try session.queue(query.ignoringRows)])
+        return insertion.rows
+    }
+
+    private func send(_ query: SQLQuery, _ first: FirstWord, on session: PostgresSession) throws -> PostgresReply {
         let reply = try session.run(query)
         if first.isSchemaChange { try schemaChanged(in: session) }
         return reply
+    }
+
+    private func schemaChanged(in session: PostgresSession) throws {
+        // The server does not track the reads of its catalogs.
+        if session.isBesideTurn { throw session.fail(PostgresSession.cannotRunBeside) }
+        hasChangedSchema = true
+        run?.record.abandon()
+        (session.appliedMigrations, session.missingMigration) = ([], nil)
+        session.notes.forgetTables()
+        try session.forgetStatements()
     }
 }

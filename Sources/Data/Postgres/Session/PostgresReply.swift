@@ -9,6 +9,7 @@ final class PostgresReply {
         case error = 7
         case singleRow = 9
         case sync = 10
+        case skipped = 11
     }
 
     private static let changingTags = ["UPDATE", "INSERT", "DELETE", "MERGE"]
@@ -19,6 +20,7 @@ final class PostgresReply {
     /// Marks a commit without which the session has the wrong settings, and must not be used.
     var isEssential: Bool = false
     var isSavepointCommand: Bool = false
+    var isSync: Bool = false
     /// Whether a NULL in a `NOT NULL` column may have come from a bound value.
     var mayBindNull: Bool = true
     private let pq: LibPQ
@@ -34,6 +36,10 @@ final class PostgresReply {
     deinit { pq.clear(result) }
 
     var status: Status? { Status(rawValue: pq.resultStatus(result)) }
+
+    var hasFailed: Bool { result != nil && status == .error }
+    var hasSucceeded: Bool { result != nil && status != .error && status != .skipped }
+    var lastValueIsTrue: Bool { rows.first?.values.last == .integer(1) }
 
     /// Such as `COMMIT` or `INSERT 0 3`.
     var tag: String { pq.cmdStatus(result).map { String(cString: $0) } ?? "" }

@@ -4,6 +4,18 @@ extension PostgresSession {
     /// Each reply with the number of queries that it covers.
     typealias Replies = [(reply: PostgresReply, count: Int)]
 
+    /// Queues any queries, each series with the same text together.
+    func queue(mixed queries: [SQLQuery]) throws -> Replies {
+        var rest: ArraySlice<SQLQuery> = queries[...]
+        var replies: Replies = []
+        while let first = rest.first {
+            let same: ArraySlice<SQLQuery> = rest.prefix { $0.hasText(of: first) }
+            replies += try queue(each: same)
+            rest.removeFirst(same.count)
+        }
+        return replies
+    }
+
     /// Queues queries with the same text, as few statements over arrays where that has the same effect.
     func queue(each queries: ArraySlice<SQLQuery>) throws -> Replies {
         var (rest, replies): (_, Replies) = (queries, [])
@@ -84,4 +96,8 @@ extension PostgresSession {
                 """
         ).map { try $0.decode(at: 0) }
     }
+}
+
+extension PostgresSession.Replies {
+    var rowsOfEach: [[SQLRow]] { flatMap { $1 == 1 ? [$0.rows] : $0.rows(ofItems: $1) } }
 }

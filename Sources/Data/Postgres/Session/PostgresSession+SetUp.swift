@@ -8,6 +8,7 @@ struct PostgresTarget: Sendable {
     /// The last result of `PostgresSession.extensionSchemas`, which all pools of a database share.
     var extensionSchemas: Locked<String> = Locked("")
     let functions: StatefulFunctions = StatefulFunctions()
+    let notes = RehearsalNotes()
 }
 
 struct ServerFacts {

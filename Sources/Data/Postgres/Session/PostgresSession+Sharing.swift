@@ -32,6 +32,7 @@ extension PostgresSession {
             Parked(functions: functions, server: server, statements: statements, appliedMigrations: appliedMigrations))
         let own: Parked? = parked.firstIndex { $0.functions === target.functions }.map { parked.remove(at: $0) }
         functions = target.functions
+        notes = target.notes
         maxResultBytes = target.settings.maxResultBytes
         server = own?.server ?? ServerFacts()
         statements = own?.statements ?? PreparedStatements()

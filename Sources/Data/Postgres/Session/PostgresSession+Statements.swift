@@ -62,6 +62,9 @@ extension PostgresSession {
         -> PreparedStatements.Statement
     {
         let known: PreparedStatements.Entry = try statements.known[key] ?? learn(query, as: key, isOwn: isOwn)
+        if !isOwn, known.state != nil, limitedAfter != nil, key.sql.lowercased().contains("_timeout") {
+            throw fail(SQLError(.tooSlow, "the statement would lift the limits of the turn"))
+        }
         if !isOwn { try announce(known.state, calls: known.calls) }
         return known.statement
     }
@@ -69,7 +72,6 @@ extension PostgresSession {
     func announce(_ visible: SessionState?, calls: Set<String>) throws {
         guard let state = functions.mayBeAmong(calls) ? SessionState.unknown : visible else { return }
         if rejectsState { throw fail(SQLError(.needsOwnTransaction, "the statement changes the session")) }
-        try beforeChangingState?()
         if state != .local { mayHaveState = true }
     }
 

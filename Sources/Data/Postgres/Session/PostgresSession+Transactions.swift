@@ -8,6 +8,11 @@ extension PostgresSession {
         let run: String?
     }
 
+    struct Savepoint {
+        let name: String
+        let reply: PostgresReply
+    }
+
     enum Outcome {
         case committed, rolledBack, unknown
     }
@@ -33,10 +38,13 @@ extension PostgresSession {
     /// Begins a transaction, which is read-only if the operator has frozen the database.
     ///
     /// - Parameters:
-    ///   - inTurn: whether to wait for the schema's advisory lock, which serializes writers across processes.
     ///   - isAlone: whether the caller does its own locking, so that `READ COMMITTED` is enough.
+    ///   - locks: the advisory locks to take first, each with the suffix of its functions.
+    ///   - expressions: evaluated once it has those. Their values end the row of the reply.
     /// - Returns: the reply to pass to `confirm` before the commit.
-    func beginWriting(inTurn: Bool, isAlone: Bool = false) throws -> PostgresReply {
+    func beginWriting(
+        isAlone: Bool = false, locking locks: [(key: Int64, mode: String)] = [], then expressions: [String] = []
+    ) throws -> PostgresReply {
         try queue(transactionStart: "BEGIN READ WRITE, ISOLATION LEVEL \(isAlone ? "READ COMMITTED" : "SERIALIZABLE")")
         (isInTransaction, isWriting) = (true, true)
         // A reload may have turned synchronous_commit off since the session began.
@@ -45,19 +53,32 @@ extension PostgresSession {
             set_config('transaction_read_only', \(server.readOnly.value), true),
             CASE current_setting('synchronous_commit') WHEN 'off' THEN set_config('synchronous_commit', 'on', true) END
             """
-        guard inTurn else { return try queue(own: "SELECT \(opening)") }
-        let key = server.lockKey
-        // Each later statement has a new snapshot, in which only this transaction changes anything.
-        if isAlone { return try queue(own: "SELECT \(opening) FROM pg_advisory_xact_lock(\(key))") }
-        // A snapshot from before the wait would be stale. So the session takes the lock, and hands it to a new transaction.
+        func select(_ more: [String]) -> String { "SELECT " + ([opening] + more + expressions).joined(separator: ", ") }
+        guard let last = locks.last else { return try queue(own: select([])) }
+        if isAlone {
+            // Each later statement has a new snapshot, in which only this transaction changes anything.
+            for (key, mode) in locks.dropLast() { try queue(own: "SELECT pg_advisory_xact_lock\(mode)(\(key))") }
+            return try queue(own: select([]) + " FROM pg_advisory_xact_lock\(last.mode)(\(last.key))")
+        }
+        let handOver: String = select(locks.map { "pg_advisory_xact_lock\($1)(\($0)), pg_advisory_unlock\($1)(\($0))" })
+        if !isPooled {
+            // Later, this round trip would hold the locks before anything marks the session as one that may be ended.
+            _ = try statement(
+                for: "\(raw: handOver)", as: PreparedStatements.Key(sql: handOver, types: []), isOwn: true)
+        }
+        // A snapshot from before the wait would be stale. So the session takes the locks, and hands them to a new transaction.
         // A pooler sees one transaction, and so keeps the session.
-        try queue(own: "SELECT pg_advisory_lock(\(key))")
+        try queue(own: "SELECT " + locks.map { "pg_advisory_lock\($1)(\($0))" }.joined(separator: ", "))
         try queue(transactionStart: "COMMIT AND CHAIN")
-        return try queue(own: "SELECT \(opening), pg_advisory_xact_lock(\(key)), pg_advisory_unlock(\(key))")
+        return try queue(own: handOver)
     }
 
     private func queue(transactionStart command: String) throws {
         missingMigration = nil
+        isBesideTurn = false
+        limitedSince = nil
+        wasLong = false
+        limitedAfter = nil
         try queue(command: command)
         if isPooled { try queue(command: server.settings) }
     }
@@ -84,37 +105,74 @@ extension PostgresSession {
     func commit() throws {
         isCommitting = true
         defer { isCommitting = false }
-        let reply = try queue(end: server.commitCommand)
-        // Only the reset of the session can fail after the commit.
+        let chained: PostgresReply? = isBesideTurn ? try queueCommitBeside() : nil
+        let end: PostgresReply = try queue(end: server.commitCommand)
+        let reply: PostgresReply = chained ?? end
+        // What fails after the commit only makes the session useless.
         do { try roundTrip() } catch  where reply.tag == "COMMIT" { _ = lose() }
         isInTransaction = false
+        limitedAfter = nil
         guard reply.tag == "COMMIT" else {
             throw SQLError(.transactionFailed, "the server rolled the transaction back")
         }
         commits.increment()
     }
 
-    func inSavepoint(_ work: () throws -> Void) throws -> (any Error)? {
-        try queue(command: "SAVEPOINT apus_job").isSavepointCommand = true
-        var reason: (any Error)?
-        do {
-            try work()
-            try roundTrip()
-        } catch {
+    /// Makes sure that no failure of an earlier statement is taken for that of a later one.
+    func settleQueued() throws {
+        if let failure { throw failure }
+        if hasQueuedStatements { try roundTrip() }
+    }
+
+    func beginSavepoint() throws { try queue(command: "SAVEPOINT apus_job").isSavepointCommand = true }
+
+    /// Releases the latest `beginSavepoint`, after undoing it if its work has thrown or failed. Returns the reason in that case.
+    ///
+    /// - Throws: an error that ends the whole transaction.
+    func endSavepoint(after thrown: (any Error)?) throws -> (any Error)? {
+        var reason: (any Error)? = thrown ?? failure
+        if reason == nil { do { try roundTrip() } catch { reason = error } }
+        if reason != nil {
             // An error in what is still queued would make the server skip the rollback.
             if failure?.isOfOneJob != false { try? roundTrip() }
             if let failure, isBroken || !failure.isOfOneJob { throw failure }
-            (reason, failure) = (error, nil)
-            try queue(command: "ROLLBACK TO apus_job").isSavepointCommand = true
+            try queueRollback(to: "apus_job")
         }
         try queue(command: "RELEASE apus_job").isSavepointCommand = true
         return reason
     }
 
+    /// Queues a savepoint that lasts until the end of the transaction.
+    func queueNewSavepoint() throws -> Savepoint {
+        lastSavepointNumber += 1
+        let name: String = "apus_\(lastSavepointNumber)"
+        let reply: PostgresReply = try queue(command: "SAVEPOINT \(name)")
+        reply.isSavepointCommand = true
+        return Savepoint(name: name, reply: reply)
+    }
+
+    /// - Throws: the session's failure, if that has come before the savepoint.
+    func queueRollback(to savepoint: Savepoint) throws {
+        if let failure, savepoint.reply.result != nil, !savepoint.reply.hasSucceeded { throw failure }
+        try queueRollback(to: savepoint.name)
+    }
+
+    /// Sends what is queued, whose failure would make the server skip a rollback. An earlier failure remains the session's.
+    func flushBeforeRollback() {
+        let earlier: SQLError? = failure
+        if !isBroken { try? roundTrip() }
+        if !isBroken, let earlier { failure = earlier }
+    }
+
+    private func queueRollback(to name: String) throws {
+        failure = nil
+        try queue(command: "ROLLBACK TO \(name)").isSavepointCommand = true
+    }
+
     /// Afterwards the session is either ready for the next transaction or broken.
     func rollBack() {
-        // An error in what is still queued would make the server skip the rollback.
-        if !isBroken { try? roundTrip() }
+        limitedAfter = nil
+        flushBeforeRollback()
         guard !isBroken else { return }
         do {
             try queue(end: "ROLLBACK")
@@ -124,14 +182,6 @@ extension PostgresSession {
         } catch {
             _ = lose()
         }
-    }
-
-    /// Releases the lock of an interrupted `beginWriting`, but none that another client of the pooler has left in the session.
-    private var lockRelease: String {
-        """
-        SELECT pg_advisory_unlock(\(server.lockKey)) FROM pg_locks
-        WHERE locktype = 'advisory' AND pid = pg_backend_pid() AND objid = \(UInt32(truncatingIfNeeded: server.lockKey))
-        """
     }
 
     /// Returns the outcome of the transaction, or nil if it has not ended yet.

@@ -19,9 +19,19 @@ final class PostgresSession {
     var lastStatementNumber: Int = 0
     var functions: StatefulFunctions
     var parked: [Parked] = []
-    /// Called before a statement is sent that may change the state of the transaction or the session.
-    var beforeChangingState: (() throws -> Void)?
-    /// Whether such a statement fails instead.
+    var notes: RehearsalNotes
+    var lastSavepointNumber: Int = 0
+    /// The reply after which the statements of this transaction are under the `TurnLimits`; nil if they never are.
+    var limitedAfter: PostgresReply?
+    /// When that reply arrived.
+    var limitedSince: ContinuousClock.Instant?
+    var isBesideTurn: Bool = false
+    /// Whether a round trip of this transaction may have met the limit for statements, and not an administrator's request.
+    var wasLong: Bool = false
+    private(set) var lastResponseAt: ContinuousClock.Instant = .now
+    /// Whether it was closed while it waited for the server.
+    private(set) var wasAbandoned: Bool = false
+    /// Whether a statement fails if it may change the state of the transaction or the session.
     var rejectsState: Bool = false
     /// Whether the job may have left state that outlasts its transaction.
     var mayHaveState: Bool = false
@@ -60,6 +70,7 @@ final class PostgresSession {
         }
         self.handle = handle
         functions = target.functions
+        notes = target.notes
         maxResultBytes = target.settings.maxResultBytes
         givesUp = { [limit = target.settings.maxWait] in $0 > limit }
         guard pq.status(handle) == 0 else {
@@ -100,14 +111,17 @@ final class PostgresSession {
         return reply
     }
 
+    /// Makes the server run the commands that are queued later even if an earlier one fails.
+    func queueSync() throws { try queued(pq.pipelineSync(handle), sql: "").isSync = true }
+
     /// - Throws: the error of the first command that failed; the server skips those after it.
     func roundTrip() throws {
         guard hasQueued else { return }
         defer { pending.removeAll(keepingCapacity: true) }
+        let began = ContinuousClock.now
         guard pq.pipelineSync(handle) == 1 else { throw lose() }
         roundTrips.increment()
         received = SQLResultSize()
-        let began = ContinuousClock.now
         var first: SQLError?
         for reply in pending {
             let error = try receive(reply, since: began)
@@ -118,14 +132,25 @@ final class PostgresSession {
             if let error = end.error, error.endsConnection { throw lose(error) }
             throw lose()
         }
+        lastResponseAt = .now
+        if limitedSince == nil, limitedAfter?.hasSucceeded == true { limitedSince = lastResponseAt }
+        if lastResponseAt - began >= TurnLimits.statement / 2 { wasLong = true }
         guard let first else { return }
-        throw pending.contains { $0.isEssential && $0.tag != "COMMIT" } ? lose(first) : fail(first)
+        throw pending.contains { $0.isEssential && $0.tag != "COMMIT" } ? lose(first) : fail(applyingLimits(to: first))
+    }
+
+    /// Sends what is queued, and closes the connection unless the server responds within `limit`.
+    func roundTrip(within limit: Duration) throws {
+        let previous: (Duration) -> Bool = givesUp
+        givesUp = { $0 > limit }
+        defer { givesUp = previous }
+        try roundTrip()
     }
 
     /// - Returns: the error of the command, if the session outlives it.
     func receive(_ reply: PostgresReply, since began: ContinuousClock.Instant) throws -> SQLError? {
         // libpq would otherwise buffer the whole result. It declines for a command that cannot have rows.
-        _ = pq.setSingleRowMode(handle)
+        if !reply.isSync { _ = pq.setSingleRowMode(handle) }
         do {
             while try reply.take(nextResult(since: began), size: &received, limit: maxResultBytes) {}
         } catch let error as SQLError where error.code == .resultTooLarge {
@@ -134,7 +159,7 @@ final class PostgresSession {
         }
         let error = reply.error
         if let error, error.endsConnection { throw lose(error) }
-        if reply.status != .copyIn { pq.clear(try nextResult(since: began)) }
+        if reply.status != .copyIn, !reply.isSync { pq.clear(try nextResult(since: began)) }
         return error
     }
 
@@ -150,7 +175,9 @@ final class PostgresSession {
         var socket = pollfd(fd: pq.socket(handle), events: Int16(unsent == 1 ? POLLIN | POLLOUT : POLLIN), revents: 0)
         poll(&socket, 1, tick)
         guard pq.consumeInput(handle) == 1 else { throw lose() }
-        if givesUp(.now - began) { throw abandon(SQLError(.unavailable, "the server did not respond in time")) }
+        guard givesUp(.now - began) else { return }
+        wasAbandoned = true
+        throw abandon(SQLError(.unavailable, "the server did not respond in time"))
     }
 
     /// Ends the running command and the session.

@@ -1,34 +1,12 @@
 import ApusPrimitives
-
-/// A connection on which the bodies of several callers can share a transaction.
-package protocol SQLSavepoints {
-    /// Runs `body`, and undoes only its writes if it fails for a reason of its own.
-    ///
-    /// - Returns: that reason.
-    /// - Throws: an error that ends the whole transaction, such as a lost connection or a full disk.
-    func inSavepoint(_ body: () throws -> Void) throws -> (any Error)?
-    /// Runs bodies, and throws `needsOwnTransaction` if one would change the session, as `SET LOCAL` does.
-    func runShared(_ bodies: () throws -> Void) throws
-    /// Runs a write that no body depends on by the end of `runShared`, where those of all bodies can become one statement.
-    func executeLater(_ query: SQLQuery) throws
-    /// Returns once all bodies that commit before this one have run, which is before code reads or writes state of the process.
-    func waitForEarlierBodies() throws
-}
-
-extension SQLSavepoints {
-    package func waitForEarlierBodies() throws {}
-}
-
-extension SQLError.Code {
-    package static let needsOwnTransaction = SQLError.Code(rawValue: "needsOwnTransaction")
-}
+import Dispatch
 
 /// Runs the transactions of concurrent callers as one. Each has a body, and records that decide whether the body runs, such as
 /// the rows of a barrier. The records of all callers share their statements.
 ///
-/// The result is that of one transaction for each caller. If a body fails, all run again, each within a savepoint.
+/// The result is that of one transaction for each caller. A body that fails or is slow does not affect the others.
 package final class SQLSharedTransaction<Input: Sendable, Output: Sendable>: Sendable {
-    package typealias Body = @Sendable (any SQLConnection) throws -> Void
+    package typealias Body = SQLBody
     /// Does the work of all bodies. Returns for each input nil, or an error if it failed and wrote nothing.
     package typealias ArrayBody = @Sendable ([Input], any SQLConnection) throws -> [(any Error)?]
     /// Reads the records, passes the indices of the inputs whose bodies are due to `run`, and writes the records of those for
@@ -63,11 +41,18 @@ package final class SQLSharedTransaction<Input: Sendable, Output: Sendable>: Sen
     ///
     /// - Throws: as `SQLDatabase.transaction`.
     package func callAsFunction(_ input: Input, _ body: @escaping Body) async throws -> Output {
+        // A run that was given up as too slow may still be computing, and must not overwrite the results of the next.
+        let turnstile = DispatchSemaphore(value: 1)
+        let body: Body = { connection in
+            turnstile.wait()
+            defer { turnstile.signal() }
+            try body(connection)
+        }
         if isShared.withLock({ $0 }) {
             do {
                 return try await batch(Call(input: input, body: SQLSpan.bindingContext(body)), timer: timer).get()
             } catch let error as SQLError where error.code == .needsOwnTransaction {
-                isShared.withLock { $0 = false }
+                if error.cause == nil { isShared.withLock { $0 = false } }
             }
         }
         return try await database.transaction { [records] connection in
@@ -104,13 +89,12 @@ package final class SQLSharedTransaction<Input: Sendable, Output: Sendable>: Sen
             try runTogether()
             return results
         }
-        if try calls.count == 1 || savepoints.inSavepoint({ try savepoints.runShared(runTogether) }) != nil {
-            try attempt { due in
-                try due.map { index in
-                    try savepoints.inSavepoint { try savepoints.runShared { try calls[index].body(connection) } }
-                }
-            }
+        if arrayBody != nil, calls.count > 1,
+            try savepoints.inSavepoint({ try savepoints.runShared(runTogether) }) == nil
+        {
+            return results
         }
+        try attempt { due in try savepoints.runEach(due.map { calls[$0].body }) }
         return results
     }
 }

@@ -1,0 +1,58 @@
+import ApusPrimitives
+import ApusSQL
+
+/// What the rehearsals of one database have learned about its statements and tables.
+final class RehearsalNotes: Sendable {
+    private struct State {
+        var shapes: [String: StatementShape] = [:]
+        var tables: [String: TableFacts] = [:]
+        var avoidedUntil: [String: ContinuousClock.Instant] = [:]
+    }
+
+    /// The limit of each dictionary, at which it is emptied.
+    private static let maxCount: Int = 1_024
+    /// Another process may add a trigger. A count that this changes is caught before the commit in any case.
+    private static let tableLifetime: Duration = .seconds(30)
+
+    private let state: Locked<State> = Locked(State())
+
+    /// Returns `other` for a statement that is being avoided.
+    func shape(of query: SQLQuery) -> StatementShape {
+        let text: String = query.sql
+        let known: StatementShape? = state.withLock { state in
+            if !state.avoidedUntil.isEmpty, let end = state.avoidedUntil[text] {
+                if end > .now { return .other }
+                state.avoidedUntil[text] = nil
+            }
+            return state.shapes[text]
+        }
+        if let known { return known }
+        let shape = StatementShape(of: query)
+        state.withLock { Self.put(shape, for: text, into: &$0.shapes) }
+        return shape
+    }
+
+    /// Keeps statements with this text out of rehearsals for a while, because their results have been of no use.
+    func avoid(_ text: String, for duration: Duration) {
+        state.withLock { Self.put(.now + duration, for: text, into: &$0.avoidedUntil) }
+    }
+
+    func facts(of table: String) -> TableFacts? {
+        state.withLock { $0.tables[table] }.flatMap { .now - $0.readAt < Self.tableLifetime ? $0 : nil }
+    }
+
+    @discardableResult
+    func facts(of table: String, readingOn session: PostgresSession) throws -> TableFacts {
+        if let known = facts(of: table) { return known }
+        let facts = try TableFacts(of: table, on: session)
+        state.withLock { Self.put(facts, for: table, into: &$0.tables) }
+        return facts
+    }
+
+    func forgetTables() { state.withLock { $0.tables = [:] } }
+
+    private static func put<Value>(_ value: Value, for key: String, into dictionary: inout [String: Value]) {
+        if dictionary.count >= maxCount { dictionary = [:] }
+        dictionary[key] = value
+    }
+}
