@@ -42,7 +42,7 @@ public struct DataLayout: Sendable {
     public var sqlite: SQLiteDatabase.Settings = SQLiteDatabase.Settings()
     /// The settings of a running component's PostgreSQL database, with 4 connections by default.
     ///
-    /// The schema and the replicas are filled in. Writes are always serialized, because moves and backups rely on that.
+    /// The schema and the replicas are filled in. Commits always take turns, because moves and backups rely on that.
     public var postgres: PostgresDatabase.Settings = PostgresDatabase.Settings()
 
     /// The poll that the databases of a running process share; nil if each part polls by itself.

@@ -2,7 +2,7 @@ import ApusChannels
 
 /// The epoch of a partition's owner. Every database of the partition stores the highest, and every commit compares them.
 ///
-/// Write transactions are serialized, so none can commit under an epoch that a successor has raised. A failover can
+/// A takeover excludes all writers, so none can commit under an epoch that a successor has raised. A failover can
 /// take the stored epoch back, so an owner is also bound to the runs of the PostgreSQL servers that it has found.
 struct PartitionFence: Sendable {
     /// The row of `apus_partition`.

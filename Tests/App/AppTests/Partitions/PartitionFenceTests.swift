@@ -71,6 +71,20 @@ struct PartitionFenceTests {
         }
     }
 
+    @Test(.tags(.system)) func `the switch of a slot waits for a slow transaction`() async throws {
+        try await withTakeovers(onServer: true) { takeOver in
+            let partition = try await takeOver()
+            let database = try #require(partition.database(of: "receipts"))
+            let slow = try await SlowTransaction(in: database, steps: 3) { try $0.execute(Self.insert) }
+            let earlierRuns = slow.runs
+            try await partition.waitForOpenTransactions()
+            let isCommitted = try await !database.query("SELECT id FROM receipts").isEmpty
+            try await slow.finish()
+            // A later run checks its slots again.
+            #expect(isCommitted || slow.runs > earlierRuns)
+        }
+    }
+
     private func expectFenced(_ write: () async throws -> Void) async {
         let error = await #expect(throws: SQLError.self) { try await write() }
         #expect(error?.code == .unavailable)

@@ -72,10 +72,10 @@ actor MoveSource {
         try await checkMigrations(beforeReleasing: frozen, transfer)
         response.left = frozen.union(transfer.slots(.left, in: partition.slots))
         guard !response.left.isEmpty else { return response }
-        // A commit can outlast its pass if its caller has given up. An empty transaction waits for that commit.
-        async let barrier: [Void] = partition.forEachComponent { try await $1.transaction { _ in } }
+        // A commit can outlast its pass if its caller has given up.
+        async let barrier: Void = partition.waitForOpenTransactions()
         try await partition.store(transfer.state(.left), of: frozen)
-        _ = try await barrier
+        try await barrier
         return response
     }
 

@@ -1,3 +1,5 @@
+import ApusPostgres
+
 extension Partition {
     /// Runs `body` concurrently for all components, each with the description of its database and the fenced database.
     @discardableResult
@@ -6,6 +8,13 @@ extension Partition {
     ) async throws -> [Value] {
         try await stored.dropFirst().compactMap { stored in databases[stored.schema.name].map { (stored, $0) } }
             .mapConcurrently { try await body($0.0, $0.1) }
+    }
+
+    /// Returns once the open transactions of all components have ended, including slow ones that others can overtake.
+    func waitForOpenTransactions() async throws {
+        try await forEachComponent { _, database in
+            try await PostgresDatabase.$excludesOthers.withValue(true) { try await database.transaction { _ in } }
+        }
     }
 
     /// Restarts the owner if `move` has taken a database elsewhere, because `stored` may then describe another engine.

@@ -91,7 +91,10 @@ extension Partition {
                         """)
                 }
             }
-            try await PostgresDatabase.$use.withValue(.blocking) { try await stored.database.transaction(body) }
+            // No slow transaction of the former owner may still be open once the successor reads its data.
+            try await PostgresDatabase.$excludesOthers.withValue(true) {
+                try await PostgresDatabase.$use.withValue(.blocking) { try await stored.database.transaction(body) }
+            }
         }
     }
 }

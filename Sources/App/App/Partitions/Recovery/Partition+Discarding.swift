@@ -2,8 +2,8 @@ extension Partition {
     /// Deletes the partial copies of slots that this partition does not serve. Repeating it is harmless.
     func discardCopies(of slots: Set<Int>) async throws {
         guard !slots.isEmpty else { return }
-        // The commit of a cancelled copy can outlast its task. An empty transaction waits for that commit.
-        try await forEachComponent { try await $1.transaction { _ in } }
+        // The commit of a cancelled copy can outlast its task.
+        try await waitForOpenTransactions()
         for component in try await PartitionRows(stored, of: self).components {
             try await component.discardCopies(of: slots)
         }

@@ -3,7 +3,7 @@ import Foundation
 /// Logs what changes at the source of a move, by triggers that exist only during the move. A target has them for its
 /// `MisplacedWriteCheck`.
 ///
-/// Writers are serialized, so the sequence numbers have no gaps and are in commit order. Entry 0 identifies the
+/// Each sequence number is a primary key that follows the highest, so they are gapless and in commit order. Entry 0 identifies the
 /// triggers. It changes whenever they are installed, because changes may have been missed before, and targets then start again.
 enum ChangeCapture {
     struct Page: Sendable {

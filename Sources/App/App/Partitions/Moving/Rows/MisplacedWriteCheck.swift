@@ -32,6 +32,8 @@ struct MisplacedWriteCheck: Sendable {
         -> Value
     {
         guard isResharding(), let location else { return try body() }
+        // The slots must be checked in the transaction that commits, and not in a rehearsal that is replayed later.
+        try (connection as? any SQLSavepoints)?.waitForEarlierBodies()
         let isOnServer: Bool = if case .server = location { true } else { false }
         if isOnServer, preparedServer.withLock({ $0 != location }) {
             guard try !connection.query(LogTriggers.findingReaders).isEmpty else { return try body() }

@@ -47,7 +47,7 @@ extension PartitionRows {
             }
         }
 
-        /// Runs a transaction that shares its commit with no request, so that its lock timeouts fail nobody else.
+        /// Runs a transaction while no other is open, so that none misses a new trigger or fails for its lock timeouts.
         ///
         /// - Throws: `AppError` for a lock timeout, after which a move continues where it was.
         static func transactionAlone<Value: Sendable>(

@@ -38,7 +38,7 @@ struct SequenceCopy: Sendable {
         }
     }
 
-    /// Writers are serialized, so none can draw a value between the comparison and the change.
+    /// The mover excludes all writers, so none can draw a value between the comparison and the change.
     func write(to target: PartitionRows.Component) async throws {
         if !statements.isEmpty { try await target.write { try $0.execute(each: statements) } }
     }
