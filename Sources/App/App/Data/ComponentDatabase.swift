@@ -61,10 +61,16 @@ public final class ComponentDatabase: SQLDatabase {
     public func transaction<T: Sendable>(_ body: @escaping @Sendable (any SQLConnection) throws -> T) async throws -> T
     {
         let body = Self.bindingCaller(body)
-        guard poll != nil else { return try await commit(body) }
-        let hasAdded: Locked<Bool> = Locked(false)
-        defer { if hasAdded.withLock({ $0 }) { wakeRelay() } }
-        return try await commit { connection in try Outbox.$hasAdded.withValue(hasAdded) { try body(connection) } }
+        let end = TransactionEnd()
+        defer {
+            end.finish()
+            if poll != nil, end.hasAddedToOutbox.withLock({ $0 }) { wakeRelay() }
+        }
+        return try await commit { connection in
+            try TransactionEnd.$current.withValue(end) {
+                try Outbox.$hasAdded.withValue(end.hasAddedToOutbox) { try body(connection) }
+            }
+        }
     }
 
     private func commit<T: Sendable>(_ body: @escaping @Sendable (any SQLConnection) throws -> T) async throws -> T {

@@ -1,12 +1,8 @@
-import ApusPrimitives
-
 /// The key on which the current task of a partitioned component works.
 enum KeyScope {
     @TaskLocal static var key: String?
     /// Whether the call comes from a partition in this process, where it probably holds a pass already.
     @TaskLocal static var isNested: Bool = false
-    /// The passes that the current transaction holds until it ends, because a move would leave a later commit behind.
-    @TaskLocal static var passes: Locked<[PartitionPass?]>?
 
     /// Runs work on a key, and ends the pass.
     ///
@@ -40,11 +36,7 @@ final class KeyedDatabase: SQLDatabase {
     }
 
     func transaction<T: Sendable>(_ body: @escaping @Sendable (any SQLConnection) throws -> T) async throws -> T {
-        let passes: Locked<[PartitionPass?]> = Locked([])
-        defer { for pass in passes.withLock({ $0 }) { pass?.end() } }
-        return try await withPass {
-            try await database.transaction { sql in try KeyScope.$passes.withValue(passes) { try body(sql) } }
-        }
+        try await withPass { try await database.transaction(body) }
     }
 
     func query(_ query: SQLQuery) async throws -> [SQLRow] { try await withPass { try await database.query(query) } }
@@ -83,7 +75,8 @@ extension ComponentContext {
     public func withKey<Value>(_ key: String, in _: any SQLConnection, _ body: () throws -> Value) throws -> Value {
         let pass: PartitionPass? = partition?.enterImmediately(slot: PartitionRoute.slot(of: key))
         guard partition == nil || pass != nil else { throw Problem.keyIsElsewhere }
-        KeyScope.passes?.withLock { $0.append(pass) }
+        // The pass outlasts the body, because a move would leave a later commit behind.
+        defer { TransactionEnd.perform { pass?.end() } }
         return try KeyScope.$key.withValue(key, operation: body)
     }
 

@@ -155,7 +155,9 @@ public struct StockBatch {
         // Sorting keeps concurrent transactions from deadlocking.
         try writeStock(stock.filter { $0.value.units != $0.value.stored }.sorted { $0.key < $1.key })
         try queue.save()
-        table.workingSet?.add(stock.keys)
+        guard let workingSet = table.workingSet else { return }
+        // An exchange before the commit would report the old counters, and then forget the products.
+        TransactionEnd.perform { [products = Array(stock.keys)] in workingSet.add(products) }
     }
 
     private mutating func elsewhere(_ productID: String) throws -> (available: Int64, unsold: Int64) {
@@ -189,7 +191,7 @@ public struct StockBatch {
                 available: try row.decode(at: 0), reserved: try row.decode(at: 1), sold: try row.decode(at: 2))
             stock[productID] = Stock(
                 stored: units, units: units, mayHaveQueue: row.values[3] != .null, deficit: try row.decode(at: 4))
-            if let mark { table.gate?.check(mark, stored: try row.decode(at: 5)) }
+            if let mark { try table.gate?.check(mark, stored: row.decode(at: 5), connection) }
         }
     }
 

@@ -52,6 +52,20 @@ struct CommitOrderTests {
         await data.close()
     }
 
+    @Test func `the work that a body leaves for the end runs after its transaction`() async throws {
+        try await DataFixture([DatabaseSchema("notes")], onServer: false).run { database in
+            let events = Locked<[String]>([])
+            for fails in [false, true] {
+                try? await database.transaction { _ in
+                    TransactionEnd.perform { events.withLock { $0.append("end") } }
+                    events.withLock { $0.append("body") }
+                    if fails { throw CancellationError() }
+                }
+            }
+            #expect(events.withLock { $0 } == ["body", "end", "body", "end"])
+        }
+    }
+
     private func withOutbox(_ body: (ComponentDatabase) async throws -> Void) async throws {
         try await DataFixture([DatabaseSchema("notes", migrations: Outbox.migrations)], onServer: true).run(body)
     }

@@ -1,0 +1,26 @@
+import ApusPrimitives
+
+/// The work that the bodies of a component's transaction leave for its end, whether it commits or not.
+///
+/// Other transactions can commit between a body and its commit, so a body must not assume that they see its writes.
+final class TransactionEnd: Sendable {
+    @TaskLocal static var current: TransactionEnd?
+
+    let hasAddedToOutbox: Locked<Bool> = Locked(false)
+    private let actions: Locked<[Action]> = Locked([])
+
+    private struct Action {
+        let run: @Sendable () -> Void
+    }
+
+    /// Runs `action` after the current transaction, or immediately if its database is no `ComponentDatabase`.
+    static func perform(_ action: @escaping @Sendable () -> Void) {
+        guard let current else { return action() }
+        current.actions.withLock { $0.append(Action(run: action)) }
+    }
+
+    /// Runs the actions of all runs of the bodies.
+    func finish() {
+        for action in actions.withLock({ exchange(&$0, with: []) }) { action.run() }
+    }
+}
