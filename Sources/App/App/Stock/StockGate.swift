@@ -1,3 +1,4 @@
+import ApusChannels
 import ApusPrimitives
 
 /// Keeps a partition from taking units until it has compared its loans with its peers: after a takeover, and after its
@@ -18,12 +19,25 @@ final class StockGate: Sendable {
             WHERE product_id = \(productID) AND borrower = \(borrower)
             """
         }
+
+        /// Fails the transaction, which then runs again, if the loan has changed since its snapshot was taken.
+        fileprivate func requireCurrentSnapshot(_ connection: any SQLConnection) throws {
+            // Unlike a row lock, an insertion also conflicts with a row that the snapshot lacks.
+            let inserted: Int = try connection.execute(
+                """
+                INSERT INTO stock_loans (product_id, borrower, version, lent, returned, reserved, sold, is_leaving, max_share)
+                VALUES (\(productID), \(borrower), 0, 0, 0, 0, 0, 0, 0) ON CONFLICT DO NOTHING
+                """)
+            guard inserted > 0 else { return }
+            try connection.execute("DELETE FROM stock_loans WHERE product_id = \(productID) AND borrower = \(borrower)")
+        }
     }
 
     private struct State {
         var verification: StockVerification
+        /// The last change whose commit has ended.
         var mark: Mark?
-        /// The last change of the running transaction. Write transactions are serialized.
+        /// The last change of the running `transaction`.
         var uncommitted: Mark?
         /// The products that were held back.
         var wanted: Set<String> = []
@@ -33,6 +47,7 @@ final class StockGate: Sendable {
     private let peers: @Sendable () -> [Int]
     private let timeout: Duration?
     private let state: Locked<State>
+    private let writer: ApusChannels.Semaphore = .init(permits: 1)
 
     init(peers: @escaping @Sendable () -> [Int], timeout: Duration?, log: StockLossLog) {
         self.log = log
@@ -91,8 +106,11 @@ final class StockGate: Sendable {
     /// Begins a new verification if the database has lost the change.
     ///
     /// - Parameter stored: the result of the mark's query, in a write transaction.
-    func check(_ mark: Mark, stored: Int64) {
-        guard stored < mark.progress, state.withLock({ $0.mark.take() }) != nil else { return }
+    func check(_ mark: Mark, stored: Int64, _ connection: any SQLConnection) throws {
+        guard stored < mark.progress else { return }
+        // A slow transaction may be older than the change.
+        try mark.requireCurrentSnapshot(connection)
+        guard state.withLock({ $0.mark.take() }) != nil else { return }
         restart()
         log.record(.commits, "the database lacks the last change of a loan; comparing stock with the other partitions")
     }
@@ -101,16 +119,25 @@ final class StockGate: Sendable {
     func note(_ mark: Mark) { state.withLock { $0.uncommitted = mark } }
 
     /// Runs a transaction that may change loans. It first checks that the database has the previous change.
+    ///
+    /// These transactions run one at a time, because their bodies use the state of the process in the order of their commits.
     func transaction<Value: Sendable>(
         in database: any SQLDatabase, _ body: @escaping @Sendable (any SQLConnection) throws -> Value
     ) async throws -> Value {
-        try await database.transaction { [self] connection in
-            state.withLock { $0.uncommitted = nil }
-            if let mark { check(mark, stored: try connection.queryValue(mark.query) ?? 0) }
-            let value: Value = try body(connection)
-            // A commit that reports an error may have succeeded. If it has not, the cost is one needless verification.
-            state.withLock { $0.mark = $0.uncommitted ?? $0.mark }
-            return value
+        try await writer.withPermit {
+            let completed: Locked<Mark?> = Locked(nil)
+            // Other transactions must not look for the change before its commit. A commit that reports an error may have
+            // succeeded. If it has not, the cost is one needless verification.
+            defer { if let new = completed.withLock({ $0 }) { state.withLock { $0.mark = new } } }
+            return try await database.transaction { [self] connection in
+                completed.withLock { $0 = nil }
+                state.withLock { $0.uncommitted = nil }
+                if let mark { try check(mark, stored: connection.queryValue(mark.query) ?? 0, connection) }
+                let value: Value = try body(connection)
+                let last: Mark? = state.withLock { $0.uncommitted }
+                completed.withLock { $0 = last }
+                return value
+            }
         }
     }
 

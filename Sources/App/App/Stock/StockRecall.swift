@@ -118,7 +118,7 @@ public final class StockRecall: Sendable {
             try await withThrowingDiscardingTaskGroup { tasks in
                 for number in borrowers() { tasks.addTask { try await self.sync(number) } }
             }
-            // A write transaction, so that it comes after any that began to lend before the recall.
+            // A transaction of the gate, so that it comes after any that began to lend before the recall.
             let lent: Set<String> = try await gate.transaction(in: database) { [self] connection in
                 let unverified: Set<String> = products.filter { !gate.admits($0) }
                 return try unverified.union(table.lentProducts(among: products, connection))
