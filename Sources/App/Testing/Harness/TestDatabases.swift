@@ -63,7 +63,7 @@ enum TestDatabases {
         }.value
     }
 
-    /// Transactions are serialized, as those of a running component are.
+    /// Transactions take turns and form groups, as those of a running component do.
     private static func open(_ schema: String) async throws -> PostgresDatabase {
         var settings: PostgresDatabase.Settings = PostgresDatabase.Settings()
         settings.schema = schema
