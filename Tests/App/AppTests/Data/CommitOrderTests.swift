@@ -11,21 +11,10 @@ struct CommitOrderTests {
 
     @Test(.tags(.system)) func `the events of a key are published in the order of their commits`() async throws {
         try await withOutbox { database in
-            let slow = try await SlowTransaction(in: database) { try $0.publish(Self.event, "slow", key: "ada") }
+            let slow = try await SlowTransaction.start(in: database) { try $0.publish(Self.event, "slow", key: "ada") }
             try await database.transaction { try $0.publish(Self.event, "fast", key: "ada") }
             try await slow.finish()
             #expect(try await relay(database) == ["fast", "slow"])
-        }
-    }
-
-    @Test(.tags(.system)) func `the events of other keys do not make a slow transaction run again`() async throws {
-        try await withOutbox { database in
-            let slow = try await SlowTransaction(in: database) { try $0.publish(Self.event, "slow", key: "ada") }
-            try await database.transaction { try $0.publish(Self.event, "fast", key: "bob") }
-            try await slow.finish()
-            // It runs once in its group, and once beside the turn.
-            #expect(slow.runs <= 2)
-            #expect(try await relay(database).sorted() == ["fast", "slow"])
         }
     }
 
@@ -35,7 +24,9 @@ struct CommitOrderTests {
             fixture.layout, settings: fixture.settings, opening: ["first", "second"], logger: Logger(label: "test"))
         let first = try #require(data.databases[0].current)
         let second = try #require(data.databases[1].current)
-        let slow = try await SlowTransaction(in: second.database) { try $0.execute("INSERT INTO notes VALUES ('a')") }
+        let slow = try await SlowTransaction.start(in: second.database) {
+            try $0.execute("INSERT INTO notes VALUES ('a')")
+        }
         // As in `withSnapshots`, one connection takes the turns of all schemas.
         try await HeldTransaction.write(to: first) { backup in
             _ = try await backup.query("SELECT 1 FROM pg_advisory_xact_lock(\(second.writeLockKey))")

@@ -6,7 +6,7 @@ import ApusPrimitives
 struct SlowTransaction {
     typealias Body = @Sendable (any SQLConnection) throws -> Void
 
-    private let state = Locked((runs: 0, mayEnd: false))
+    private let state: Locked<(runs: Int, mayEnd: Bool)>
     private let task: Task<Void, any Error>
 
     /// How often the body has begun.
@@ -15,11 +15,14 @@ struct SlowTransaction {
     /// Returns after `begin` and one slow statement have run.
     ///
     /// - Parameter steps: the number of slow statements after which it ends even without `finish`.
-    init(in database: any SQLDatabase, steps: Int = 100, begin: @escaping Body, end: @escaping Body = { _ in })
-        async throws
+    static func start(
+        in database: any SQLDatabase, steps: Int = 100, begin: @escaping Body, end: @escaping Body = { _ in }
+    )
+        async throws -> SlowTransaction
     {
+        let state = Locked((runs: 0, mayEnd: false))
         let isOpen = Signal<Void>()
-        task = Task { [state] in
+        let task = Task {
             defer { isOpen.send() }
             try await database.transaction { sql in
                 state.withLock { $0.runs += 1 }
@@ -32,6 +35,7 @@ struct SlowTransaction {
             }
         }
         try await isOpen.value
+        return SlowTransaction(state: state, task: task)
     }
 
     /// Lets the body end, without waiting for the commit.

@@ -63,7 +63,7 @@ struct PartitionFenceTests {
     @Test(.tags(.system)) func `a slow transaction of a former owner does not commit after a takeover`() async throws {
         try await withTakeovers(onServer: true) { takeOver in
             let database = try #require(try await takeOver().database(of: "receipts"))
-            let slow = try await SlowTransaction(in: database, steps: 3) { try $0.execute(Self.insert) }
+            let slow = try await SlowTransaction.start(in: database, steps: 3) { try $0.execute(Self.insert) }
             let successor = try #require(try await takeOver().database(of: "receipts"))
             let atTakeover = try await successor.query("SELECT id FROM receipts").count
             _ = try? await slow.finish()
@@ -75,7 +75,7 @@ struct PartitionFenceTests {
         try await withTakeovers(onServer: true) { takeOver in
             let partition = try await takeOver()
             let database = try #require(partition.database(of: "receipts"))
-            let slow = try await SlowTransaction(in: database, steps: 3) { try $0.execute(Self.insert) }
+            let slow = try await SlowTransaction.start(in: database, steps: 3) { try $0.execute(Self.insert) }
             let earlierRuns = slow.runs
             try await partition.waitForOpenTransactions()
             let isCommitted = try await !database.query("SELECT id FROM receipts").isEmpty

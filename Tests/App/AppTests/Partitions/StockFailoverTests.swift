@@ -224,7 +224,7 @@ struct StockFailoverTests {
         try await SeatPartitions.run(on: databases) { seats in
             try await seats.add(150)
             let table = try seats.lender.recall.table
-            let slow = try await SlowTransaction(in: databases[0]) { _ in
+            let slow = try await SlowTransaction.start(in: databases[0]) { _ in
             } end: {
                 _ = try StockBatch(of: ["gala"], in: table, $0)
             }
