@@ -66,10 +66,16 @@ extension ComponentContext {
             VALUES (\(id), \(fingerprint), \(result.withLock { $0?.json }), \(now)\(keyValue))
             """
         }
+        let latestRun: Locked<Int> = Locked(0)
         let earlier: SQLRow? = try await requests(MarkedWork(id: id, markers: markers, value: ())) { sql in
+            let run: Int = latestRun.withLock { latest in
+                latest += 1
+                return latest
+            }
             let output: Output = try body(sql)
             let json = [UInt8](try JSONEncoder().encode(output))
-            result.withLock { $0 = (output, json) }
+            // A run that was too slow for its group may end after the one that replaces it.
+            latestRun.withLock { if $0 == run { result.withLock { $0 = (output, json) } } }
         }
         if earlier == nil, let output = result.withLock({ $0?.output }) { return output }
         guard let earlier, case let stored = try earlier.decode(at: 0, as: String.self),
