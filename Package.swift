@@ -726,7 +726,7 @@ house.tests(
 house.tests(
     "Postgres", on: ["transaction-history", "Primitives", "Resilience", "Observability", "SQL", "Postgres"],
     support: ["SQLConformance", "TestSupport", "TestTiers"],
-    using: [.logging], except: ["cut_commit.py", "faulty_proxy.py"])
+    using: [.logging], except: ["Mutations", "cut_commit.py", "faulty_proxy.py"])
 house.tests(
     "Sharding",
     on: [
