@@ -16,33 +16,28 @@ final class SQLBatchLane: Identifiable, Sendable {
         var number = 0
         var parts: [SQLBatchPart] = []
         var task: Task<Void, Never>?
-        /// A retry is protected for twice the time of the interrupted run, or cancellations could starve it.
-        var protectedUntil: MonotonicTime = .zero
     }
 
-    private static let maxProtection: Duration = .seconds(2)
     private static let all = Locked<[Key: Reference]>([:])
 
     let scheduler: SQLBatchScheduler = .current
     private let database: any SQLDatabase
     private let writes: Bool
-    private let time: TimeSource
     private let attempt = Locked(Attempt())
 
-    private init(_ database: any SQLDatabase, writes: Bool, time: TimeSource) {
+    private init(_ database: any SQLDatabase, writes: Bool) {
         self.database = database
         self.writes = writes
-        self.time = time
     }
 
     /// A database that is a value has no identity, so each of its batches gets a lane of its own.
-    static func of(_ database: any SQLDatabase, writes: Bool, time: TimeSource = .continuous) -> SQLBatchLane {
-        guard type(of: database) is AnyClass else { return SQLBatchLane(database, writes: writes, time: time) }
+    static func of(_ database: any SQLDatabase, writes: Bool) -> SQLBatchLane {
+        guard type(of: database) is AnyClass else { return SQLBatchLane(database, writes: writes) }
         let key = Key(database: ObjectIdentifier(database as AnyObject), writes: writes)
         return all.withLock { all in
             if let lane = all[key]?.lane { return lane }
             all = all.filter { $0.value.lane != nil }
-            let lane = SQLBatchLane(database, writes: writes, time: time)
+            let lane = SQLBatchLane(database, writes: writes)
             all[key] = Reference(lane: lane)
             return lane
         }
@@ -53,12 +48,10 @@ final class SQLBatchLane: Identifiable, Sendable {
         start([sources.compactMap { $0.takePart() }])
     }
 
-    /// Passes a caller's cancellation on to the engine, which may be waiting for a lock or a server. The other inputs run again.
+    /// Passes a cancellation on to the engine, which may be waiting for a lock or a server, once no caller needs the result.
     func interruptIfCancelled() {
         let attempt = attempt.withLock { $0 }
-        guard let task = attempt.task, attempt.parts.contains(where: { $0.hasCancelled }) else { return }
-        guard attempt.protectedUntil > time.now() else { return task.cancel() }
-        _ = time.setAlarm(at: attempt.protectedUntil) { task.cancel() }
+        if attempt.parts.allSatisfy(\.isCancelled) { attempt.task?.cancel() }
     }
 
     /// - Parameter groups: the transactions that are still to run, in order.
@@ -70,12 +63,8 @@ final class SQLBatchLane: Identifiable, Sendable {
             return attempt.number
         }
         let task = Task.startImmediatelyDetached { [self] in
-            let began: MonotonicTime = time.now()
             let (error, again) = await run(parts)
-            let now: MonotonicTime = time.now()
-            let protectedUntil: MonotonicTime =
-                Task.isCancelled && again != nil ? now + min((now - began) * 2, Self.maxProtection) : .zero
-            attempt.withLock { $0 = Attempt(number: number + 1, protectedUntil: protectedUntil) }
+            attempt.withLock { $0 = Attempt(number: number + 1) }
             let rest = (again ?? []) + groups.dropFirst()
             // Before resuming the callers, so that the next lane runs concurrently with them.
             if rest.isEmpty { scheduler.finish(self, count: parts.reduce(0) { $0 + $1.count }) }
@@ -98,7 +87,7 @@ final class SQLBatchLane: Identifiable, Sendable {
             if writes { try await database.transaction(body) } else { try await database.read(body) }
             return (nil, nil)
         } catch is CancellationError where Task.isCancelled {
-            return (nil, [parts])
+            return (CancellationError(), nil)
         } catch {
             // Only a transaction that was certainly rolled back may run again.
             guard (error as? SQLError)?.isAboutStatement ?? hasThrown.withLock({ $0 }) else { return (error, nil) }

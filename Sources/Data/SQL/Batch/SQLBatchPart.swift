@@ -6,7 +6,7 @@ struct SQLBatchPart: Sendable {
     let queue: SQLBatchQueue
 
     var count: Int { calls.count }
-    var hasCancelled: Bool { calls.contains { $0.isCancelled } }
+    var isCancelled: Bool { calls.allSatisfy(\.isCancelled) }
 
     func run(on connection: any SQLConnection) throws { try queue.run(calls, on: connection) }
 

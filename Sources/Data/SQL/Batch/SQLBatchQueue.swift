@@ -70,7 +70,7 @@ final class SQLBatchQueue: Sendable {
         call.waiter?.answer(.failure(SQLError(.overloaded, "\(ahead) inputs are already waiting")))
     }
 
-    /// Takes the oldest calls, which cancellation then no longer resumes directly. Nil if all were cancelled.
+    /// Takes the oldest calls. Nil if all were cancelled.
     func takePart() -> SQLBatchPart? {
         var room: Int64 = SQLBodyTimer.maxBatchNanoseconds
         let (taken, left) = waiting.withLock { waiting in
@@ -83,11 +83,15 @@ final class SQLBatchQueue: Sendable {
             return (taken, waiting.count)
         }
         if left > 0 { lane.scheduler.add(left, to: lane, from: self) }
-        let calls = taken.filter { $0.waiter?.begin() == true }
+        let calls = taken.filter { $0.waiter?.isGone == false }
         return calls.isEmpty ? nil : SQLBatchPart(calls: calls, queue: self)
     }
 
-    func run(_ calls: [SQLBatchCall], on connection: any SQLConnection) throws {
+    /// Runs the body for the calls that are still wanted. From then on, cancellation no longer resumes them directly.
+    func run(_ taken: [SQLBatchCall], on connection: any SQLConnection) throws {
+        // `begin` succeeds only once, and the transaction may run again.
+        let calls: [SQLBatchCall] = taken.filter { $0.waiter?.begin() == true || $0.waiter?.isGone == false }
+        guard !calls.isEmpty else { return }
         try SQLSpan.noting(in: notes) {
             try CrashScope.runBatch(calls, scope: { $0.crashScope }) { try body($0, connection) }
         }
