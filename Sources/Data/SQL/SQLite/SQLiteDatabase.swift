@@ -103,22 +103,29 @@ public final class SQLiteDatabase: SQLDatabase {
     private func queueWrite<T: Sendable>(_ body: @escaping @Sendable (any SQLConnection) throws -> T) async throws -> T
     {
         try await Waiter<T>.wait { waiter in
-            let value = Locked<T?>(nil)
-            let write = SQLiteWrite(
-                begin: { waiter.begin() },
-                attempt: { [texts, maxResultBytes] database in
-                    Self.run(body, on: database, texts, maxResultBytes) { result in value.withLock { $0 = result } }
-                },
-                resume: { error in
-                    if let error { return waiter.answer(.failure(error)) }
-                    if let result = value.withLock({ $0 }) { waiter.answer(.success(result)) }
-                })
-            do throws(SQLError) {
-                guard try writes.enqueue(write) else { return }
-                SQLiteThread.run { [engine, writes] in engine.writeWithoutTransaction(writes.drain) }
-            } catch {
-                waiter.answer(.failure(error))
-            }
+            enqueueWrite(body, isRenewal: false, begin: { waiter.begin() }, answer: { waiter.answer($0) })
+        }
+    }
+
+    private func enqueueWrite<T: Sendable>(
+        _ body: @escaping @Sendable (any SQLConnection) throws -> T, isRenewal: Bool,
+        begin: @escaping @Sendable () -> Bool, answer: @escaping @Sendable (Result<T, any Error>) -> Void
+    ) {
+        let value = Locked<T?>(nil)
+        let write = SQLiteWrite(
+            begin: begin,
+            attempt: { [texts, maxResultBytes] database in
+                Self.run(body, on: database, texts, maxResultBytes) { result in value.withLock { $0 = result } }
+            },
+            resume: { error in
+                if let error { return answer(.failure(error)) }
+                if let result = value.withLock({ $0 }) { answer(.success(result)) }
+            })
+        do throws(SQLError) {
+            guard try writes.enqueue(write, isRenewal: isRenewal) else { return }
+            SQLiteThread.run { [engine, writes] in engine.writeWithoutTransaction(writes.drain) }
+        } catch {
+            answer(.failure(error))
         }
     }
 
@@ -219,6 +226,17 @@ public final class SQLiteDatabase: SQLDatabase {
                 guard failure.code == .busy, ContinuousClock.now < end else { throw failure }
                 Thread.sleep(forTimeInterval: 0.01)
             }
+        }
+    }
+}
+
+extension SQLiteDatabase: RenewingDatabase {
+    package func renewal<T: Sendable>(_ body: @escaping SQLRenewal<T>) async throws -> T {
+        // A simulation stands for any engine, and chooses the order of the commits itself.
+        guard simulator == nil else { return try await transaction { try body($0, "") } }
+        return try await withCheckedThrowingContinuation { continuation in
+            enqueueWrite(
+                { try body($0, "") }, isRenewal: true, begin: { true }, answer: { continuation.resume(with: $0) })
         }
     }
 }

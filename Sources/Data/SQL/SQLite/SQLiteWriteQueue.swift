@@ -1,5 +1,6 @@
 import ApusObservability
 import ApusPrimitives
+import ApusResilience
 import CoreMetrics
 import Foundation
 import GRDB
@@ -16,15 +17,15 @@ struct SQLiteWrite: Sendable {
 /// Group commit: the transactions that wait while one is written share the next commit and its fsync.
 ///
 /// They run in sequence, each in its own savepoint, so they stay serializable and atomic. If the shared commit fails,
-/// each runs again in its own transaction, so that one cannot make the others fail.
+/// each runs again in its own transaction, so that one cannot make the others fail. `SQLiteWriteSchedule` forms the groups.
 final class SQLiteWriteQueue: Sendable {
+    private typealias Schedule = SQLiteWriteSchedule<SQLiteWrite>
+
     private struct State {
-        var waiting: [SQLiteWrite] = []
+        var schedule: Schedule = Schedule()
         var isDraining = false
         var isClosed = false
     }
-
-    static let maxBatch = 128
 
     /// Nil for a database in memory.
     let log: SQLiteLog?
@@ -45,13 +46,14 @@ final class SQLiteWriteQueue: Sendable {
     }
 
     /// - Returns: whether the caller must schedule a call of `drain`.
-    func enqueue(_ write: SQLiteWrite) throws(SQLError) -> Bool {
-        try state.withLock { state throws(SQLError) in
+    func enqueue(_ write: SQLiteWrite, isRenewal: Bool) throws(SQLError) -> Bool {
+        let caller: Int? = CallerShares.caller
+        return try state.withLock { state throws(SQLError) in
             if state.isClosed { throw SQLError(.closed, "the database is closed") }
-            guard state.waiting.count < maxWaiting else {
+            guard state.schedule.count(ofRenewals: isRenewal) < maxWaiting else {
                 throw SQLError(.overloaded, "\(maxWaiting) transactions are already waiting")
             }
-            state.waiting.append(write)
+            state.schedule.append(write, of: caller, isRenewal: isRenewal)
             defer { state.isDraining = true }
             return !state.isDraining
         }
@@ -61,53 +63,65 @@ final class SQLiteWriteQueue: Sendable {
     func close() {
         let rejected = state.withLock { state in
             state.isClosed = true
-            defer { state.waiting = [] }
-            return state.waiting
+            return state.schedule.remove(before: .max)
         }
         for write in rejected { write.resume(SQLError(.closed, "the database was closed")) }
     }
 
-    /// Runs batches until nothing waits. Called on the writer's thread.
+    /// Runs groups until nothing waits. Called on the writer's thread.
     func drain(_ database: Database) {
-        while let batch = takeBatch() {
+        while let arrivals = arrivalsUnlessIdle() {
             let next = ContinuousClock.now + interval
-            run(batch, on: database)
+            do {
+                try begin(database)
+            } catch {
+                let failed: [SQLiteWrite] = state.withLock { $0.schedule.remove(before: arrivals) }
+                for write in failed { write.resume(SQLError.mapped(error)) }
+                continue
+            }
+            let count: Int = runGroup(on: database)
             log?.writeBackIfLong(database)
             let delay = ContinuousClock.now.duration(to: next)
-            if (2..<Self.maxBatch).contains(batch.count), delay > .zero { usleep(UInt32(delay.nanoseconds / 1000)) }
+            if (2..<Schedule.maxGroupCount).contains(count), delay > .zero { usleep(UInt32(delay.nanoseconds / 1000)) }
         }
     }
 
-    private func takeBatch() -> [SQLiteWrite]? {
+    private func arrivalsUnlessIdle() -> Int? {
         state.withLock { state in
-            guard !state.waiting.isEmpty else {
-                state.isDraining = false
-                return nil
-            }
-            let batch = Array(state.waiting.prefix(Self.maxBatch))
-            state.waiting.removeFirst(batch.count)
-            return batch
+            state.isDraining = !state.schedule.isEmpty
+            return state.isDraining ? state.schedule.arrivals : nil
         }
     }
 
-    private func run(_ waiting: [SQLiteWrite], on database: Database) {
+    /// Runs bodies in the open transaction, commits it, and returns their number.
+    private func runGroup(on database: Database) -> Int {
+        var members: [SQLiteWrite] = []
+        var errors: [(any Error)?] = []
+        state.withLock { $0.schedule.beginGroup() }
         do {
-            try begin(database)
-        } catch {
-            for write in waiting { write.resume(SQLError.mapped(error)) }
-            return
-        }
-        // Only after taking the lock, so that callers can still cancel while they wait for other writers.
-        let batch = waiting.filter { $0.begin() }
-        guard batch.count > 1 else { return finish(batch.first, on: database) }
-        do {
-            let errors = try batch.map { write in try database.inOwnSavepoint { write.attempt(database) } }
+            while case (let write?, let isLast) = state.withLock({ ($0.schedule.next(), $0.schedule.isEmpty) }) {
+                // A caller can cancel until its own body begins.
+                guard write.begin() else { continue }
+                members.append(write)
+                let start: ContinuousClock.Instant = .now
+                defer { state.withLock { $0.schedule.record(.now - start) } }
+                if members.count == 1, isLast {
+                    // It needs no savepoint, because no other body is lost if the transaction is rolled back.
+                    if let error = write.attempt(database) { throw error }
+                    errors.append(nil)
+                } else {
+                    errors.append(try database.inOwnSavepoint { write.attempt(database) })
+                }
+            }
             try commit(database)
-            for (write, error) in zip(batch, errors) { write.resume(error) }
+            for (write, error) in zip(members, errors) { write.resume(error) }
         } catch {
             try? database.rollback()
-            for write in batch { runAlone(write, on: database) }
+            for write in members {
+                if members.count == 1 { write.resume(SQLError.mapped(error)) } else { runAlone(write, on: database) }
+            }
         }
+        return members.count
     }
 
     private func begin(_ database: Database) throws {
@@ -129,18 +143,13 @@ final class SQLiteWriteQueue: Sendable {
         } catch {
             return write.resume(SQLError.mapped(error))
         }
-        finish(write, on: database)
-    }
-
-    /// Runs `write`, if any, as the only body of the open transaction, and commits.
-    private func finish(_ write: SQLiteWrite?, on database: Database) {
         do {
-            if let error = write?.attempt(database) { throw error }
+            if let error = write.attempt(database) { throw error }
             try commit(database)
-            write?.resume(nil)
+            write.resume(nil)
         } catch {
             try? database.rollback()
-            write?.resume(SQLError.mapped(error))
+            write.resume(SQLError.mapped(error))
         }
     }
 }
