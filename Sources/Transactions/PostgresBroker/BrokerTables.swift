@@ -51,7 +51,7 @@ struct BrokerTables: Sendable {
             set_config('jit', 'off', true), set_config('plan_cache_mode', 'force_generic_plan', true)
         """
 
-    let database: PostgresDatabase
+    var database: PostgresDatabase
     let channel: String
     let process: String = String(UInt64.random(in: 0 ... .max), radix: 36)
 

@@ -21,9 +21,16 @@ public final class PostgresBroker: MessageBroker, Service {
     /// Creates the tables unless they exist. The caller closes the database after the consumers have ended.
     ///
     /// - Throws: `SQLError`.
-    public init(_ database: PostgresDatabase, logger: Logger) async throws {
+    public convenience init(_ database: PostgresDatabase, logger: Logger) async throws {
+        try await self.init(database, consumingOn: database, logger: logger)
+    }
+
+    /// - Parameter reserved: the same schema, for the consumers' transactions, which also renew the lease on their partitions.
+    package init(_ database: PostgresDatabase, consumingOn reserved: PostgresDatabase, logger: Logger) async throws {
         (tables, self.logger) = (try await BrokerTables(database), logger)
-        loop = ConsumerLoop(tables, logger: logger)
+        var consumed: BrokerTables = tables
+        consumed.database = reserved
+        loop = ConsumerLoop(consumed, logger: logger)
     }
 
     /// Applies the retention and samples the gauges every five seconds, until graceful shutdown.

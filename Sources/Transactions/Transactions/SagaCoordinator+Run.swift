@@ -215,33 +215,46 @@ extension SagaCoordinator {
 
     private func renewClaims(_ hasExpired: Locked<Bool>) async throws {
         var valid = time.now() + settings.claimTTL
+        var nextRound: MonotonicTime = time.now() + store.renewer.interval
+        var locked: [String] = []
         while !Task.isCancelled {
             do {
-                try await time.sleep(for: settings.claimTTL / 3)
+                try await time.sleep(
+                    until: locked.isEmpty ? nextRound : min(nextRound, time.now() + store.renewer.lockedInterval))
             } catch {
                 return
             }
             let start = time.now()
             do {
-                if start < valid {
-                    let ids: [String] = active.withLock { Array($0.ids) }.sorted()
-                    let expiry: Int64 = clock.now() + claimMilliseconds
-                    if !ids.isEmpty {
-                        // The renewal can wait indefinitely for a database connection. It times out when the claims
-                        // expire (at `valid`), so that the check below can stop the steps.
-                        try await Deadline.within(valid - start, on: time) { try await store.renew(ids, until: expiry) }
-                    }
-                    valid = start + settings.claimTTL
+                if start < min(nextRound, valid) {
+                    locked = try await store.renew(locked, by: valid).locked
+                } else if start < valid {
+                    let renewal: ClaimRenewer.Outcome = try await renewActive(by: valid)
+                    valid = renewal.validUntil
+                    locked = renewal.locked
                 }
             } catch {
                 logger.warning("cannot renew saga claims", metadata: ["error": "\(error)"])
             }
+            if start >= nextRound { nextRound = time.now() + store.renewer.interval }
             if time.now() >= valid, !Task.isCancelled {
                 hasExpired.withLock { $0 = true }
                 wakeLoop()
                 throw ClaimsExpired()
             }
         }
+    }
+
+    /// Renews the claims of the running sagas. It gives up when they expire, at `end`, so that their steps can be stopped.
+    private func renewActive(by end: MonotonicTime) async throws -> ClaimRenewer.Outcome {
+        let tokens: [String: Int64] = active.withLock { $0.sagas }.mapValues(\.fencingToken)
+        guard !tokens.isEmpty else { return ClaimRenewer.Outcome(validUntil: time.now() + settings.claimTTL) }
+        let renewal: ClaimRenewer.Outcome = try await store.renew(tokens.keys.sorted(), by: end)
+        // A late renewal may have missed a saga because it has ended, or because another coordinator has it.
+        if time.now() >= end, renewal.renewedCount < tokens.count, try await store.isAnyTakenOver(of: tokens) {
+            throw ClaimsExpired()
+        }
+        return renewal
     }
 
     /// Periodically purges the sagas that are past their retention, and counts the stuck and overdue ones.

@@ -113,7 +113,9 @@ public final class SagaCoordinator: Service {
         self.logger = logger.lateBound
         var random = SystemRandomNumberGenerator()
         let run = ULID(unixMilliseconds: UInt64(max(0, wallClock())), using: &random)
-        store = SagaStore(database: database, owner: owner, run: run.description, clock: clock)
+        store = SagaStore(
+            database: database, owner: owner, run: run.description, clock: clock, time: time,
+            claimTTL: settings.claimTTL)
         monitor = WorkerEvidence(
             database: database, table: "apus_sagas", clock: clock, owner: owner, claimTTL: settings.claimTTL
         ).monitor(named: "SagaCoordinator", migrations: Self.migrations)

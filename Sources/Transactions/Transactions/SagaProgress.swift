@@ -20,7 +20,7 @@ struct SagaProgress: Sendable {
         var saves = 0
     }
 
-    private let fencingToken: Int64
+    let fencingToken: Int64
     private let state = Locked(State())
 
     init(fencingToken: Int64) {

@@ -1,3 +1,4 @@
+import ApusChannels
 import ApusObservability
 import ApusPrimitives
 import ApusSQL
@@ -60,6 +61,7 @@ final class SagaStore: Sendable {
     let run: String
     /// The clock for due times. `takeOver` and `claim` synchronize it with the time stored in the database.
     let clock: SteadyClock
+    let renewer: ClaimRenewer
     let saves: SQLBatch<Save.Call, Result<Bool, any Error>>
     let crashes: CrashLog
     let gating: Locked<Gating> = Locked(Gating())
@@ -106,13 +108,24 @@ final class SagaStore: Sendable {
             "CREATE INDEX apus_sagas_due ON apus_sagas (due_at_ms) WHERE ended_at_ms IS NULL",
         ])
 
-    init(database: any SQLDatabase, owner: String, run: String, clock: SteadyClock) {
+    init(
+        database: any SQLDatabase, owner: String, run: String, clock: SteadyClock, time: TimeSource, claimTTL: Duration
+    ) {
         self.database = database
         self.owner = owner
         self.run = run
         self.clock = clock
         crashes = CrashLog(database: database)
-        saves = database.batched { try SagaStore.write($0, in: $1) }
+        renewer = ClaimRenewer(database: database, table: "apus_sagas", clock: clock, time: time, ttl: claimTTL)
+        saves = database.batched { [renewer] calls, connection in
+            let start: MonotonicTime = time.now()
+            let results: [Result<Bool, any Error>] = try SagaStore.write(calls, in: connection)
+            // Renewals skip the rows that this transaction has locked, so their claims could be expired at its commit.
+            if time.now() - start > renewer.interval {
+                try renewer.extend(calls.map(\.save.record.id), where: "run = \(run)", in: connection)
+            }
+            return results
+        }
     }
 
     /// Claims up to `limit` due sagas of the types in `names`, oldest first, except those in `active`. It also retries
@@ -230,11 +243,16 @@ final class SagaStore: Sendable {
     ///
     /// Do not renew all of this coordinator's claims. If the response to a claim query was lost, the coordinator holds
     /// claims that it does not know about. Those must expire, so that the sagas can be claimed again.
-    func renew(_ ids: [String], until expiry: Int64) async throws {
-        try await database.transaction { [self] connection in
-            try connection.execute(each: ids) {
-                "UPDATE apus_sagas SET due_at_ms = \(expiry) WHERE id = \($0) AND run = \(run)"
-            }
+    func renew(_ ids: [String], by end: MonotonicTime) async throws -> ClaimRenewer.Outcome {
+        try await renewer.renew(ids, where: "run = \(run)", by: end)
+    }
+
+    /// Returns whether any of the sagas was claimed again since this coordinator got its fencing token.
+    func isAnyTakenOver(of tokens: [String: Int64]) async throws -> Bool {
+        try await database.read { connection in
+            try connection.query(each: tokens.sorted { $0.key < $1.key }) {
+                "SELECT 1 FROM apus_sagas WHERE id = \($0.key) AND token <> \($0.value)"
+            }.contains { !$0.isEmpty }
         }
     }
 

@@ -114,7 +114,8 @@ import Testing
         let found = try await store.claim(["trip"], limit: 1, excluding: [], at: now, until: now + 1_000)
         let claimed = try #require(found.sagas.first)
         let token = claimed.fencingToken
-        try await store.renew(["s1"], until: now + 60_000)
+        bench.clock.advance(by: .seconds(25))
+        _ = try await store.renew(["s1"], by: .distantFuture)
         let saved = try await store.write(.init(claimed.record, token: token, claim: .kept, in: store))
         #expect(saved)
         let later = try await store.claim(["trip"], limit: 1, excluding: [], at: now + 30_000, until: now + 90_000)
@@ -129,7 +130,8 @@ import Testing
         for id in ["known", "lost"] { try await coordinator.start(bench.world.saga(), id: id, state: Trip()) }
         let (store, now) = (coordinator.store, bench.now)
         _ = try await store.claim(["trip"], limit: 2, excluding: [], at: now, until: now + 1_000)
-        try await store.renew(["known"], until: now + 60_000)
+        bench.clock.advance(by: .seconds(25))
+        _ = try await store.renew(["known"], by: .distantFuture)
         let later = try await store.claim(["trip"], limit: 2, excluding: [], at: now + 30_000, until: now + 90_000)
         #expect(later.sagas.map(\.record.id) == ["lost"])
     }

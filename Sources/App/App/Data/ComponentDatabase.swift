@@ -99,14 +99,37 @@ public final class ComponentDatabase: SQLDatabase {
 
     /// Returns whether this program can use its schema, and whether it takes writes, after trying one.
     func status() async -> HealthStatus {
-        if health.problem != nil || current.flatMap({ poll?.beginProbe(of: $0) }) != false, health.beginProbe() {
-            // `following` records what the failure means.
-            try? await Deadline.within(Self.probeTimeout) {
-                if self.poll == nil { await self.refreshSchemaState() }
-                if await !self.leavesMarkToOthers() { _ = try await self.advanceMark() }
-            }
+        if health.isInDoubt || current.flatMap({ poll?.beginProbe(of: $0) }) != false, health.beginProbe() {
+            if isFile { await probe(within: Self.probeTimeout) } else { await probeServer() }
         }
         return isOutdated ? schemaStatus : health.status
+    }
+
+    /// Returns false if it has timed out. `following` records what any other failure means.
+    @discardableResult
+    private func probe(within timeout: Duration) async -> Bool {
+        let isInTime: Void? = try? await Deadline.within(timeout) {
+            if self.poll == nil { await self.refreshSchemaState() }
+            if await !self.leavesMarkToOthers() { _ = try? await self.advanceMark() }
+        }
+        return isInTime != nil
+    }
+
+    /// Tries a write. If that waits, as it does under load or during a move, a write beside the turn shows whether the server responds.
+    private func probeServer() async {
+        let hasResponded: Signal<Bool> = Signal()
+        // A write that shares its transaction cannot be cancelled, and must not hold up the health check.
+        health.start(.inTurn) { hasResponded.send(await self.probe(within: Self.probeTimeout)) }
+        guard (try? await Deadline.within(Self.probeTimeout) { try await hasResponded.value }) != true else {
+            return health.recordResponse()
+        }
+        health.recordSilence()
+        health.start(.besideTurn) {
+            try? await Deadline.within(DatabaseHealth.besideTurnTimeout) {
+                try await self.following { try await $0.runRenewal { _, _ in } }
+                self.health.recordResponse()
+            }
+        }
     }
 
     func advanceMark() async throws -> Installation.Mark? {
@@ -197,6 +220,17 @@ public final class ComponentDatabase: SQLDatabase {
             return used
         }.close()
         logger.notice("the data has moved", metadata: ["from": "\(used)", "to": "\(found)"])
+    }
+}
+
+extension ComponentDatabase: RenewingDatabase {
+    package func renewal<T: Sendable>(_ body: @escaping SQLRenewal<T>) async throws -> T {
+        try await following { database in
+            try await database.runRenewal { [fence, location] connection, skippingLocked in
+                try fence?.check(at: location, connection)
+                return try body(connection, skippingLocked)
+            }
+        }
     }
 }
 

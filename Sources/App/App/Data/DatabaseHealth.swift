@@ -3,6 +3,15 @@ import ApusPrimitives
 
 /// Tracks whether recent calls found a database damaged or unable to write.
 final class DatabaseHealth: Sendable {
+    enum Probe {
+        case inTurn, besideTurn
+    }
+
+    /// The time after which a probe beside the turn gives up its connection, so that the next can try another.
+    static let besideTurnTimeout: Duration = .seconds(3)
+    /// A server counts as unresponsive once this many probes in a row have had no response, over at least `maxSilence`.
+    private static let maxSilentProbes: Int = 3
+    private static let maxSilence: Duration = .seconds(4)
     /// How long a failure counts. On a full disk a small write may succeed where larger ones fail.
     private static let failureLifetime: Duration = .seconds(2)
     /// Anybody may ask for `/readyz`, and each probe is a commit.
@@ -18,6 +27,9 @@ final class DatabaseHealth: Sendable {
         var isVerified: Bool = false
         var failure: (reason: String, time: ContinuousClock.Instant)?
         var lastProbe: ContinuousClock.Instant?
+        var runningProbes: Set<Probe> = []
+        var silence: (probes: Int, since: ContinuousClock.Instant)?
+        var isUnresponsive: Bool = false
     }
 
     let pacing: Locked<MarkPacing> = Locked(MarkPacing())
@@ -36,6 +48,7 @@ final class DatabaseHealth: Sendable {
     var problem: String? {
         state.withLock { state in
             if state.damage != nil { return "the database is damaged" }
+            if state.isUnresponsive { return "the database does not respond" }
             guard let failure = state.failure, failure.time.duration(to: .now) < Self.failureLifetime else {
                 return nil
             }
@@ -45,12 +58,40 @@ final class DatabaseHealth: Sendable {
 
     var status: HealthStatus { problem.map { .down($0) } ?? .up }
 
+    /// Whether the database needs a probe of its own, instead of relying on that of another on the same server.
+    var isInDoubt: Bool { problem != nil || state.withLock { $0.silence != nil } }
+
     /// Returns whether the caller should probe now.
     func beginProbe() -> Bool {
         state.withLock { state in
             if let last = state.lastProbe, last.duration(to: .now) < Self.minProbeInterval { return false }
             state.lastProbe = .now
             return true
+        }
+    }
+
+    /// Runs a probe in the background, unless the previous one of its kind is still running.
+    func start(_ probe: Probe, _ body: @escaping @Sendable () async -> Void) {
+        guard state.withLock({ $0.runningProbes.insert(probe).inserted }) else { return }
+        Task.detached {
+            await body()
+            self.state.withLock { _ = $0.runningProbes.remove(probe) }
+        }
+    }
+
+    func recordSilence() {
+        state.withLock { state in
+            let probes: Int = (state.silence?.probes ?? 0) + 1
+            let since: ContinuousClock.Instant = state.silence?.since ?? .now
+            state.silence = (probes, since)
+            state.isUnresponsive = probes >= Self.maxSilentProbes && since.duration(to: .now) >= Self.maxSilence
+        }
+    }
+
+    func recordResponse() {
+        state.withLock { state in
+            state.silence = nil
+            state.isUnresponsive = false
         }
     }
 

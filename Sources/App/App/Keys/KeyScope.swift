@@ -53,6 +53,11 @@ extension KeyedDatabase: CrashStoring {
     var crashStorage: CrashStorage? { (database as? any CrashStoring)?.crashStorage }
 }
 
+extension KeyedDatabase: RenewingDatabase {
+    /// It takes no pass, because the work whose claim it renews has one.
+    func renewal<T: Sendable>(_ body: @escaping SQLRenewal<T>) async throws -> T { try await database.runRenewal(body) }
+}
+
 extension KeyedDatabase: SharedPolling {
     var sharesPoll: Bool { database.sharedPoll != nil }
 

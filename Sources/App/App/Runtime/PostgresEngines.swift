@@ -8,7 +8,7 @@ package struct PostgresEngines: Sendable {
     package let broker: PostgresBroker
     /// The schema of both, on the ordinary connections of the budget.
     package let database: PostgresDatabase
-    /// The same schema on the reserved connection, which only the store uses.
+    /// The same schema on the reserved connection, which the store and the broker's consumers use.
     private let reserved: PostgresDatabase
 
     /// Opens the engines in `settings.database`, and creates their tables if they are missing.
@@ -24,7 +24,8 @@ package struct PostgresEngines: Sendable {
             reserved = own
             try await database.migrate([transferMigration])
             return try await PostgresEngines(
-                store: PostgresStore(own, logger: logger), broker: PostgresBroker(database, logger: logger),
+                store: PostgresStore(own, logger: logger),
+                broker: PostgresBroker(database, consumingOn: own, logger: logger),
                 database: database, reserved: own)
         } catch {
             reserved?.close()

@@ -32,11 +32,17 @@ struct WorkflowExecution: Sendable {
 
     /// - Parameter claimed: the time just before the run was claimed. The first `claimTTL` is counted from this time.
     func run(_ definition: WorkflowDefinition, claimed: MonotonicTime) async {
-        await withTaskGroup(of: Void.self) { group in
+        var valid: MonotonicTime = claimed + worker.settings.claimTTL
+        // A claim that has waited for other writers could expire before its first renewal.
+        if worker.time.now() - claimed > worker.renewer.interval {
+            guard let renewal = try? await renew(by: worker.time.now() + worker.settings.claimTTL) else { return }
+            valid = renewal.validUntil
+        }
+        await withTaskGroup(of: Void.self) { [valid] group in
             group.addTask {
                 _ = await traced("workflow \(claim.workflow)", failure: { $0 }, { await advance(definition) })
             }
-            group.addTask { await keepClaim(since: claimed) }
+            group.addTask { await keepClaim(validUntil: valid) }
             await group.next()
             group.cancelAll()
         }
@@ -78,22 +84,27 @@ struct WorkflowExecution: Sendable {
     }
 
     /// Renews the claim periodically. Returns when the claim is lost, or could not be renewed before it expired.
-    private func keepClaim(since claimed: MonotonicTime) async {
-        let (time, ttl) = (worker.time, worker.settings.claimTTL)
-        var valid = Deadline(after: ttl, from: claimed)
-        while (try? await time.sleep(for: ttl / 3)) != nil, !valid.hasPassed(at: time.now()) {
-            let start = time.now()
+    private func keepClaim(validUntil first: MonotonicTime) async {
+        let time: TimeSource = worker.time
+        var valid: MonotonicTime = first
+        var interval: Duration = worker.renewer.interval
+        while time.now() < valid, (try? await time.sleep(for: interval)) != nil, time.now() < valid {
             do {
-                let isHeld = try await valid.run(on: time) {
-                    try await worker.store.renew(claim, until: worker.moment(after: ttl))
-                }
-                guard isHeld else { return }
-                valid = Deadline(after: ttl, from: start)
+                guard let renewal = try await renew(by: valid) else { return }
+                valid = renewal.validUntil
+                interval = renewal.locked.isEmpty ? worker.renewer.interval : worker.renewer.lockedInterval
             } catch {
-                if Task.isCancelled || valid.hasPassed(at: time.now()) { return }
+                if Task.isCancelled || time.now() >= valid { return }
                 logger.warning("cannot renew the claim on a workflow", metadata: ["error": "\(error)"])
             }
         }
+    }
+
+    /// Returns nil if the claim is lost.
+    private func renew(by end: MonotonicTime) async throws -> ClaimRenewer.Outcome? {
+        let renewal: ClaimRenewer.Outcome = try await worker.renewer.renew(
+            [claim.id], where: worker.store.held(claim), by: end)
+        return renewal.renewedCount == 0 && renewal.locked.isEmpty ? nil : renewal
     }
 
     /// Executes the workflow's body once and stores the outcome. Returns the error for the tracing span, if any.

@@ -110,8 +110,7 @@ struct WorkflowRow {
     }
 
     func nextSignalNumber() throws -> Int64 {
-        // This no-op update makes two concurrent senders conflict, so that they cannot choose the same signal number.
-        try connection.execute("UPDATE apus_workflows SET token = token WHERE id = \(id)")
+        // Serializability keeps two senders from choosing one number. Locking the run's row would block its renewals.
         let last: Int64? = try connection.queryValue(
             "SELECT COALESCE(MAX(number), 0) FROM apus_workflow_signals WHERE run = \(id)")
         return (last ?? 0) + 1

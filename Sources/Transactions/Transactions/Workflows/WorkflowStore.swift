@@ -188,11 +188,6 @@ struct WorkflowStore: Sendable {
         }
     }
 
-    /// - Returns: false when the claim is lost.
-    func renew(_ claim: WorkflowClaim, until expiry: Int64) async throws -> Bool {
-        try await database.execute("UPDATE apus_workflows SET due_at_ms = \(expiry) WHERE \(held(claim))") == 1
-    }
-
     /// Releases the claim if this worker still holds it, and leaves the history unchanged.
     func release(_ claim: WorkflowClaim, until due: Int64, stuckBecause reason: String? = nil) async throws {
         let phase: WorkflowStatus.Phase = reason == nil ? .queued : .stuck
@@ -278,7 +273,7 @@ struct WorkflowStore: Sendable {
         }
     }
 
-    private func held(_ claim: WorkflowClaim) -> SQLQuery {
+    func held(_ claim: WorkflowClaim) -> SQLQuery {
         "id = \(claim.id) AND token = \(claim.fencingToken) AND owner = \(owner)"
     }
 }

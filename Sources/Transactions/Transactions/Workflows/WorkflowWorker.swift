@@ -77,6 +77,7 @@ public final class WorkflowWorker: Service {
     let clock: SteadyClock
     let logger: Logger
     let store: WorkflowStore
+    let renewer: ClaimRenewer
     let state = Locked(State())
     /// Has a permit for each byte of `Settings.maxRunningBytes`.
     let historyMemory: Semaphore
@@ -99,6 +100,8 @@ public final class WorkflowWorker: Service {
         historyMemory = Semaphore(permits: settings.maxRunningBytes)
         clock = SteadyClock(wallClock, table: WorkflowStore.clockTable)
         store = WorkflowStore(database: database, owner: owner, clock: clock)
+        renewer = ClaimRenewer(
+            database: database, table: "apus_workflows", clock: clock, time: time, ttl: settings.claimTTL)
         monitor = WorkerEvidence(
             database: database, table: "apus_workflows", clock: clock, owner: owner, claimTTL: settings.claimTTL
         ).monitor(named: "WorkflowWorker", migrations: Self.migrations)

@@ -139,4 +139,20 @@ struct SagaRenewalTests {
             #expect(bench.world.calls.count == 2)
         }
     }
+
+    @Test func `a slow save extends the claim whose row it has locked`() async throws {
+        let bench = try await Bench()
+        let coordinator = bench.coordinator()
+        try await coordinator.start(bench.world.saga(), id: "s", state: Trip())
+        let store = coordinator.store
+        let found = try await store.claim(["trip"], limit: 1, excluding: [], at: bench.now, until: bench.now + 10_000)
+        let claimed = try #require(found.sagas.first)
+        let takeLong: @Sendable () -> Bool = {
+            bench.clock.advance(by: .seconds(12))
+            return false
+        }
+        _ = try await store.write(
+            .init(claimed.record, token: claimed.fencingToken, claim: .kept, isOutdated: takeLong, in: store))
+        #expect(try await expiry(of: "s", in: bench.database) == bench.now + 10_000)
+    }
 }
