@@ -1,4 +1,5 @@
 import ApusPrimitives
+import ApusResilience
 import SQLConformance
 import TestSupport
 import Testing
@@ -69,6 +70,22 @@ struct SQLBatchTests {
             try await batch(input, timer: input % 10 == 0 ? timer : nil)
         }
         #expect(sizes.withLock { $0 } == [20, 10])
+    }
+
+    @Test func `slow bodies of different callers run in rotation`() async throws {
+        let database = try SQLiteDatabase.inMemory()
+        defer { database.close() }
+        let timer = SQLBodyTimer(time: clock.source)
+        timer.measure(1) { clock.advance(by: .seconds(1)) }
+        let order = Locked<[Int]>([])
+        let batch: SQLBatch<Int, Int> = database.batched { (inputs: [Int], _: any SQLConnection) -> [Int] in
+            order.withLock { $0 += inputs }
+            return inputs
+        }
+        _ = try await SQLConformance.gathered([11, 12, 13, 21, 22, 31], on: database) { (input: Int) -> Int in
+            try await CallerShares.$caller.withValue(input / 10) { try await batch(input, timer: timer) }
+        }
+        #expect(order.withLock { $0 } == [11, 21, 31, 12, 22, 13])
     }
 
     /// Returns the calls of three inputs that share the second attempt, which is blocked.

@@ -4,10 +4,12 @@ import ApusResilience
 import Synchronization
 
 /// One call of a batch. A subclass has its input and output, so that the code that queues and resumes it is not generic.
-// Safe: `waiter` and `timer` are set before the call is queued, and never changed.
+// Safe: `waiter`, `timer` and `caller` are set before the call is queued, and never changed.
 @usableFromInline class SQLBatchCall: @unchecked Sendable {
     fileprivate(set) var waiter: Waiter<Void>?
     fileprivate var timer: SQLBodyTimer?
+    /// The user for whom a timed input runs.
+    fileprivate var caller: Int?
     /// Also set after the input has started to run, when its `Waiter` ignores cancellation.
     fileprivate let cancellation = Atomic(false)
     fileprivate let crashScope: CrashScope? = CrashScope.current
@@ -27,6 +29,7 @@ final class SQLBatchQueue: Sendable {
     private let body: @Sendable ([SQLBatchCall], any SQLConnection) throws -> Void
     private let lane: SQLBatchLane
     private let waiting = Locked<[SQLBatchCall]>([])
+    private let lastCaller = Locked<Int?>(nil)
     /// The statements of the latest run of `body`, for the callers' spans.
     private let notes = Locked(SQLSpan.Notes())
 
@@ -43,6 +46,7 @@ final class SQLBatchQueue: Sendable {
     @usableFromInline
     func run(_ call: SQLBatchCall, timer: SQLBodyTimer?) async throws {
         call.timer = timer
+        if timer != nil { call.caller = CallerShares.caller }
         let start = SQLSpan.start
         do {
             try await withTaskCancellationHandler {
@@ -72,19 +76,31 @@ final class SQLBatchQueue: Sendable {
 
     /// Takes the oldest calls. Nil if all were cancelled.
     func takePart() -> SQLBatchPart? {
-        var room: Int64 = SQLBodyTimer.maxBatchNanoseconds
+        let served: Int? = lastCaller.withLock { $0 }
         let (taken, left) = waiting.withLock { waiting in
-            let end: Int? = waiting.prefix(Self.maxInputs).firstIndex { call in
-                if let timer = call.timer { room -= timer.nanoseconds.load(ordering: .relaxed) }
-                return room < 0
+            var end: Int? = Self.endOfTime(in: waiting)
+            if end != nil, served != nil {
+                // The bodies are slow, so other users must not wait for all of those that one user has queued.
+                waiting = waiting.filter { $0.caller != served } + waiting.filter { $0.caller == served }
+                end = Self.endOfTime(in: waiting)
             }
             let taken = Array(waiting.prefix(max(end ?? Self.maxInputs, 1)))
             waiting.removeFirst(taken.count)
             return (taken, waiting.count)
         }
+        lastCaller.withLock { $0 = taken.last?.caller }
         if left > 0 { lane.scheduler.add(left, to: lane, from: self) }
         let calls = taken.filter { $0.waiter?.isGone == false }
         return calls.isEmpty ? nil : SQLBatchPart(calls: calls, queue: self)
+    }
+
+    /// Returns the index of the first call that the time of a batch does not suffice for, if its size allows that call.
+    private static func endOfTime(in calls: [SQLBatchCall]) -> Int? {
+        var room: Int64 = SQLBodyTimer.maxBatchNanoseconds
+        return calls.prefix(maxInputs).firstIndex { call in
+            if let timer = call.timer { room -= timer.nanoseconds.load(ordering: .relaxed) }
+            return room < 0
+        }
     }
 
     /// Runs the body for the calls that are still wanted. From then on, cancellation no longer resumes them directly.
