@@ -44,9 +44,18 @@ struct ClaimRenewer: Sendable {
         }
     }
 
-    /// Extends the claims within a transaction.
-    @discardableResult
-    func extend(_ ids: [String], where isHeld: SQLQuery, _ locking: SQLQuery = "", in connection: any SQLConnection)
+    /// Runs writes that lock the rows of claims, and extends those claims if that was slow, because renewals skip such rows.
+    func keepingClaims<Value>(
+        _ ids: @autoclosure () -> [String], where isHeld: SQLQuery, in connection: any SQLConnection,
+        _ writes: () throws -> Value
+    ) throws -> Value {
+        let start: MonotonicTime = time.now()
+        let value: Value = try writes()
+        if time.now() - start > interval { _ = try extend(ids(), where: isHeld, "", in: connection) }
+        return value
+    }
+
+    private func extend(_ ids: [String], where isHeld: SQLQuery, _ locking: SQLQuery, in connection: any SQLConnection)
         throws -> Outcome
     {
         var outcome = Outcome(validUntil: time.now() + ttl)

@@ -100,7 +100,11 @@ extension SagaStore {
             do {
                 return try await saves(call, timer: save.timer).get()
             } catch let error as SQLError where error.code == .needsOwnTransaction {
-                return try await database.transaction { try Self.writeTogether([call], in: $0, shared: nil)[0] }
+                return try await database.transaction { [self] connection in
+                    try renewer.keepingClaims([save.record.id], where: "run = \(run)", in: connection) {
+                        try Self.writeTogether([call], in: connection, shared: nil)[0]
+                    }
+                }
             }
         } catch {
             guard !save.writes.isEmpty, (error as? SQLError)?.isAboutStatement == true else { throw error }

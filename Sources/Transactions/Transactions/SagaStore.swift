@@ -118,13 +118,9 @@ final class SagaStore: Sendable {
         crashes = CrashLog(database: database)
         renewer = ClaimRenewer(database: database, table: "apus_sagas", clock: clock, time: time, ttl: claimTTL)
         saves = database.batched { [renewer] calls, connection in
-            let start: MonotonicTime = time.now()
-            let results: [Result<Bool, any Error>] = try SagaStore.write(calls, in: connection)
-            // Renewals skip the rows that this transaction has locked, so their claims could be expired at its commit.
-            if time.now() - start > renewer.interval {
-                try renewer.extend(calls.map(\.save.record.id), where: "run = \(run)", in: connection)
+            try renewer.keepingClaims(calls.map(\.save.record.id), where: "run = \(run)", in: connection) {
+                try SagaStore.write(calls, in: connection)
             }
-            return results
         }
     }
 

@@ -1,6 +1,7 @@
 import ApusPrimitives
 import ApusResilience
 import Dispatch
+import SQLConformance
 import TestSupport
 import Testing
 
@@ -52,6 +53,22 @@ struct SQLiteWriteQueueTests {
         try await eventually { committed.withLock { $0 } == ["slow 1", "user", "platform"] }
         second.signal()
         try await eventually { committed.withLock { $0.count } == 14 }
+    }
+
+    @Test func `slow bodies that were expected to be quick do not stay in one batch`() async throws {
+        let once = try await SQLConformance.makeOnce(on: database)
+        let last = DispatchSemaphore(value: 0)
+        async let results = SQLConformance.gathered([1, 2], on: database) { (key: Int) in
+            _ = try await once(key) { _ in
+                if key == 1 { for _ in 0..<2 { Self.beSlow() } } else { last.wait() }
+            }
+            committed.withLock { _ = $0.insert("\(key)") }
+        }
+        do {
+            defer { last.signal() }
+            try await eventually { committed.withLock { $0 } == ["1"] }
+        }
+        for result in try await results { try result.get() }
     }
 
     @Test func `a slow body is committed before the next begins, and cancelled ones never run`() async throws {

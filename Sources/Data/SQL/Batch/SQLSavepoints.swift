@@ -27,8 +27,20 @@ extension SQLSavepoints where Self: SQLConnection {
     package func waitForEarlierBodies() throws {}
 
     package func runEach(_ bodies: [SQLBody]) throws -> [(any Error)?] {
-        if bodies.count > 1, try inSavepoint({ try runAll(bodies) }) == nil { return bodies.map { _ in nil } }
-        return try bodies.map { body in try inSavepoint { try body(self) } }
+        // The size of a batch is only an estimate. Bodies that are left over get their turn among the database's other callers.
+        func runWhileInTime(_ run: (SQLBody) throws -> (any Error)?) rethrows -> [(any Error)?] {
+            let end: ContinuousClock.Instant = .now + .nanoseconds(2 * SQLBodyTimer.maxBatchNanoseconds)
+            return try bodies.map { .now < end ? try run($0) : SQLError.tooSlowToShare }
+        }
+        var errors: [(any Error)?] = []
+        func runTogether() throws {
+            errors = try runWhileInTime { body in
+                try body(self)
+                return nil
+            }
+        }
+        if bodies.count > 1, try inSavepoint(runTogether) == nil { return errors }
+        return try runWhileInTime { body in try inSavepoint { try body(self) } }
     }
 
     package func runAll(_ bodies: [SQLBody]) throws { for body in bodies { try body(self) } }
