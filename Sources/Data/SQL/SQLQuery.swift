@@ -24,6 +24,8 @@ public struct SQLQuery: Sendable {
     /// Whether the text is a literal of the program, so that its prepared statement may be cached.
     private(set) var isReusable = true
     package var resultBound: SQLResultSize.Bound = .limit
+    /// Whether it either fails or changes nothing, so that later statements see the same data as without it.
+    package var isAssertion: Bool = false
 
     /// Creates a statement whose text is built at run time. Never put user input into `sql`.
     ///

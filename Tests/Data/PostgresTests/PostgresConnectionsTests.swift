@@ -128,7 +128,7 @@ import Testing
         let (gate, inside) = (DispatchSemaphore(value: 0), Locked<[Int]>([]))
         let blockers = [1, 1, 1, 1, 2, 2].map { [databases] number in
             Task.immediate {
-                try await databases[number].read { _ in
+                try await databases[number].transaction { _ in
                     inside.withLock { $0.append(number) }
                     gate.wait()
                 }

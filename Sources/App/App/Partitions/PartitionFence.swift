@@ -50,7 +50,9 @@ struct PartitionFence: Sendable {
 
     /// Fails the transaction by violating a constraint, which needs neither a round trip of its own nor a write.
     func check(at location: DataLocation?, _ connection: any SQLConnection) throws {
-        try connection.execute(each: ["UPDATE apus_partition SET owner_epoch = NULL WHERE \(violation(at: location))"])
+        var query: SQLQuery = "UPDATE apus_partition SET owner_epoch = NULL WHERE \(violation(at: location))"
+        query.isAssertion = true
+        try connection.execute(each: [query])
     }
 
     /// Throws `error` and stops the owner if `check` has caused the failure.

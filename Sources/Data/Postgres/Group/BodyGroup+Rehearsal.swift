@@ -14,7 +14,7 @@ extension BodyGroup {
         }
         guard new.count > 1 else { return }
         var active: [GroupMember] = new.map { member, body in
-            member.run = BodyRun(body, in: self, isAtItsPlace: false, isEager: false)
+            member.run = .start(body, in: self, isAtItsPlace: false, isEager: false)
             return member
         }
         var isReadOnly: Bool = false

@@ -138,7 +138,7 @@ final class BodyGroup: @unchecked Sendable {
         current = (member, .now)
         defer { current = nil }
         member.run?.grant(self)
-        let run: BodyRun = member.run ?? BodyRun(body, in: self, isAtItsPlace: true, isEager: member.isEager)
+        let run: BodyRun = member.run ?? .start(body, in: self, isAtItsPlace: true, isEager: member.isEager)
         member.run = run
         try finish(member, after: run, wasInterrupted: !waitForEnd(of: run, member))
     }

@@ -52,13 +52,12 @@ struct BodyRecord {
         case .write, .statement: hasWrites = true
         case .blind(let queries):
             rows += queries.count
-            hasWrites = true
-            hasUnknownChanges = true
+            if !queries.allSatisfy(\.isAssertion) { noteUnknownChanges() }
         }
         if isComplete { steps.append(step) }
     }
 
-    /// Notes that a statement has run on the session, where it may have changed anything.
+    /// Notes a statement that may have changed anything.
     mutating func noteUnknownChanges() {
         hasWrites = true
         hasUnknownChanges = true

@@ -51,19 +51,22 @@ final class BodyRun: @unchecked Sendable {
     private let state: Locked<State> = Locked(State())
     private let bell = DispatchSemaphore(value: 0)
 
-    /// Starts the body.
-    ///
-    /// - Parameter isAtItsPlace: whether it gets the session immediately, instead of rehearsing.
-    init(_ body: @escaping SQLBody, in group: BodyGroup, isAtItsPlace: Bool, isEager: Bool) {
+    private init(on session: PostgresSession, isEager: Bool) {
         self.isEager = isEager
-        notes = group.session.notes
-        appliedMigrations = group.session.appliedMigrations
-        if isAtItsPlace { state.withLock { $0.access = .session(group) } }
+        notes = session.notes
+        appliedMigrations = session.appliedMigrations
+    }
+
+    /// - Parameter isAtItsPlace: whether it gets the session immediately, instead of rehearsing.
+    static func start(_ body: @escaping SQLBody, in group: BodyGroup, isAtItsPlace: Bool, isEager: Bool) -> BodyRun {
+        let run = BodyRun(on: group.session, isEager: isEager)
+        if isAtItsPlace { run.grant(group) }
         Task(executorPreference: BodyThreads.shared) {
             var thrown: (any Error)?
-            do { if !self.isRevoked { try PostgresConnection.lend(self, to: body) } } catch { thrown = error }
-            self.stop(at: .ended(thrown))
+            do { if !run.isRevoked { try PostgresConnection.lend(run, to: body) } } catch { thrown = error }
+            run.stop(at: .ended(thrown))
         }
+        return run
     }
 
     var phase: Phase { state.withLock { $0.phase } }

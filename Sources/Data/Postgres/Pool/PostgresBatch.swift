@@ -123,6 +123,9 @@ final class PostgresBatch {
 
     /// Runs one job on this thread, or the statements of several that only read.
     private func performAlone() throws {
+        // A statement that sets a parameter would set it for the others too. All then run again, each alone.
+        session.rejectsState = jobs.count > 1
+        defer { session.rejectsState = false }
         var replies: [(reply: PostgresReply, keep: (PostgresReply) -> Void)] = []
         for job in jobs {
             switch job.work {
