@@ -10,6 +10,7 @@ import statistics
 import subprocess
 import sys
 import time
+from collections.abc import Callable
 
 HERE = os.path.abspath(os.path.join(os.path.dirname(__file__), ".."))
 ROOT = os.path.dirname(HERE)
@@ -72,6 +73,15 @@ def wait_for_port(port, program):
             return
         time.sleep(0.05)
     sys.exit(f"{program} does not listen on {port}")
+
+
+def wait_until(condition: Callable[[], object], failure: str, timeout_seconds: float, interval_seconds: float) -> None:
+    """Polls the condition, and raises a RuntimeError if it is still false after the timeout."""
+    deadline = time.monotonic() + timeout_seconds
+    while not condition():
+        if time.monotonic() > deadline:
+            raise RuntimeError(f"{failure} after {timeout_seconds} s")
+        time.sleep(interval_seconds)
 
 
 class Server:

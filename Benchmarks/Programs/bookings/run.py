@@ -7,6 +7,7 @@ overload  4,000 buyers who ignore Retry-After
 queue     the same with APUS_MAX_WAITING_REQUESTS=500
 
 The last three are compared with the row 512, which is then measured too. The exit status is 1 if a target is missed.
+With --latency, only PostgreSQL is measured, the prototype has the same latency, and the ratios have no targets.
 RESULTS.md has the method and the targets.
 """
 
@@ -23,14 +24,15 @@ import sys
 import tempfile
 import threading
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from dataclasses import dataclass, field
 
 sys.path.append(os.path.join(os.path.dirname(__file__), "../.."))
 from Programs.orders.orderspeers import Figures, Load, database
 from Programs.orders.run import build_now
 from Data.sql.run import quietly
-from Support.programs import HERE, build_go, free_port, median, resident_kib, serving, tree_cpu_seconds
+from Support.latency import add_latency_option
+from Support.programs import HERE, build_go, free_port, median, resident_kib, serving, tree_cpu_seconds, wait_until
 
 ENGINES: dict[str, str] = {"sqlite": "SQLite", "postgresql": "PostgreSQL"}
 PROTOTYPE_WARM_UP_SECONDS = 1.5
@@ -67,14 +69,6 @@ ROWS: dict[str, Row] = {
     "overload": Row("4,000", 4000, dict.fromkeys(ENGINES, 0.8), "512", is_overload=True),
     "queue": Row("4,000, queue of 500", 4000, dict.fromkeys(ENGINES, 0.8), "512", is_overload=True, variables={"APUS_MAX_WAITING_REQUESTS": "500"}),
 }
-
-
-def wait_until(condition: Callable[[], bool], failure: str) -> None:
-    deadline = time.monotonic() + MAX_WAIT_SECONDS
-    while not condition():
-        if time.monotonic() > deadline:
-            sys.exit(f"{failure} after {MAX_WAIT_SECONDS} s")
-        time.sleep(POLL_SECONDS)
 
 
 def probe(port: int) -> float:
@@ -124,13 +118,13 @@ def book(port: int, token: str, row: Row, seconds: int) -> dict[str, int]:
     return {name: int(count) for name, count in re.findall(r"(\w+)=(\d+)", output)}
 
 
-def measure(tickets: str, engine: str, row: Row, seconds: int) -> Figures:
+def measure(tickets: str, engine: str, row: Row, seconds: int, latency_ms: float) -> Figures:
     """Runs the application once, on new databases."""
-    with tempfile.TemporaryDirectory() as data, database(engine) as (url, database_pids):
+    with tempfile.TemporaryDirectory() as data, database(engine, latency_ms) as (url, database_pids):
         port = free_port()
         variables = {"PORT": str(port), "APUS_DATA": data} | ({"DATABASE_URL": url} if url else {}) | row.variables
         with serving([tickets, "run"], port, **variables) as server:
-            wait_until(lambda: probe(port) < math.inf, "the application is not ready")
+            wait_until(lambda: probe(port) < math.inf, "the application is not ready", MAX_WAIT_SECONDS, POLL_SECONDS)
             token = subprocess.check_output([tickets, "token", "ada"], env=os.environ | variables, text=True).strip()
             pids = [server.pid, *database_pids]
             with probing(port) as probes:
@@ -138,7 +132,8 @@ def measure(tickets: str, engine: str, row: Row, seconds: int) -> Figures:
                 counts = book(port, token, row, seconds)
                 if server.poll() is not None:
                     sys.exit(f"the application ended with status {server.returncode}")
-                wait_until(lambda: count_mails(data, url) >= counts["succeeded"], "some bookings have no mail")
+                wait_until(lambda: count_mails(data, url) >= counts["succeeded"], "some bookings have no mail",
+                           MAX_WAIT_SECONDS, POLL_SECONDS)
                 cpu, elapsed = sum(map(tree_cpu_seconds, pids)) - cpu_before, time.monotonic() - start
             bookings = counts["succeeded"] + counts["rejected"]
             if not bookings:
@@ -147,18 +142,19 @@ def measure(tickets: str, engine: str, row: Row, seconds: int) -> Figures:
                     "mib": resident_kib(server.pid, peak=True) / 1024, "probe": max(probes)}
 
 
-def report(engine: str, name: str, runs: dict[str, list[Figures]]) -> list[str]:
+def report(engine: str, name: str, runs: dict[str, list[Figures]], latency_ms: float) -> list[str]:
     """Prints a row of the table, and returns the targets that it misses."""
     row, own = ROWS[name], runs[name]
     rate = median(own, "rate")
     reference = median(runs[row.reference], "rate") if row.reference else median(own, "prototype")
     ratio = rate / reference
     failed, mib, slowest = (max(run[figure] for run in own) for figure in ("failed", "mib", "probe"))
-    cells = [ENGINES[engine], row.title, "" if row.reference else f"{reference:,.0f}", f"{rate:,.0f}", f"{ratio:.2f}", f"{median(own, 'cpu'):,.0f}",
+    on = f"{ENGINES[engine]}, {latency_ms:g} ms away" if latency_ms else ENGINES[engine]
+    cells = [on, row.title, "" if row.reference else f"{reference:,.0f}", f"{rate:,.0f}", f"{ratio:.2f}", f"{median(own, 'cpu'):,.0f}",
              f"{failed:,}", f"{mib:,.0f}", f"{1000 * slowest:,.0f}" if slowest < math.inf else "failed"]
     print(f"| {' | '.join(cells)} |", flush=True)
     targets = {
-        f"a ratio of at least {row.min_ratio[engine]:.2f}": ratio >= row.min_ratio[engine],
+        f"a ratio of at least {row.min_ratio[engine]:.2f}": latency_ms > 0 or ratio >= row.min_ratio[engine],
         "no failed request": row.is_overload or failed == 0,
         f"at most {MAX_RESIDENT_MIB} MiB": mib <= MAX_RESIDENT_MIB,
         f"status 200 from /readyz within {MAX_PROBE_SECONDS} s": slowest <= MAX_PROBE_SECONDS,
@@ -169,11 +165,15 @@ def report(engine: str, name: str, runs: dict[str, list[Figures]]) -> list[str]:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--tickets", metavar="PATH", type=os.path.abspath, help="a release build of Examples/Tickets, which is otherwise built")
-    parser.add_argument("--on", nargs="+", choices=ENGINES, default=list(ENGINES))
+    parser.add_argument("--on", nargs="+", choices=ENGINES)
     parser.add_argument("--only", nargs="+", choices=ROWS, default=list(ROWS))
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--seconds", type=int, default=6)
+    add_latency_option(parser)
     arguments = parser.parse_args()
+    engines = arguments.on or (["postgresql"] if arguments.latency else list(ENGINES))
+    if arguments.latency and "sqlite" in engines:
+        parser.error("--latency applies only to PostgreSQL")
     if min(arguments.rounds, arguments.seconds) < 1:
         parser.error("--rounds and --seconds must be at least 1")
     wanted = {*arguments.only, *(ROWS[name].reference for name in arguments.only)}
@@ -193,19 +193,22 @@ def main() -> int:
     print("| on | buyers | prototype /s | bookings /s | ratio | CPU µs a booking | failed requests | peak MiB | slowest `/readyz`, ms |")
     print("| --- " * 9 + "|", flush=True)
     missed: list[str] = []
-    for engine in arguments.on:
+    for engine in engines:
         runs: dict[str, list[Figures]] = {name: [] for name in rows}
         # Each round has all rows, so that a change in the machine's speed affects both sides of each ratio.
         for _ in range(arguments.rounds):
             for name, row in rows.items():
                 load = Load(goorders, engine, row.buyers, arguments.seconds, PROTOTYPE_WARM_UP_SECONDS)
-                peer = {} if row.reference else {"prototype": load.on_prototype()["rate"]}
-                runs[name].append(peer | measure(tickets, engine, row, arguments.seconds))
+                peer = {} if row.reference else {"prototype": load.on_prototype(arguments.latency)["rate"]}
+                runs[name].append(peer | measure(tickets, engine, row, arguments.seconds, arguments.latency))
         for name in rows:
-            missed += report(engine, name, runs)
+            missed += report(engine, name, runs, arguments.latency)
     print("\nMissed targets:" if missed else "\nAll targets are met.", *missed, sep="\n- ")
     return 1 if missed else 0
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    try:
+        sys.exit(main())
+    except RuntimeError as error:
+        sys.exit(str(error))

@@ -25,6 +25,7 @@ from urllib.parse import urlsplit
 
 sys.path.append(os.path.join(os.path.dirname(__file__), "../.."))
 import Programs.orders.run as orders
+from Support.latency import delayed
 from Support.programs import HERE, build_go, free_port, median, process_tree, tree_cpu_seconds, wait_for_port
 from Data.sql.run import postgres, postmaster
 
@@ -59,14 +60,15 @@ def sql_counts(dashboard: str) -> Figures:
 
 
 @contextlib.contextmanager
-def database(engine: str) -> Iterator[tuple[str | None, list[int]]]:
+def database(engine: str, latency_ms: float = 0) -> Iterator[tuple[str | None, list[int]]]:
     """Yields the URL and the process of a new PostgreSQL server, or neither for SQLite."""
     if engine == "sqlite":
         yield None, []
         return
     with postgres() as new_database:
         url = new_database()
-        yield url, [postmaster(url)]
+        with delayed(url, latency_ms) as delayed_url:
+            yield delayed_url, [postmaster(url)]
 
 
 @dataclass(frozen=True)
@@ -99,10 +101,10 @@ class Load:
         count = last["confirmed"] - first["confirmed"]
         return {name: (last[name] - first[name]) / count for name in first} | latencies | {"rate": count / self.seconds}
 
-    def on_prototype(self) -> Figures:
+    def on_prototype(self, latency_ms: float = 0) -> Figures:
         port = free_port()
         address = f"127.0.0.1:{port}"
-        with tempfile.TemporaryDirectory() as data, database(self.engine) as (url, pids):
+        with tempfile.TemporaryDirectory() as data, database(self.engine, latency_ms) as (url, pids):
             flags = [f"-pg={urlsplit(url).port}", f"-database={os.path.basename(url)}"] if url else []
             with subprocess.Popen([self.goorders, "serve", "-at", address, "-data", data, *flags]) as server:
                 try:
