@@ -11,8 +11,8 @@ public struct SagaInspector: Sendable {
     /// - Parameter database: must have `SagaCoordinator.migrations` applied; otherwise every method throws `SQLError`.
     public init(database: any SQLDatabase) {
         let clock = SteadyClock(SagaCoordinator.systemMilliseconds, table: SagaStore.clockTable)
-        // An inspector claims no sagas, so `owner` and `run` can be empty.
-        store = SagaStore(database: database, owner: "", run: "", clock: clock)
+        // An inspector claims no sagas, so it needs no `owner`, `run` or `claimTTL`.
+        store = SagaStore(database: database, owner: "", run: "", clock: clock, time: .continuous, claimTTL: .zero)
     }
 
     /// Creates an inspector that knows which saga names are registered with `coordinator`. A saga with any other name
