@@ -1,3 +1,4 @@
+import ApusChannels
 public import ApusSQL
 
 /// Lets tools read the status of stored sagas without having their definitions. An inspector never runs a saga: its

@@ -24,6 +24,7 @@ final class PostgresBatch {
     /// The reply to the statement that begins a transaction that writes.
     private var begun: PostgresReply?
     private var expectsOthers: Bool = false
+    private var blockedRetries: Int = 0
     /// Whether it was cancelled to free its connection for writes.
     private var hasYielded: Bool = false
 
@@ -164,6 +165,10 @@ final class PostgresBatch {
         if mayBeBlocked, waited > TurnLimits.evictionInterval { pool.evictFrozenWriters() }
         let forTurn: Duration = session.limitedSince == nil ? settings.busyTimeout : .zero
         if route.turn == .grouped, waited > forTurn + TurnLimits.silence { return true }
+        if route.lane == .blocked, waited > TurnLimits.blockedRetry * (blockedRetries + 1) {
+            blockedRetries += 1
+            pool.retryBlocked()
+        }
         if route.lane == .eviction, waited > TurnLimits.silence { return true }
         if let limit = settings.maxSilence, waited > limit, !route.mayIdle { return true }
         if route.lane == .queries, waited > TurnLimits.statement, pool.starvesWriters {

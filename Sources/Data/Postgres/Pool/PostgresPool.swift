@@ -179,10 +179,27 @@ extension PostgresPool {
         update { _ in if queue.isVacant(.eviction) { queue.append(job) } }
     }
 
+    /// Returns the jobs that have met a locked row to the groups. Their rows may differ from the one that is being waited for.
+    ///
+    /// - Parameter error: that of the job that has waited. If it is `busy`, those that are as old fail with it.
+    func retryBlocked(after error: (any Error)? = nil) {
+        var late: [PostgresJob] = []
+        update { _ in
+            for var job in queue.removeAll(in: .blocked) {
+                if (error as? SQLError)?.code == .busy, .now - job.submitted > target.settings.busyTimeout {
+                    late.append(job)
+                } else {
+                    job.move(to: .turn)
+                    queue.append(job)
+                }
+            }
+        }
+        for job in late { job.resume(error) }
+    }
+
     func finish(_ slot: PostgresSlot, _ batch: PostgresBatch, again: [PostgresJob]) {
         var ready: [PostgresJob] = []
-        var late: [PostgresJob] = []
-        defer { for job in late { job.resume(batch.error) } }
+        if batch.lane == .blocked { retryBlocked(after: batch.error) }
         for job in again {
             guard let run = job.member?.run, !run.isStopped else {
                 ready.append(job)
@@ -198,17 +215,6 @@ extension PostgresPool {
         update { schedule in
             if let lane = batch.lane { queue.leave(lane) }
             if batch.lane == .turn { isStalled = (batch.error as? SQLError)?.code == .busy }
-            if batch.lane == .blocked {
-                let isStillLocked: Bool = (batch.error as? SQLError)?.code == .busy
-                for var job in queue.removeAll(in: .blocked) {
-                    if isStillLocked, .now - job.submitted > target.settings.busyTimeout {
-                        late.append(job)
-                    } else {
-                        job.move(to: .turn)
-                        ready.append(job)
-                    }
-                }
-            }
             queue.putBack(ready)
             slot.use = nil
             slot.idleSince = .now

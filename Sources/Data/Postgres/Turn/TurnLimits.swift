@@ -17,6 +17,8 @@ enum TurnLimits {
     static let batch: Duration = .seconds(2)
     /// After this time, a group gives the session to no further body.
     static let group: Duration = .milliseconds(500)
+    /// How often the jobs that have met a locked row are tried again, while one of them waits for its row.
+    static let blockedRetry: Duration = .milliseconds(900)
     /// How often a transaction that waits for a lock looks for a frozen holder.
     static let evictionInterval: Duration = .milliseconds(500)
     /// How long the server may have waited for the client of a group. It is well above `pause`.
