@@ -146,6 +146,26 @@ import Testing
         #expect(try await bank.gain(of: 1) == 1)
     }
 
+    @Test func `a long report on a busy table keeps its snapshot, and excludes nobody`() async throws {
+        let bank = try await Bank(statements: Self.serverGate + ["CREATE TABLE reports (transfers BIGINT NOT NULL)"])
+        let other = try await Bank(beside: bank)
+        defer { for each in [bank, other] { each.close() } }
+        let call = startCall {
+            try await bank.database.execute(
+                "INSERT INTO reports SELECT (SELECT count(*) FROM transfers) WHERE is_open()")
+        }
+        defer { call.cancel() }
+        // The first wait may end while the statement is still in its group.
+        for _ in 0..<2 {
+            try await waitForSession(of: other, in: "Timeout")
+            try await expectProgress(of: bank, other)
+        }
+        try await other.database.execute("SELECT nextval('gate')")
+        _ = try await call.value()
+        let reported = try await bank.database.number("SELECT transfers FROM reports")
+        #expect(try await reported < bank.database.number("SELECT count(*) FROM transfers"))
+    }
+
     @Test(arguments: [false, true])
     func `twelve slow bodies delay no other write, and each commits once unless it is cancelled`(isShared: Bool)
         async throws

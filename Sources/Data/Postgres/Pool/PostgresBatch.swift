@@ -100,14 +100,15 @@ final class PostgresBatch {
         let id: String = try session.confirm(begun)
         if route.turn == .grouped {
             pool.expectsWritersBesideTurn = !begun.lastValueIsTrue
-            guard expectsOthers || begun.lastValueIsTrue else { throw session.fail(Self.unexpectedWriters) }
+            guard expectsOthers || begun.lastValueIsTrue || !isAlone else { throw session.fail(Self.unexpectedWriters) }
         }
         return id
     }
 
+    /// Whether all writers of the schema take turns.
+    private var isAlone: Bool { pool.target.settings.writesTakeTurns && pool.target.settings.allWritersTakeTurns }
+
     private func begin() throws -> PostgresReply {
-        let settings: PostgresDatabase.Settings = pool.target.settings
-        let isAlone: Bool = settings.writesTakeTurns && settings.allWritersTakeTurns
         switch route.turn {
         case .grouped:
             expectsOthers = pool.expectsWritersBesideTurn

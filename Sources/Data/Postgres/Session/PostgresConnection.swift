@@ -239,7 +239,9 @@ final class PostgresConnection: SQLConnection, SQLMigrationCache, SQLSavepoints,
 
     private func schemaChanged(in session: PostgresSession) throws {
         // The server does not track the reads of its catalogs.
-        if session.isBesideTurn { throw session.fail(PostgresSession.cannotRunBeside) }
+        if session.isBesideTurn {
+            throw session.fail(SQLError(.needsOwnTransaction, "the schema cannot change beside the turn"))
+        }
         hasChangedSchema = true
         run?.record.abandon()
         (session.appliedMigrations, session.missingMigration) = ([], nil)

@@ -20,7 +20,6 @@ final class PostgresReply {
     /// Marks a commit without which the session has the wrong settings, and must not be used.
     var isEssential: Bool = false
     var isSavepointCommand: Bool = false
-    var isSync: Bool = false
     /// Whether a NULL in a `NOT NULL` column may have come from a bound value.
     var mayBindNull: Bool = true
     private let pq: LibPQ

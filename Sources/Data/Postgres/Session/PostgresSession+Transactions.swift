@@ -105,10 +105,8 @@ extension PostgresSession {
     func commit() throws {
         isCommitting = true
         defer { isCommitting = false }
-        let chained: PostgresReply? = isBesideTurn ? try queueCommitBeside() : nil
-        let end: PostgresReply = try queue(end: server.commitCommand)
-        let reply: PostgresReply = chained ?? end
-        // What fails after the commit only makes the session useless.
+        let reply = try queue(end: server.commitCommand)
+        // Only the reset of the session can fail after the commit.
         do { try roundTrip() } catch  where reply.tag == "COMMIT" { _ = lose() }
         isInTransaction = false
         limitedAfter = nil

@@ -111,9 +111,6 @@ final class PostgresSession {
         return reply
     }
 
-    /// Makes the server run the commands that are queued later even if an earlier one fails.
-    func queueSync() throws { try queued(pq.pipelineSync(handle), sql: "").isSync = true }
-
     /// - Throws: the error of the first command that failed; the server skips those after it.
     func roundTrip() throws {
         guard hasQueued else { return }
@@ -150,7 +147,7 @@ final class PostgresSession {
     /// - Returns: the error of the command, if the session outlives it.
     func receive(_ reply: PostgresReply, since began: ContinuousClock.Instant) throws -> SQLError? {
         // libpq would otherwise buffer the whole result. It declines for a command that cannot have rows.
-        if !reply.isSync { _ = pq.setSingleRowMode(handle) }
+        _ = pq.setSingleRowMode(handle)
         do {
             while try reply.take(nextResult(since: began), size: &received, limit: maxResultBytes) {}
         } catch let error as SQLError where error.code == .resultTooLarge {
@@ -159,7 +156,7 @@ final class PostgresSession {
         }
         let error = reply.error
         if let error, error.endsConnection { throw lose(error) }
-        if reply.status != .copyIn, !reply.isSync { pq.clear(try nextResult(since: began)) }
+        if reply.status != .copyIn { pq.clear(try nextResult(since: began)) }
         return error
     }
 

@@ -4,25 +4,11 @@ import ApusSQL
 extension PostgresSession {
     private var keys: TurnKeys { TurnKeys(turn: server.lockKey) }
 
-    /// The table by which the server learns that a transaction beside the turn follows all that have committed.
-    ///
-    /// Groups read it, and that transaction inserts a row before its commit. If one of them has changed what the
-    /// transaction has read, that closes a cycle, and the server rejects the commit.
-    private var orderTable: String { (server.schema.map { "\"\($0)\"." } ?? "") + "apus_migrations" }
-
-    /// Reading whole rows makes the server scan the `orderTable`, and so watch all of it for insertions.
-    private var orderRead: String {
-        """
-        DO $$ BEGIN IF to_regclass('\(orderTable)') IS NOT NULL THEN
-            PERFORM max(CAST(own AS text)) FROM \(orderTable) AS own; END IF; END $$
-        """
-    }
-
     /// Begins the transaction of a group. The last value of its reply says whether no transaction runs beside the turn.
     ///
     /// - Parameters:
     ///   - isAlone: whether all writers take turns, so that `READ COMMITTED` is enough while none runs beside the turn.
-    ///   - expectsOthers: whether some do. The transaction must not commit if this is false although they do.
+    ///   - expectsOthers: whether some do, whose conflicts the server finds only if this one is `SERIALIZABLE` too.
     func beginGroup(isAlone: Bool, expectsOthers: Bool) throws -> PostgresReply {
         let limits: [String] = [("statement_timeout", TurnLimits.statement), ("lock_timeout", TurnLimits.lock)].map {
             let limit: String = "'\($1.milliseconds)ms'"
@@ -36,7 +22,6 @@ extension PostgresSession {
             then: limits + [
                 "pg_advisory_xact_lock_shared(\(keys.prompt))", "pg_try_advisory_xact_lock(\(keys.beside))",
             ])
-        if expectsOthers { try queue(command: orderRead) }
         limitedAfter = begun
         return begun
     }
@@ -52,54 +37,24 @@ extension PostgresSession {
     /// Begins a transaction beside the turn. It waits for a group that does not expect it.
     ///
     /// - Parameter prefersIndexes: avoids scans of whole tables, which conflict with any write to them.
-    /// - Throws: `needsOwnTransaction` if the user may not write to the `orderTable`, or there is none.
     func beginBeside(prefersIndexes: Bool) throws -> PostgresReply {
         let begun: PostgresReply = try beginWriting(
-            locking: [(keys.beside, "_shared")],
-            then: [
-                "pg_advisory_xact_lock_shared(\(keys.patient))",
-                "COALESCE(has_table_privilege(to_regclass('\(orderTable)'), 'INSERT'), false)",
-            ])
+            locking: [(keys.beside, "_shared")], then: ["pg_advisory_xact_lock_shared(\(keys.patient))"])
         if prefersIndexes {
             // The estimated cost of a scan that remains would turn the compiler on.
             for setting in ["enable_seqscan = off", "plan_cache_mode = force_custom_plan", "jit = off"] {
                 try queue(command: "SET LOCAL \(setting)")
             }
         }
-        try roundTrip()
-        guard begun.lastValueIsTrue else { throw fail(Self.cannotRunBeside) }
         isBesideTurn = true
         return begun
     }
 
-    /// Takes the turn for the commit of a transaction that has run beside it.
+    /// Takes the turn for the commit of a transaction that has run beside it, so that none commits while a backup has the turn.
     func joinTurn() throws {
+        // Its last statements may be slow too.
         try roundTrip()
-        try queue(command: "SELECT pg_advisory_lock(\(keys.turn)), pg_advisory_xact_lock_shared(\(keys.prompt))")
-        // The server remembers the conflicts of an insertion that is undone.
-        let savepoint: Savepoint = try queueNewSavepoint()
-        let insertion: PostgresReply = try queue(
-            command: #"INSERT INTO \#(orderTable) ("group", position, name, applied_at_ms) VALUES ('', -1, '', 0)"#)
-        try queueRollback(to: savepoint)
-        do {
-            try roundTrip()
-        } catch let error as SQLError where insertion.hasFailed && error.retry != .soon {
-            // The body may have changed its role, for example.
-            throw fail(Self.cannotRunBeside)
-        }
-    }
-
-    /// Queues the commit of a transaction that has joined the turn, and begins another that the caller must end.
-    ///
-    /// The first could not read the `orderTable` without conflicting with every other transaction beside the turn. So the
-    /// second reads it in its name, before the turn is released.
-    func queueCommitBeside() throws -> PostgresReply {
-        let reply: PostgresReply = try queue(command: "COMMIT AND CHAIN")
-        try queue(command: orderRead)
-        // After a failed commit, a pooler would give the session to another client with the lock still in it.
-        try queueSync()
-        try queue(command: "SELECT pg_advisory_unlock(\(keys.turn))")
-        return reply
+        try run(command: "SELECT pg_advisory_xact_lock(\(keys.turn)), pg_advisory_xact_lock_shared(\(keys.prompt))")
     }
 
     /// Ends the sessions that make others wait while the server waits for their clients, which are frozen or gone.
@@ -138,6 +93,4 @@ extension PostgresSession {
         return SQLError(
             error.code == .busy ? .blocked : .tooSlow, "the statement cannot run in the turn", sql: error.sql)
     }
-
-    static let cannotRunBeside = SQLError(.needsOwnTransaction, "the transaction cannot run beside the turn")
 }
