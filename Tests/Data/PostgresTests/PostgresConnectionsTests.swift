@@ -120,6 +120,8 @@ import Testing
         for number in 0..<3 {
             let database = try await tenant.open {
                 $0.usesReservedConnection = number == 0
+                // Only such transactions can take every shared connection.
+                $0.writesTakeTurns = false
                 $0.maxIdle = .milliseconds(200)
                 $0.maxWait = .seconds(3_600)
             }
