@@ -32,6 +32,8 @@ final class BodyGroup: @unchecked Sendable {
 
     let session: PostgresSession
     let members: [GroupMember]
+    /// Whether a body has started it, and not the pool.
+    let isInner: Bool
     /// Whether it is under the `TurnLimits`.
     let isLimited: Bool
     var segments: [Segment] = []
@@ -43,6 +45,7 @@ final class BodyGroup: @unchecked Sendable {
     /// The text of a statement for each time that it has been too slow.
     var slowTexts: [String] = []
     var hasMetLock: Bool = false
+    /// Whether a member that would change the state of the session leaves instead.
     let rejectsState: Bool
     private let began: ContinuousClock.Instant = .now
     /// Whether the next member may join the last segment.
@@ -52,11 +55,11 @@ final class BodyGroup: @unchecked Sendable {
     /// The member that has the session, and since when.
     private var current: (member: GroupMember, since: ContinuousClock.Instant)?
 
-    /// - Parameter rejectsState: whether a member that would change the state of the session leaves instead.
-    init(of members: [GroupMember], on session: PostgresSession, rejectsState: Bool) {
+    init(of members: [GroupMember], on session: PostgresSession, isInner: Bool) {
         self.session = session
         self.members = members
-        self.rejectsState = rejectsState
+        self.isInner = isInner
+        rejectsState = isInner || members.count > 1
         isLimited = session.limitedAfter != nil
     }
 

@@ -7,7 +7,7 @@ import Dispatch
 /// A run rehearses until it needs the session: it gets rows of the state before its group, and its writes are only
 /// recorded. That state is a real one, and whatever the body sees later follows from a session on which all that it has
 /// seen was confirmed. So no body sees an impossible state, although its run may be discarded.
-// Safe: `record` and `latest` are used by the body's thread, and by a group only while the run is waiting or has ended.
+// Safe: `record`, `latest` and `later` are used by the body's thread, and by a group only while the run is waiting or has ended.
 final class BodyRun: @unchecked Sendable {
     enum Need {
         case rows(SQLQuery)
@@ -43,8 +43,11 @@ final class BodyRun: @unchecked Sendable {
     var record = BodyRecord()
     /// The statement that the body has begun last.
     var latest: SQLQuery?
+    /// Its statements of `executeLater`, which the owner of its group sends; nil if they are part of its record instead.
+    var later: [SQLQuery]?
     /// Whether it waits for each write, so that an error is thrown by the statement that has caused it.
     let isEager: Bool
+    let isBesideTurn: Bool
     /// The migrations that its group's session knew to be applied.
     let appliedMigrations: [(group: String, name: String)]
     private let notes: RehearsalNotes
@@ -53,6 +56,7 @@ final class BodyRun: @unchecked Sendable {
 
     private init(on session: PostgresSession, isEager: Bool) {
         self.isEager = isEager
+        isBesideTurn = session.isBesideTurn
         notes = session.notes
         appliedMigrations = session.appliedMigrations
     }
@@ -60,6 +64,7 @@ final class BodyRun: @unchecked Sendable {
     /// - Parameter isAtItsPlace: whether it gets the session immediately, instead of rehearsing.
     static func start(_ body: @escaping SQLBody, in group: BodyGroup, isAtItsPlace: Bool, isEager: Bool) -> BodyRun {
         let run = BodyRun(on: group.session, isEager: isEager)
+        if group.isInner { run.later = [] }
         if isAtItsPlace { run.grant(group) }
         Task(executorPreference: BodyThreads.shared) {
             var thrown: (any Error)?

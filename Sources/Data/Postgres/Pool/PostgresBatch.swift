@@ -142,7 +142,7 @@ final class PostgresBatch {
 
     private func performInGroup() throws {
         let members: [GroupMember] = jobs.indices.map { jobs[$0].joinGroup() }
-        let group = BodyGroup(of: members, on: session, rejectsState: members.count > 1)
+        let group = BodyGroup(of: members, on: session, isInner: false)
         defer {
             jobs.removeAll { job in
                 guard let next = job.afterLeavingGroup() else { return false }

@@ -128,15 +128,15 @@ final class PostgresConnection: SQLConnection, SQLMigrationCache, SQLSavepoints,
     }
 
     func inSavepoint(_ body: () throws -> Void) throws -> (any Error)? {
-        try withSession { session, _ in
+        let savepoint: PostgresSession.Savepoint = try withSession { session, _ in
             try session.settleQueued()
-            try session.beginSavepoint()
+            return try session.queueNewSavepoint()
         }
         var thrown: (any Error)?
         depth += 1
         do { try body() } catch { thrown = error }
         depth -= 1
-        return try withSession { session, _ in try session.endSavepoint(after: thrown) }
+        return try withSession { session, _ in try session.end(savepoint, after: thrown) }
     }
 
     func runShared(_ bodies: () throws -> Void) throws {
@@ -155,7 +155,18 @@ final class PostgresConnection: SQLConnection, SQLMigrationCache, SQLSavepoints,
     }
 
     func executeLater(_ query: SQLQuery) throws {
-        if delayed == nil { try execute(each: [query]) } else { delayed?.append(query) }
+        if delayed != nil {
+            delayed?.append(query)
+        } else if depth == 0, run?.later != nil {
+            run?.later?.append(query)
+        } else {
+            try execute(each: [query])
+        }
+    }
+
+    func executeInCommitOrder(_ queries: @escaping @Sendable () -> [SQLQuery]) throws {
+        guard run?.isBesideTurn == true || session?.isBesideTurn == true else { return try execute(each: queries()) }
+        try withSession { session, _ in session.writesInTurn.append(queries) }
     }
 
     func waitForEarlierBodies() throws { try withSession { _, _ in } }
@@ -163,7 +174,21 @@ final class PostgresConnection: SQLConnection, SQLMigrationCache, SQLSavepoints,
     func runEach(_ bodies: [SQLBody]) throws -> [(any Error)?] {
         // The bodies must not begin before the results of the earlier ones have been compared.
         try withSession { session, _ in try session.settleQueued() }
-        return try withSession { session, _ in try Self.runGroup(of: bodies, on: session) }
+        let members: [GroupMember] = bodies.map { GroupMember(.body($0)) }
+        defer { for member in members { member.run?.revoke() } }
+        try withSession { session, _ in try BodyGroup(of: members, on: session, isInner: true).run(commitsNext: false) }
+        var later: [SQLQuery] = []
+        let errors: [(any Error)?] = members.map { member in
+            switch member.outcome {
+            case .done(let error):
+                if error == nil { later += member.run?.later ?? [] }
+                return error
+            case .stateful: return SQLError(.needsOwnTransaction, "the statement changes the session")
+            default: return SQLError.tooSlowToShare
+            }
+        }
+        if delayed == nil { try execute(each: later) } else { delayed? += later }
+        return errors
     }
 
     func runAll(_ bodies: [SQLBody]) throws {
@@ -171,19 +196,6 @@ final class PostgresConnection: SQLConnection, SQLMigrationCache, SQLSavepoints,
         guard let error = try runEach(bodies).lazy.compactMap({ $0 }).first else { return }
         guard let own = error as? SQLError, own.code == .needsOwnTransaction else { throw error }
         throw try withSession { session, _ in session.fail(own) }
-    }
-
-    private static func runGroup(of bodies: [SQLBody], on session: PostgresSession) throws -> [(any Error)?] {
-        let members: [GroupMember] = bodies.map { GroupMember(.body($0)) }
-        defer { for member in members { member.run?.revoke() } }
-        try BodyGroup(of: members, on: session, rejectsState: true).run(commitsNext: false)
-        return members.map { member in
-            switch member.outcome {
-            case .done(let error): error
-            case .stateful: SQLError(.needsOwnTransaction, "the statement changes the session")
-            default: SQLError.tooSlowToShare
-            }
-        }
     }
 
     /// Returns whether any of them changes the schema.

@@ -11,6 +11,8 @@ extension PostgresSession {
     struct Savepoint {
         let name: String
         let reply: PostgresReply
+        /// The number of `writesInTurn` before it.
+        let writesInTurn: Int
     }
 
     enum Outcome {
@@ -76,6 +78,7 @@ extension PostgresSession {
     private func queue(transactionStart command: String) throws {
         missingMigration = nil
         isBesideTurn = false
+        writesInTurn = []
         limitedSince = nil
         wasLong = false
         limitedAfter = nil
@@ -122,37 +125,36 @@ extension PostgresSession {
         if hasQueuedStatements { try roundTrip() }
     }
 
-    func beginSavepoint() throws { try queue(command: "SAVEPOINT apus_job").isSavepointCommand = true }
-
-    /// Releases the latest `beginSavepoint`, after undoing it if its work has thrown or failed. Returns the reason in that case.
+    /// Releases a savepoint, after undoing it if its work has thrown or failed. Returns the reason in that case.
     ///
     /// - Throws: an error that ends the whole transaction.
-    func endSavepoint(after thrown: (any Error)?) throws -> (any Error)? {
+    func end(_ savepoint: Savepoint, after thrown: (any Error)?) throws -> (any Error)? {
         var reason: (any Error)? = thrown ?? failure
         if reason == nil { do { try roundTrip() } catch { reason = error } }
         if reason != nil {
             // An error in what is still queued would make the server skip the rollback.
             if failure?.isOfOneJob != false { try? roundTrip() }
             if let failure, isBroken || !failure.isOfOneJob { throw failure }
-            try queueRollback(to: "apus_job")
+            try queueRollback(to: savepoint)
         }
-        try queue(command: "RELEASE apus_job").isSavepointCommand = true
+        try queue(command: "RELEASE \(savepoint.name)").isSavepointCommand = true
         return reason
     }
 
-    /// Queues a savepoint that lasts until the end of the transaction.
     func queueNewSavepoint() throws -> Savepoint {
         lastSavepointNumber += 1
         let name: String = "apus_\(lastSavepointNumber)"
         let reply: PostgresReply = try queue(command: "SAVEPOINT \(name)")
         reply.isSavepointCommand = true
-        return Savepoint(name: name, reply: reply)
+        return Savepoint(name: name, reply: reply, writesInTurn: writesInTurn.count)
     }
 
     /// - Throws: the session's failure, if that has come before the savepoint.
     func queueRollback(to savepoint: Savepoint) throws {
         if let failure, savepoint.reply.result != nil, !savepoint.reply.hasSucceeded { throw failure }
-        try queueRollback(to: savepoint.name)
+        failure = nil
+        writesInTurn.removeLast(writesInTurn.count - savepoint.writesInTurn)
+        try queue(command: "ROLLBACK TO \(savepoint.name)").isSavepointCommand = true
     }
 
     /// Sends what is queued, whose failure would make the server skip a rollback. An earlier failure remains the session's.
@@ -160,11 +162,6 @@ extension PostgresSession {
         let earlier: SQLError? = failure
         if !isBroken { try? roundTrip() }
         if !isBroken, let earlier { failure = earlier }
-    }
-
-    private func queueRollback(to name: String) throws {
-        failure = nil
-        try queue(command: "ROLLBACK TO \(name)").isSavepointCommand = true
     }
 
     /// Afterwards the session is either ready for the next transaction or broken.

@@ -26,6 +26,8 @@ final class PostgresSession {
     /// When that reply arrived.
     var limitedSince: ContinuousClock.Instant?
     var isBesideTurn: Bool = false
+    /// The statements that a transaction beside the turn makes and runs once it has the turn.
+    var writesInTurn: [@Sendable () -> [SQLQuery]] = []
     /// Whether a round trip of this transaction may have met the limit for statements, and not an administrator's request.
     var wasLong: Bool = false
     private(set) var lastResponseAt: ContinuousClock.Instant = .now

@@ -55,6 +55,7 @@ extension PostgresSession {
         // Its last statements may be slow too.
         try roundTrip()
         try run(command: "SELECT pg_advisory_xact_lock(\(keys.turn)), pg_advisory_xact_lock_shared(\(keys.prompt))")
+        try PostgresConnection.lend(self) { try $0.execute(each: writesInTurn.flatMap { $0() }) }
     }
 
     /// Ends the sessions that make others wait while the server waits for their clients, which are frozen or gone.

@@ -11,6 +11,8 @@ package protocol SQLSavepoints {
     func runShared(_ bodies: () throws -> Void) throws
     /// Runs a write that no body depends on by the end of `runShared`, where those of all bodies can become one statement.
     func executeLater(_ query: SQLQuery) throws
+    /// Runs writes that the body does not depend on, and makes them only when no other transaction can commit first.
+    func executeInCommitOrder(_ queries: @escaping @Sendable () -> [SQLQuery]) throws
     /// Returns once all bodies that commit before this one have run, which is before code reads or writes state of the process.
     func waitForEarlierBodies() throws
     /// Runs the bodies of different callers as if in some order, and undoes only those that fail. Any of them may run again.
@@ -24,6 +26,10 @@ package protocol SQLSavepoints {
 
 /// The implementations for an engine without round trips.
 extension SQLSavepoints where Self: SQLConnection {
+    package func executeInCommitOrder(_ queries: @escaping @Sendable () -> [SQLQuery]) throws {
+        try execute(each: queries())
+    }
+
     package func waitForEarlierBodies() throws {}
 
     package func runEach(_ bodies: [SQLBody]) throws -> [(any Error)?] {

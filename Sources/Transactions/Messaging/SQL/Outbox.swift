@@ -45,27 +45,35 @@ public enum Outbox {
     /// - Throws: `SQLError`; `MessagingError` for a message that no broker would take, and then adds none.
     public static func add(each messages: [Message], to topic: String, in connection: any SQLConnection) throws {
         guard !messages.isEmpty else { return }
-        let (messages, now) = try prepare(messages, for: topic)
-        let insertions =
-            try batchMigration.isApplied(in: connection)
-            ? rows(of: messages).map { $0.insertion(into: topic, at: now) }
-            : messages.map { insertion(of: $0, into: topic, at: now) }
-        try connection.execute(each: insertions)
+        let messages: [Message] = try prepare(messages, for: topic)
+        let isBatched: Bool = try batchMigration.isApplied(in: connection)
+        // A slow transaction must not keep an early position while others commit events of the same key.
+        let insertions: @Sendable () -> [SQLQuery] = {
+            let now: Int = lowestPosition
+            return isBatched
+                ? rows(of: messages).map { $0.insertion(into: topic, at: now) }
+                : messages.map { insertion(of: $0, into: topic, at: now) }
+        }
+        try (connection as? any SQLSavepoints)?.executeInCommitOrder(insertions)
+            ?? connection.execute(each: insertions())
     }
 
     /// Adds a message with a new ID and no key. It needs no ordering, so its statement reads nothing and can be shared.
     package static func add(body: [UInt8], to topic: String, in connection: any SQLConnection) throws {
-        let (messages, now) = try prepare([Message(body: body)], for: topic)
+        let messages: [Message] = try prepare([Message(body: body)], for: topic)
         let id = Array(messages[0].id.utf8)
         let query: SQLQuery = """
             INSERT INTO apus_outbox (lane, position, topic, id, bytes, message)
-            VALUES (\(id), \(now), \(topic), \(id), \(messages[0].byteCount), \(messages[0].packed))
+            VALUES (\(id), \(lowestPosition), \(topic), \(id), \(messages[0].byteCount), \(messages[0].packed))
             """
         try (connection as? any SQLSavepoints)?.executeLater(query) ?? connection.execute(each: [query])
     }
 
-    /// Checks the messages, and returns them with the active trace, and the lowest position that they may have.
-    private static func prepare(_ messages: [Message], for topic: String) throws -> ([Message], Int) {
+    /// The time makes the relay fair. The order of a key's messages also rests on the positions that are in the table.
+    private static var lowestPosition: Int { Date().unixTime * 1000 }
+
+    /// Checks the messages, and returns them with the active trace.
+    private static func prepare(_ messages: [Message], for topic: String) throws -> [Message] {
         try MessageLimits.check(name: topic, of: "topic")
         markKnown(topic: topic)
         hasAdded?.withLock { $0 = true }
@@ -75,8 +83,7 @@ public enum Outbox {
             try MessageLimits.check(message)
             guard !message.id.isEmpty else { throw MessagingError(.invalid, "a message in the outbox needs an ID") }
         }
-        // The timestamp only makes the relay fair. The order of messages comes from the positions already in the table.
-        return (messages, Date().unixTime * 1000)
+        return messages
     }
 
     /// Returns the number of messages that wait for the relay, including those that are set aside in this database.

@@ -18,6 +18,20 @@ struct CommitOrderTests {
         }
     }
 
+    @Test(.tags(.system)) func `a slow transaction publishes nothing that a savepoint has undone`() async throws {
+        try await withOutbox { database in
+            let slow = try await SlowTransaction.start(in: database) { sql in
+                try sql.publish(Self.event, "kept", key: "ada")
+                _ = try (sql as? any SQLSavepoints)?.inSavepoint {
+                    try sql.publish(Self.event, "undone", key: "ada")
+                    throw CancellationError()
+                }
+            }
+            try await slow.finish()
+            #expect(try await relay(database) == ["kept"])
+        }
+    }
+
     @Test(.tags(.system)) func `a slow transaction cannot commit while a backup takes its snapshots`() async throws {
         let fixture = try await DataFixture([DatabaseSchema("first"), DatabaseSchema("second")], onServer: true)
         let data = try await AppData(
