@@ -6,9 +6,9 @@ extension BodyGroup {
     /// A `SELECT` that writes will do so every time.
     private static let writerAvoidance: Duration = .seconds(600)
 
-    /// Starts the bodies, and serves their reads together from the state before the group. A lone body gains nothing by it.
-    func rehearse() throws {
-        let new: [(member: GroupMember, body: SQLBody)] = members.compactMap { member in
+    /// Starts the bodies, and serves their reads together from the state before the wave. A lone body gains nothing by it.
+    func rehearse(_ wave: [GroupMember]) throws {
+        let new: [(member: GroupMember, body: SQLBody)] = wave.compactMap { member in
             guard member.run == nil, !member.isEager, case .body(let body) = member.work else { return nil }
             return (member, body)
         }
@@ -32,14 +32,14 @@ extension BodyGroup {
             }
             guard active.count > 1, round < Self.maxRehearsalRounds else { break }
             if !isReadOnly {
-                try join(nil, alone: false)
+                try join(nil, alone: true)
                 // A function that writes would take effect twice, and the other bodies would see it too early.
                 try session.queue(command: "SET LOCAL transaction_read_only = on")
                 isReadOnly = true
             }
             guard try serve(active.compactMap(\.run)) else { break }
         }
-        if isReadOnly { _ = try undo(from: 0) }
+        if isReadOnly { _ = try undo(from: segments.count - 1) }
     }
 
     /// Returns false if a statement has failed. Its body finds out why when it runs the statement at its place.

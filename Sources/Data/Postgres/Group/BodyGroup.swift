@@ -77,23 +77,34 @@ final class BodyGroup: @unchecked Sendable {
         let previous: Bool = session.rejectsState
         session.rejectsState = rejectsState
         defer { session.rejectsState = previous }
-        for member in members {
+        var wave: [GroupMember] = members
+        while !wave.isEmpty { wave = try run(wave, commitsNext: commitsNext) }
+    }
+
+    /// Rehearses and places members, and returns those that are to rehearse again in this transaction.
+    private func run(_ wave: [GroupMember], commitsNext: Bool) throws -> [GroupMember] {
+        for member in wave {
             member.outcome = nil
             if let run = member.run, run.isRevoked, run.isStopped { member.run = nil }
         }
-        let isFresh: Bool = members.allSatisfy { $0.run == nil }
-        try rehearse()
+        let isFresh: Bool = wave.allSatisfy { $0.run == nil }
+        try rehearse(wave)
         // Those that were left over are probably slow, so they must not make the others late again.
-        let open: [GroupMember] = members.filter { $0.outcome == nil }
-        remaining = (open.filter { !$0.wasLeftOver } + open.filter(\.wasLeftOver)).reversed()
+        let open: [GroupMember] = wave.filter { $0.outcome == nil }
+        let ordered: [GroupMember] = open.filter { !$0.wasLeftOver } + open.filter(\.wasLeftOver)
+        let putOff: [GroupMember] = discardStaleRuns(of: ordered)
+        for member in putOff { member.outcome = .stale }
+        remaining = ordered.filter { $0.outcome == nil }.reversed()
         repeat {
             while let member = remaining.popLast() {
                 try place(member)
                 if faults >= Self.maxOptimisticFaults { try settle() }
             }
-            if commitsNext, isFresh, mayLeaveUnconfirmed { return }
+            if commitsNext, isFresh, mayLeaveUnconfirmed { return [] }
             try settle()
         } while !remaining.isEmpty
+        // The pool's next group has a rehearsal anyway, which they join without delaying this commit.
+        return isInner ? putOff : []
     }
 
     /// Opens a segment for `member`, or adds it to the last one.

@@ -30,6 +30,14 @@ struct BodyRecord {
         case absent(SQLQuery)
     }
 
+    /// A read whose result tells how many rows a write with the same condition changes.
+    private struct Selected {
+        let text: String
+        let rows: RowFilter.RowSet
+        let mentioned: Set<String>?
+        let count: Int
+    }
+
     private static let maxSteps: Int = 256
     private static let maxRows: Int = 1_000
 
@@ -38,7 +46,10 @@ struct BodyRecord {
     private(set) var isComplete: Bool = true
     /// Whether any statement may have changed something. A `SELECT` that writes fails in a rehearsal.
     private(set) var hasWrites: Bool = false
+    /// What its updates and deletions have changed, as far as their texts tell.
+    private(set) var rowChanges = RowChanges()
     private var rows: Int = 0
+    private var selected: [Selected] = []
     /// The columns that the writes have assigned in each table; nil for a table that they have inserted into.
     private var changes: [Int64: Set<String>?] = [:]
     /// Whether a write may have changed any table, as a `DELETE` can by cascading.
@@ -57,6 +68,18 @@ struct BodyRecord {
         if isComplete { steps.append(step) }
     }
 
+    /// Notes the number of rows that a read has returned.
+    mutating func note(_ selection: StatementShape.Selection, of query: SQLQuery, count: Int) {
+        guard isComplete else { return }
+        let rows: RowFilter.RowSet = selection.filter.rows(of: query)
+        selected.append(Selected(text: query.sql, rows: rows, mentioned: selection.mentioned, count: count))
+    }
+
+    /// Returns the text of a read that would have another result after `changes`.
+    func firstRead(outdatedBy changes: RowChanges) -> String? {
+        selected.first { changes.affect($0.mentioned, of: $0.rows) }?.text
+    }
+
     /// Notes a statement that may have changed anything.
     mutating func noteUnknownChanges() {
         hasWrites = true
@@ -67,6 +90,7 @@ struct BodyRecord {
     mutating func abandon() {
         isComplete = false
         steps = []
+        noteUnknownChanges()
     }
 
     /// Returns how to find the count of a write from the state before this body, and notes what the write changes.
@@ -85,14 +109,16 @@ struct BodyRecord {
             guard earlier == nil, !hasUnknownChanges else { return nil }
             return Self.conflicts(of: query, insertion, in: table).map(Count.absent)
         case .change(let change):
-            guard !hasUnknownChanges, let assigned = earlier ?? [], assigned.isDisjoint(with: change.mentioned),
-                !change.mayMentionAll || assigned.isEmpty
+            guard !hasUnknownChanges, let assigned = earlier ?? [], assigned.isDisjoint(with: change.filter.mentioned),
+                !change.filter.mayMentionAll || assigned.isEmpty
             else {
                 return nil
             }
             changes[table.id] = assigned.union(change.assigned ?? [])
             hasUnknownChanges = change.assigned == nil || change.callsFunctions
-            return .matching(query.replacingText(beforeBinding: change.firstBinding, with: change.countHead))
+            let rows: RowFilter.RowSet = change.filter.rows(of: query)
+            rowChanges.add(change.assigned, of: rows)
+            return selected.last { $0.rows == rows }.map { .fixed($0.count) } ?? .matching(change.filter.counting(query))
         case .read, .other:
             return nil
         }

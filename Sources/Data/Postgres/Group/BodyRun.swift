@@ -77,6 +77,7 @@ final class BodyRun: @unchecked Sendable {
     var phase: Phase { state.withLock { $0.phase } }
     var isRevoked: Bool { state.withLock { if case .revoked = $0.access { true } else { false } } }
     var needsExclusiveTurn: Bool { state.withLock { $0.needsExclusiveTurn } }
+    var hasEnded: Bool { if case .ended = phase { true } else { false } }
 
     var isStopped: Bool {
         switch phase {
@@ -151,14 +152,15 @@ extension BodyRun {
 
     func rehearse(read query: SQLQuery) -> [SQLRow]? {
         guard isRehearsing, !record.hasWrites, record.hasRoom, query.resultBound == .limit,
-            case .read = notes.shape(of: query), let rows = wait(for: .rows(query))
+            case .read(let selection) = notes.shape(of: query), !notes.avoids(query), let rows = wait(for: .rows(query))
         else { return nil }
         record.append(.read(query, rows: rows))
+        if let selection { record.note(selection, of: query, count: rows.count) }
         return rows
     }
 
     func rehearse(write query: SQLQuery) -> Int? {
-        guard isRehearsing, record.hasRoom else { return nil }
+        guard isRehearsing, record.hasRoom, !notes.avoids(query) else { return nil }
         let shape: StatementShape = notes.shape(of: query)
         guard let name = shape.table,
             let table = notes.facts(of: name) ?? wait(for: .table(name)).flatMap({ _ in notes.facts(of: name) })

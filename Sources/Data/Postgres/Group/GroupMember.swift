@@ -13,6 +13,8 @@ final class GroupMember: @unchecked Sendable {
         case done((any Error)?)
         /// It is to join a later group, as soon as its run is waiting or has ended.
         case postponed
+        /// It has read what an earlier member changes, and is to rehearse again at the head of the next group.
+        case stale
         /// It would delay the others.
         case slow
         /// It needs a row that a transaction outside the group has locked.
@@ -32,6 +34,8 @@ final class GroupMember: @unchecked Sendable {
     var hasPaused: Bool = false
     /// Whether a group has run out of time before it got to this member.
     var wasLeftOver: Bool = false
+    /// How often its rehearsal was stale, and has been repeated after those of others.
+    var putOffs: Int = 0
     /// Whether an error of its statements must be told apart from those of the members before it.
     var needsOwnSavepoint: Bool = false
 

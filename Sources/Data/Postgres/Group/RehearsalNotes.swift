@@ -16,17 +16,9 @@ final class RehearsalNotes: Sendable {
 
     private let state: Locked<State> = Locked(State())
 
-    /// Returns `other` for a statement that is being avoided.
     func shape(of query: SQLQuery) -> StatementShape {
         let text: String = query.sql
-        let known: StatementShape? = state.withLock { state in
-            if !state.avoidedUntil.isEmpty, let end = state.avoidedUntil[text] {
-                if end > .now { return .other }
-                state.avoidedUntil[text] = nil
-            }
-            return state.shapes[text]
-        }
-        if let known { return known }
+        if let known = state.withLock({ $0.shapes[text] }) { return known }
         let shape = StatementShape(of: query)
         state.withLock { Self.put(shape, for: text, into: &$0.shapes) }
         return shape
@@ -35,6 +27,17 @@ final class RehearsalNotes: Sendable {
     /// Keeps statements with this text out of rehearsals for a while, because their results have been of no use.
     func avoid(_ text: String, for duration: Duration) {
         state.withLock { Self.put(.now + duration, for: text, into: &$0.avoidedUntil) }
+    }
+
+    func avoids(_ query: SQLQuery) -> Bool {
+        state.withLock { state in
+            guard !state.avoidedUntil.isEmpty, let index = state.avoidedUntil.index(forKey: query.sql) else {
+                return false
+            }
+            if state.avoidedUntil.values[index] > .now { return true }
+            state.avoidedUntil.remove(at: index)
+            return false
+        }
     }
 
     func facts(of table: String) -> TableFacts? {

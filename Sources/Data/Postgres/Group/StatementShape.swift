@@ -18,21 +18,21 @@ enum StatementShape {
 
     /// An `UPDATE` or a `DELETE`, whose count is that of the rows that meet its condition.
     struct Change {
-        let table: String
+        let filter: RowFilter
         /// Nil for a `DELETE`.
         let assigned: Set<String>?
-        /// The words of the condition, which include its columns.
-        let mentioned: Set<String>
-        /// Whether the condition names the whole row, or a system column that every update changes.
-        let mayMentionAll: Bool
         /// Whether its assignments call a function.
         let callsFunctions: Bool
-        /// The text of the query for the count, up to the binding `firstBinding` of the statement.
-        let countHead: String
-        let firstBinding: Int
     }
 
-    case read
+    /// A `SELECT` from one table without functions. If its condition could be that of a write, it returns each row that meets it.
+    struct Selection {
+        let filter: RowFilter
+        /// The words of its results and its condition; nil if they may stand for all columns.
+        let mentioned: Set<String>?
+    }
+
+    case read(Selection?)
     case insertion(Insertion)
     case change(Change)
     case other
@@ -47,7 +47,7 @@ enum StatementShape {
     var table: String? {
         switch self {
         case .insertion(let insertion): insertion.table
-        case .change(let change): change.table
+        case .change(let change): change.filter.table
         case .read, .other: nil
         }
     }
@@ -65,7 +65,7 @@ enum StatementShape {
             let locks: Bool = zip(words, words.dropFirst()).contains {
                 $0 == "FOR" && ["UPDATE", "SHARE", "NO", "KEY"].contains($1)
             }
-            self = locks ? .other : .read
+            self = locks ? .other : .read(Self.selection(tokens))
         case "INSERT": self = Self.insertion(tokens).map(Self.insertion) ?? .other
         case "UPDATE", "DELETE": self = Self.change(tokens).map(Self.change) ?? .other
         default: self = .other
@@ -106,28 +106,27 @@ enum StatementShape {
             isUpdate ? tokens[2].word == "SET" : tokens[1].word == "FROM" && start == 3
         else { return nil }
         let head: Tokens = tokens[..<start]
-        let condition: Tokens = tokens[(start + 1)...]
-        // A subquery or a function may depend on the body's earlier writes, or on chance.
-        let mentioned: Set<String> = Set(condition.map(\.name))
-        guard !callsFunctions(condition), mentioned.isDisjoint(with: ["SELECT", "TABLE", "CURRENT", ";"]) else {
-            return nil
-        }
         let assigned: Set<String>? = isUpdate ? head.assignedColumns : nil
-        guard !isUpdate || assigned != nil && head.topLevelIndex(of: "FROM") == nil else { return nil }
-        let table: String = tokens[isUpdate ? 1 : 2].text
-        let lead: Tokens = condition.prefix { !$0.isPlaceholder }
-        let space: String = condition.dropFirst(lead.count).first?.space ?? ""
-        return Change(
-            table: table, assigned: assigned, mentioned: mentioned,
-            mayMentionAll: !mentioned.isDisjoint(with: [
-                tokens[isUpdate ? 1 : 2].name, "XMIN", "XMAX", "CMIN", "CMAX", "CTID",
-            ]),
-            callsFunctions: callsFunctions(head),
-            countHead: "SELECT count(*) FROM \(table) WHERE " + PostgresDialect.text(of: lead) + space,
-            firstBinding: head.count(where: \.isPlaceholder))
+        guard !isUpdate || assigned != nil && head.topLevelIndex(of: "FROM") == nil,
+            let filter = RowFilter(of: tokens[isUpdate ? 1 : 2], head: head, condition: tokens[(start + 1)...])
+        else { return nil }
+        return Change(filter: filter, assigned: assigned, callsFunctions: callsFunctions(head))
     }
 
-    private static func callsFunctions(_ tokens: Tokens) -> Bool {
+    private static func selection(_ tokens: Tokens) -> Selection? {
+        guard let start = tokens.topLevelIndex(of: "WHERE"), start >= 4, tokens[start - 2].word == "FROM" else {
+            return nil
+        }
+        let results: Set<String> = Set(tokens[1..<start - 2].map(\.name))
+        // With any of these, the number of results may differ from that of the rows.
+        guard results.isDisjoint(with: ["(", ".", "DISTINCT", "INTO", "SELECT", "FROM"]),
+            let filter = RowFilter(of: tokens[start - 1], head: tokens[..<start], condition: tokens[(start + 1)...])
+        else { return nil }
+        let mayMentionAll: Bool = filter.mayMentionAll || !results.isDisjoint(with: ["*", tokens[start - 1].name])
+        return Selection(filter: filter, mentioned: mayMentionAll ? nil : results.union(filter.mentioned))
+    }
+
+    static func callsFunctions(_ tokens: ArraySlice<SQLToken>) -> Bool {
         zip(tokens, tokens.dropFirst()).contains { name, next in
             guard next.text == "(", let first = name.text.first else { return false }
             return (first.isLetter || first == "_" || first == "\"") && !harmlessBeforeParenthesis.contains(name.word)

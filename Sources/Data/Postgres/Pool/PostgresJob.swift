@@ -115,6 +115,7 @@ struct PostgresJob: Sendable {
             // Behind those that have arrived since, which may be quick.
             job.submitted = .now
             return job
+        case .stale: break
         case .blocked: job.move(to: .blocked)
         case .slow: job.move(to: .beside)
         case .exclusive: job.move(to: .exclusive)

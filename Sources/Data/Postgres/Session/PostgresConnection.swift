@@ -58,9 +58,16 @@ final class PostgresConnection: SQLConnection, SQLMigrationCache, SQLSavepoints,
         if let rows = run?.rehearse(read: query) { return rows }
         return try withSession(for: query, isRecorded: true) { session, _ in
             let rows: [SQLRow] = try send(query, first, on: session).rows
-            run?.record.append(.read(query, rows: rows))
-            // What follows a statement that may have written cannot be rehearsed, should the body pause.
-            run?.record.noteUnknownChanges()
+            guard let run else { return rows }
+            run.record.append(.read(query, rows: rows))
+            if case .read(let selection?) = session.notes.shape(of: query),
+                session.notes.facts(of: selection.filter.table)?.isPlain == true
+            {
+                run.record.note(selection, of: query, count: rows.count)
+            } else {
+                // It may have written, so no later count is known.
+                run.record.noteUnknownChanges()
+            }
             return rows
         }
     }
@@ -71,10 +78,9 @@ final class PostgresConnection: SQLConnection, SQLMigrationCache, SQLSavepoints,
         if let count = run?.rehearse(write: query) { return count }
         return try withSession(for: query, isRecorded: true) { session, group in
             let count: Int =
-                try group.flatMap { try queueInsertion(query, in: $0) }
+                try group.flatMap { try queueIfCountIsKnown(query, in: $0) }
                 ?? send(query.ignoringRows, first, on: session).changedRows
             run?.record.append(.write(query, count: count))
-            run?.record.noteUnknownChanges()
             return count
         }
     }
@@ -232,15 +238,19 @@ final class PostgresConnection: SQLConnection, SQLMigrationCache, SQLSavepoints,
         return try perform(on: session, in: nil)
     }
 
-    /// Queues a plain `INSERT`, whose count is known unless it fails. Returns nil for a statement that the body must wait for.
-    private func queueInsertion(_ query: SQLQuery, in group: BodyGroup) throws -> Int? {
+    /// Notes what a write changes, and queues it if its count is known unless it fails. Returns nil if the body must wait for it.
+    private func queueIfCountIsKnown(_ query: SQLQuery, in group: BodyGroup) throws -> Int? {
         let session: PostgresSession = group.session
-        guard depth == 0, run?.isEager == false, group.mayDefer,
-            case .insertion(let insertion) = session.notes.shape(of: query), insertion.bindingsUnlessConflict == nil,
-            try session.notes.facts(of: insertion.table, readingOn: session).isPlain
-        else { return nil }
-        group.expect(.write(query, count: insertion.rows), from: [try session.queue(query.ignoringRows)])
-        return insertion.rows
+        let shape: StatementShape = session.notes.shape(of: query)
+        guard let run, !run.isEager, depth == 0, let table = shape.table,
+            let known = run.record.count(of: query, shape, in: try session.notes.facts(of: table, readingOn: session))
+        else {
+            run?.record.noteUnknownChanges()
+            return nil
+        }
+        guard case .fixed(let count) = known, group.mayDefer, !session.notes.avoids(query) else { return nil }
+        group.expect(.write(query, count: count), from: [try session.queue(query.ignoringRows)])
+        return count
     }
 
     private func send(_ query: SQLQuery, _ first: FirstWord, on session: PostgresSession) throws -> PostgresReply {
