@@ -8,19 +8,22 @@ extension IPAddress {
 }
 
 extension SocketAddress {
-    /// A hash of `IPAddress.network`, which is the same for all connections of a client; 0 for a Unix socket.
-    package var networkKey: Int {
+    /// Nil for a Unix socket.
+    package var ip: IPAddress? {
         // The offsets are those of the address within `sockaddr_in` and `sockaddr_in6`.
         switch self {
         case .v4(let v4):
             let bits: UInt32 = withUnsafeBytes(of: v4.address) { $0.loadUnaligned(fromByteOffset: 4, as: UInt32.self) }
-            return IPAddress(ipv4: bits.bigEndian).network.hashValue
+            return IPAddress(ipv4: bits.bigEndian)
         case .v6(let v6):
             let bits: UInt128 = withUnsafeBytes(of: v6.address) {
                 $0.loadUnaligned(fromByteOffset: 8, as: UInt128.self)
             }
-            return IPAddress(bits: bits.bigEndian).network.hashValue
-        case .unixDomainSocket: return 0
+            return IPAddress(bits: bits.bigEndian)
+        case .unixDomainSocket: return nil
         }
     }
+
+    /// A hash of `IPAddress.network`, which is the same for all connections of a client; 0 for a Unix socket.
+    package var networkKey: Int { ip?.network.hashValue ?? 0 }
 }

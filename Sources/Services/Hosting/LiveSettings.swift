@@ -28,6 +28,8 @@ final class LiveSettings: Sendable {
 
     var current: HostSettings { settings.read { $0 } }
 
+    var maxBodyBytes: Int { settings.read { $0.maxBodyBytes } }
+
     var requestTimeout: Duration { settings.read { $0.requestTimeout } }
 
     var limitsLocalCalls: Bool { settings.read { $0.maxConcurrentRequests < HostSettings.applicationConcurrency } }

@@ -1,4 +1,5 @@
 import ApusGRPC
+import ApusNet
 package import ApusPrimitives
 package import ApusRPC
 import HTTPTypes
@@ -42,7 +43,7 @@ package struct RequestRules: RouterMiddleware, RPCMiddleware {
         } else if length == nil {
             request.body = RequestBody(asyncSequence: request.body.map(counting))
         }
-        let fields: [String] = request.headers[values: Self.forwardedFor]
+        let fields: [String] = settings.trustedProxies > 0 ? request.headers[values: Self.forwardedFor] : []
         return try await run(for: context.remoteAddress, fields) { try await next(request, context) }
     }
 
@@ -58,9 +59,10 @@ package struct RequestRules: RouterMiddleware, RPCMiddleware {
         // forge the start of that list. So keep only the last entries, one for each of our own proxies. The first of
         // those is the client's address.
         let hops: [Substring] = fields.flatMap { $0.split { $0 == "," || $0 == " " } }.suffix(trustedProxies)
-        let hop: String = hops.count == trustedProxies ? String(hops.first ?? "") : ""
-        let host: String = HostPort(hop)?.host ?? peer?.ipAddress ?? ""
-        return IPAddress(hop) ?? IPAddress(droppingZone: host)
+        guard hops.count == trustedProxies, let hop = hops.first.map(String.init) else { return peer?.ip }
+        if let address = IPAddress(hop) { return address }
+        guard let host = HostPort(hop)?.host else { return peer?.ip }
+        return IPAddress(droppingZone: host)
     }
 
     private func run<T>(for peer: SocketAddress?, _ fields: [String], _ body: () async throws -> T) async throws -> T {

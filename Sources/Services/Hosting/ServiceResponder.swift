@@ -36,6 +36,8 @@ final class ServiceResponder: Sendable {
     let authenticate: Caller.Authenticate?
     let trustedProxies: Int
     private let hasRouteLimits: Bool
+    /// Whether direct requests are known to match no route with limits of its own.
+    private let hasDirectRoutes: Bool
 
     /// Hummingbird's endpoint path for a request that matches no route.
     private static let unmatched = "NotFound"
@@ -59,6 +61,7 @@ final class ServiceResponder: Sendable {
             origins: host.settings.allowedOrigins)
         hasLongPolls = host.settings.hasLongPolls
         hasRouteLimits = host.settings.limitsBodiesInRouter
+        hasDirectRoutes = host.directRoutes != nil
         let verifiesBeforeAdmission: Bool = !admissions.isEmpty && mesh == nil
         authenticate =
             verifiesBeforeAdmission ? host.settings.authenticate : CallerKey.remembering(host.settings.authenticate)
@@ -109,6 +112,7 @@ final class ServiceResponder: Sendable {
         of request: Request, to arrival: inout RequestArrival, _ source: ApplicationRequestContextSource,
         _ control: ConnectionControl
     ) async -> Int {
+        if arrival.isDirect, hasDirectRoutes { return settings.maxBodyBytes }
         let (port, trace): (HostSettings, TraceContext) = (settings.current, arrival.trace)
         guard !port.routeLimits.isEmpty else { return port.maxBodyBytes }
         let probe = ServiceContext(source: source, trace: trace, deadline: nil, maxUploadSize: 0)
