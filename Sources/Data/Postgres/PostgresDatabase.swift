@@ -121,14 +121,14 @@ public final class PostgresDatabase: SQLDatabase {
 
     public func query(_ query: SQLQuery) async throws -> [SQLRow] {
         try await SQLSpan("query", on: "postgresql").around(query) {
-            try await pool.run(query, .init(lane: .queries, shares: true)) { $0.rows }
+            try await pool.run(query, .init(lane: .queries, shares: true)).rows
         }
     }
 
     @discardableResult public func execute(_ query: SQLQuery) async throws -> Int {
         let route: PostgresJob.Route = routeInTurn ?? .init(lane: .statements, writes: true, shares: true)
         return try await SQLSpan("statement", on: "postgresql").around(query) {
-            try await pool.run(query.ignoringRows, route) { $0.changedRows }
+            try await pool.run(query.ignoringRows, route).changedRows
         }
     }
 

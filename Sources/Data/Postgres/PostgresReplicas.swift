@@ -114,7 +114,7 @@ struct PostgresReplicas: Sendable {
         try await identifyPrimary()
         let ends: SQLQuery =
             "SELECT pg_current_wal_flush_lsn(), pg_current_wal_insert_lsn(), pg_walfile_name(pg_current_wal_lsn())"
-        let row: SQLRow = try await primary.run(ends, .init(lane: .queries, shares: true)) { $0.rows[0] }
+        let row: SQLRow = try await primary.run(ends, .init(lane: .queries, shares: true)).rows[0]
         let fileName: String = try row.decode(at: 2)
         return Position(flushed: row.values[0], inserted: row.values[1], timeline: Int64(fileName.prefix(8), radix: 16))
     }

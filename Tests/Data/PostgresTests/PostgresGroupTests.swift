@@ -10,7 +10,7 @@ import Testing
 @Suite(.tags(.system), .serialized) struct PostgresGroupTests {
     private typealias Body = @Sendable (_ id: Int, any SQLConnection) throws -> Void
 
-    /// Statements with the counts that they have in any serial order. `#` stands for the ID of the body.
+    /// Statements with the counts of the rows that they change or return in any serial order. `#` stands for the ID of the body.
     private static let counts: [[(sql: String, count: Int)]] = [
         [("UPDATE items SET n = 7 WHERE id = #", 1), ("UPDATE items SET m = 1 WHERE n = 7 AND id = #", 1)],
         [("UPDATE items SET n = 7 WHERE id = #", 1), ("DELETE FROM items WHERE n = 0 AND id = #", 0)],
@@ -44,11 +44,32 @@ import Testing
         [("UPDATE renamed SET amount = 7 WHERE id = #", 1), ("DELETE FROM items WHERE n = 7 AND id = #", 1)],
         [("INSERT INTO whole VALUES (#)", 1), ("DELETE FROM part WHERE id = #", 1)],
         [("INSERT INTO part VALUES (#)", 1), ("DELETE FROM whole WHERE id = #", 1)],
+        // Reads with the condition of a later write.
+        [("SELECT n FROM items WHERE id = #", 1), ("UPDATE items SET n = 1 WHERE id = #", 1)],
+        [("SELECT * FROM items WHERE id = 1000 + # + 1000", 0), ("UPDATE items SET n = 1 WHERE id = 1000 + # + 1000", 0)],
+        [("SELECT n FROM items WHERE id = #", 1), ("UPDATE plain SET id = id WHERE id = #", 0)],
+        [("SELECT count(*) FROM plain WHERE id = #", 1), ("DELETE FROM plain WHERE id = #", 0)],
+        [("SELECT DISTINCT id FROM twins WHERE id = #", 1), ("DELETE FROM twins WHERE id = #", 2)],
+        [("SELECT id FROM twins WHERE id = # LIMIT 1", 1), ("DELETE FROM twins WHERE id = #", 2)],
+        [("SELECT twins.count FROM twins WHERE id = #", 1), ("DELETE FROM twins WHERE id = #", 2)],
+        [
+            ("SELECT m FROM items WHERE n = 0 AND id = #", 1), ("UPDATE items SET n = 7 WHERE id = #", 1),
+            ("UPDATE items SET m = 1 WHERE n = 0 AND id = #", 0),
+        ],
+        [
+            ("SELECT id FROM plain WHERE id = #", 0), ("INSERT INTO audited VALUES (#)", 1),
+            ("DELETE FROM plain WHERE id = #", 1),
+        ],
+        [
+            ("SELECT n FROM items WHERE id = #", 1), ("DELETE FROM items WHERE id = #", 1),
+            ("UPDATE items SET n = 1 WHERE id = #", 0),
+        ],
     ]
 
     private static let tables: [SQLQuery] = [
         "CREATE TABLE items (id BIGINT PRIMARY KEY, n BIGINT, m BIGINT)",
-        "INSERT INTO items SELECT id, 0, 0 FROM generate_series(0, 299) id",
+        "INSERT INTO items SELECT id, 0, 0 FROM generate_series(0, 499) id",
+        "CREATE TABLE twins AS SELECT id FROM items UNION ALL SELECT id FROM items",
         "CREATE TABLE doubles (id BIGINT, n BIGINT, twice BIGINT GENERATED ALWAYS AS (n * 2) STORED)",
         "INSERT INTO doubles SELECT id, 0 FROM items",
         "CREATE TABLE plain (id BIGINT)",
@@ -95,7 +116,8 @@ import Testing
                 for (text, expected) in statements {
                     let parts = text.split(separator: "#", omittingEmptySubsequences: false)
                         .map { SQLQuery(unchecked: String($0)) }
-                    let count = try sql.execute(parts.dropFirst().reduce(parts[0]) { "\($0)\(id)\($1)" })
+                    let query: SQLQuery = parts.dropFirst().reduce(parts[0]) { "\($0)\(id)\($1)" }
+                    let count = try text.hasPrefix("SELECT") ? sql.query(query).count : sql.execute(query)
                     if count != expected { wrong.withLock { _ = $0.insert("case \(index): \(count) for \(text)") } }
                 }
             }
@@ -195,6 +217,52 @@ import Testing
         let rejections = transfers.count { if case .failure(is Bank.Rejection) = $0 { true } else { false } }
         #expect(rejections == 6)
         #expect(try await bank.gain(of: 100) == 3 * Bank.openingCents)
+    }
+
+    @Test func `single insertions share a statement, and each has its own count or error`() async throws {
+        let bank = try await Bank(statements: [
+            "CREATE TABLE notes (id BIGINT PRIMARY KEY, body TEXT CHECK (body <> ''))",
+            "CREATE TABLE nodes (id BIGINT PRIMARY KEY, parent BIGINT REFERENCES nodes)",
+        ])
+        defer { bank.close() }
+        func outcomes(of ids: Range<Int>, _ insertion: @escaping @Sendable (Int) -> SQLQuery) async throws -> [String] {
+            try await SQLConformance.gathered(Array(ids), on: bank.database) { id in
+                try await bank.database.execute(insertion(id))
+            }.map { result in
+                do { return "\(try result.get())" } catch { return (error as? SQLError)?.code.rawValue ?? "\(error)" }
+            }
+        }
+        let ones = [String](repeating: "1", count: 16)
+        #expect(try await outcomes(of: 0..<16) { "INSERT INTO notes VALUES (\($0), \("a"))" } == ones)
+        #expect(try await bank.database.number("SELECT COUNT(DISTINCT cmin::text) FROM notes") == 1)
+
+        let mixed = try await outcomes(of: 15..<31) { id in
+            "INSERT INTO notes VALUES (\(id), \(id == 20 ? "" : id == 25 ? nil : "a"))"
+        }
+        var expected = ones
+        expected[0] = SQLError.Code.uniqueViolation.rawValue
+        expected[5] = SQLError.Code.checkViolation.rawValue
+        #expect(mixed == expected)
+        #expect(try await bank.database.number("SELECT COUNT(*) FROM notes") == 30)
+
+        let cycle = try await outcomes(of: 0..<2) { "INSERT INTO nodes VALUES (\($0), \(1 - $0))" }
+        #expect(cycle == [String](repeating: SQLError.Code.foreignKeyViolation.rawValue, count: 2))
+    }
+
+    @Test(arguments: [1, 3, 16], [false, true])
+    func `bodies that overwrite what they have read lose no update`(accounts: Int, isShared: Bool) async throws {
+        let bank = try await Bank()
+        defer { bank.close() }
+        let once = try await SQLConformance.makeOnce(on: bank.database)
+        let results = try await SQLConformance.gathered(Array(0..<48), on: bank.database) { id in
+            let increment: @Sendable (any SQLConnection) throws -> Void = { sql in
+                let cents: Int = try sql.queryValue("SELECT cents FROM accounts WHERE id = \(id % accounts)") ?? 0
+                try sql.execute("UPDATE accounts SET cents = \(cents + 1) WHERE id = \(id % accounts)")
+            }
+            if isShared { _ = try await once(id, increment) } else { try await bank.database.transaction(increment) }
+        }
+        for result in results { try result.get() }
+        for account in 0..<accounts { #expect(try await bank.gain(of: account) == 48 / accounts) }
     }
 
     @Test(arguments: [false, true])

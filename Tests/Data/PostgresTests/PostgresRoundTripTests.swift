@@ -8,7 +8,7 @@ import TestTiers
 import Testing
 
 @Suite(.tags(.system)) struct PostgresRoundTripTests {
-    @Test func `waiting transactions share their round trips, and a hot row costs one for each statement`() async throws
+    @Test func `waiting transactions share their round trips, and a hot row costs one for each body`() async throws
     {
         let url: String = try await Bank.server.url()
         // The metric counts the round trips of the whole process.
@@ -44,9 +44,10 @@ private func checkRoundTrips(at url: String) async throws {
         if !(1...goal).contains(best) { excesses.append("\(name): \(best) round trips instead of \(goal)") }
     }
 
-    try await expect("a lone transfer", calls: 1, atMost: 5) { try await bank.transfer(from: $0, to: 100) }
-    try await expect("64 transfers", atMost: 9) { try await bank.transfer(from: $0, to: 100 + $0) }
-    try await expect("64 transfers to one account", atMost: 9) { try await bank.transfer(from: $0, to: 100) }
+    try await expect("a lone transfer", calls: 1, atMost: 4) { try await bank.transfer(from: $0, to: 100) }
+    try await expect("64 transfers", atMost: 8) { try await bank.transfer(from: $0, to: 100 + $0) }
+    try await expect("64 transfers to one account", atMost: 8) { try await bank.transfer(from: $0, to: 100) }
+    try await expect("64 transfers from 32 accounts", atMost: 12) { try await bank.transfer(from: $0 / 2, to: 100) }
 
     let once = try await SQLConformance.makeOnce(on: bank.database)
     let lastKey = Locked(0)
@@ -54,9 +55,13 @@ private func checkRoundTrips(at url: String) async throws {
         let key = lastKey.withLock { exchange(&$0, with: $0 + 1) }
         _ = try await once(key) { try Bank.transfer(from: account, to: 100 + account, on: $0) }
     }
+    try await expect("64 such bodies from 32 accounts", atMost: 17) { call in
+        let key = lastKey.withLock { exchange(&$0, with: $0 + 1) }
+        _ = try await once(key) { try Bank.transfer(from: call / 2, to: 100, on: $0) }
+    }
 
     let increments = Locked(0)
-    try await expect("64 readers of a hot row", atMost: 64 * 2 + 10) { _ in
+    try await expect("64 readers of a hot row", atMost: 64 + 10) { _ in
         try await bank.database.transaction { sql in
             let cents: Int = try sql.queryValue("SELECT cents FROM accounts WHERE id = \(199)") ?? 0
             try sql.execute("UPDATE accounts SET cents = \(cents + 1) WHERE id = \(199)")

@@ -22,7 +22,7 @@ extension BodyGroup {
         for sent in unconfirmed {
             if sent.hasFailed || sent.contradicted != nil { return sent }
             guard sent.replies.allSatisfy(\.hasSucceeded) else { break }
-            if case .statement(_, let keep) = sent.step { keep(sent.replies[0]) }
+            if case .statement(_, let keep) = sent.step { keep(StatementResult(sent.replies[0])) }
             count += 1
         }
         return nil
@@ -85,7 +85,10 @@ extension BodyGroup {
         guard let fault = firstFault(),
             let index = segments.lastIndex(where: { $0.members.contains { $0 === fault.member } })
         else { return false }
-        faults += 1
+        mergesInsertions = false
+        // A merged statement has no single owner, who is found once its parts are sent alone.
+        let hasOwner: Bool = if case .write = fault.step { fault.member.statement == nil } else { true }
+        if hasOwner { faults += 1 }
         let isFirst: Bool = segments[index].members.first === fault.member
         let stale: [(member: GroupMember, query: SQLQuery)] = unconfirmed.compactMap { sent in
             sent.contradicted.map { (sent.member, $0) }
@@ -104,7 +107,7 @@ extension BodyGroup {
         if stale.count >= max(2, members.count / 4) {
             for text in Set(stale.map(\.query.sql)) { session.notes.avoid(text, for: Self.avoidance) }
         }
-        if let error { reject(fault, with: error, isFirstOfSegment: isFirst) }
+        if let error, hasOwner { reject(fault, with: error, isFirstOfSegment: isFirst) }
         return true
     }
 

@@ -42,6 +42,7 @@ final class BodyGroup: @unchecked Sendable {
     var remaining: [GroupMember] = []
     var faults: Int = 0
     var delays: Int = 0
+    var mergesInsertions: Bool = true
     /// The text of a statement for each time that it has been too slow.
     var slowTexts: [String] = []
     var hasMetLock: Bool = false
@@ -131,7 +132,7 @@ final class BodyGroup: @unchecked Sendable {
     private func place(_ member: GroupMember) throws {
         if isKnownToBeSlow(member) { return member.outcome = .slow }
         guard case .body(let body) = member.work else {
-            guard case .statement(let query, let keep) = member.work else { return }
+            guard let (query, keep) = member.statement, try !sendTogether(query, of: member) else { return }
             return try send([.statement(query, keep: keep)], of: member, endingWith: nil)
         }
         if let run = member.run, !run.isRevoked, case .ended(let error) = run.phase {

@@ -10,7 +10,7 @@ struct BodyRecord {
         /// Statements whose results the body does not see, and whose errors it may get late.
         case blind([SQLQuery])
         /// The only statement of a job without a body.
-        case statement(SQLQuery, keep: @Sendable (PostgresReply) -> Void)
+        case statement(SQLQuery, keep: StatementResult.Keep)
 
         /// Its first statement.
         var query: SQLQuery? {

@@ -5,7 +5,7 @@ import ApusSQL
 final class GroupMember: @unchecked Sendable {
     enum Work {
         case body(SQLBody)
-        case statement(SQLQuery, keep: @Sendable (PostgresReply) -> Void)
+        case statement(SQLQuery, keep: StatementResult.Keep)
     }
 
     enum Outcome {
@@ -41,6 +41,11 @@ final class GroupMember: @unchecked Sendable {
 
     init(_ work: Work) {
         self.work = work
+    }
+
+    /// Nil for a body.
+    var statement: (query: SQLQuery, keep: StatementResult.Keep)? {
+        if case .statement(let query, let keep) = work { (query, keep) } else { nil }
     }
 
     var error: (any Error)? { if case .done(let error) = outcome { error } else { nil } }

@@ -12,6 +12,8 @@ enum StatementShape {
         let rows: Int
         /// For one row with `ON CONFLICT DO NOTHING`: the index of the binding that each value consists of, if it does.
         let bindingsUnlessConflict: [Int?]?
+        /// Whether it has one row, of nothing but bindings, and no `ON CONFLICT`.
+        let isOneBoundRow: Bool
         /// Whether its values call a function, which may write to any table.
         let callsFunctions: Bool
     }
@@ -97,7 +99,9 @@ enum StatementShape {
         }
         return Insertion(
             table: tokens[2].text, columns: columns?.filter { $0.text != "," }.map(\.name), rows: rows.count,
-            bindingsUnlessConflict: bindings, callsFunctions: rows.contains(where: callsFunctions))
+            bindingsUnlessConflict: bindings,
+            isOneBoundRow: rows.count == 1 && tail.isEmpty && rows[0].allSatisfy { $0.isPlaceholder || $0.text == "," },
+            callsFunctions: rows.contains(where: callsFunctions))
     }
 
     private static func change(_ tokens: Tokens) -> Change? {

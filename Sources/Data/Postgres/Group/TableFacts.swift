@@ -12,6 +12,8 @@ struct TableFacts {
     private(set) var columns: [String] = []
     /// The columns of its only unique index, if values conflict there exactly when they are equal as they were sent.
     private(set) var onlyKey: [String]?
+    /// Whether it has a foreign key to itself.
+    private(set) var refersToItself: Bool = false
     let readAt: ContinuousClock.Instant = .now
 
     init(of table: String, on session: PostgresSession) throws {
@@ -26,12 +28,14 @@ struct TableFacts {
                     EXISTS (SELECT FROM pg_index WHERE indrelid = own.oid AND indisunique AND attnum = ANY (indkey)),
                     atttypmod = -1 AND format_type(atttypid, -1) IN ('smallint', 'integer', 'bigint', 'text', 'uuid', 'bytea'),
                     (SELECT count(*) = 1 AND bool_and(indisunique AND indexprs IS NULL AND indpred IS NULL AND indnatts = indnkeyatts)
-                        FROM pg_index WHERE indrelid = own.oid AND (indisunique OR indisexclusion))
+                        FROM pg_index WHERE indrelid = own.oid AND (indisunique OR indisexclusion)),
+                    EXISTS (SELECT FROM pg_constraint WHERE conrelid = own.oid AND confrelid = own.oid)
                 FROM pg_class AS own JOIN pg_attribute ON attrelid = own.oid AND attnum > 0 AND NOT attisdropped
                 WHERE own.oid = to_regclass(\(ServerParameters.literal(table))) ORDER BY attnum
                 """)
         guard let first = rows.first else { return }
         id = try first.decode(at: 0)
+        refersToItself = try first.decode(at: 6)
         columns = try rows.map { try $0.decode(at: 1) }
         isPlain = try rows.allSatisfy { try $0.decode(at: 2) }
         let key: [SQLRow] = try rows.filter { try $0.decode(at: 3) }

@@ -6,6 +6,9 @@ import Foundation
 /// Writes that share a transaction form a `BodyGroup`. If the transaction as a whole fails, each runs again alone.
 final class PostgresBatch {
     static let maxCount = 128
+    /// Fewer waiting jobs are no sign of load, and more already spend little on their turn and their commit.
+    private static let worthGathering: Range<Int> = 4..<24
+    private static let gatheringMicroseconds: UInt32 = 200
     /// After this time, a pipelined batch frees its slot in the lane, so that other jobs can overtake it.
     private static let slow = Duration.milliseconds(20)
     /// Statements younger than this are left to finish, because cancelling one closes its connection.
@@ -74,6 +77,16 @@ final class PostgresBatch {
         return false
     }
 
+    /// Waits briefly for further jobs, for as long as they keep arriving. Small groups spend most of their time on the commit.
+    private func gatherUnderLoad() {
+        while Self.worthGathering.contains(jobs.count) {
+            let count: Int = jobs.count
+            usleep(Self.gatheringMicroseconds)
+            while admitCompanion() {}
+            if jobs.count == count { return }
+        }
+    }
+
     /// - Returns: the ID of the transaction that is to be committed.
     private func work() throws -> String? {
         let previous = session.givesUp
@@ -81,6 +94,7 @@ final class PostgresBatch {
         defer { session.givesUp = previous }
         // All jobs join before the snapshot, or one would miss what any program has committed since.
         while admitCompanion() {}
+        if route.turn == .grouped { gatherUnderLoad() }
         guard route.writes else {
             if case .statement = jobs[0].work { try session.pinned(performAlone) } else { try performAlone() }
             return nil
@@ -128,7 +142,7 @@ final class PostgresBatch {
         // A statement that sets a parameter would set it for the others too. All then run again, each alone.
         session.rejectsState = jobs.count > 1
         defer { session.rejectsState = false }
-        var replies: [(reply: PostgresReply, keep: (PostgresReply) -> Void)] = []
+        var replies: [(reply: PostgresReply, keep: StatementResult.Keep)] = []
         for job in jobs {
             switch job.work {
             case .statement(let query, let keep): replies.append((try session.queue(query), keep))
@@ -137,7 +151,7 @@ final class PostgresBatch {
             }
         }
         if !replies.isEmpty { try session.roundTrip() }
-        for (reply, keep) in replies { keep(reply) }
+        for (reply, keep) in replies { keep(StatementResult(reply)) }
     }
 
     private func performInGroup() throws {

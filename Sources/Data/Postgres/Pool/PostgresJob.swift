@@ -35,7 +35,7 @@ enum PostgresLane: Int, CaseIterable {
 struct PostgresJob: Sendable {
     /// The work stores its result for `Caller.resume`, and may run more than once.
     enum Work: Sendable {
-        case statement(SQLQuery, keep: @Sendable (PostgresReply) -> Void)
+        case statement(SQLQuery, keep: StatementResult.Keep)
         case body(@Sendable (PostgresSession) throws -> Void)
         /// A body that needs only a connection, and so can run in a group.
         case transaction(SQLBody)

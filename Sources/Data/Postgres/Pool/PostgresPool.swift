@@ -84,11 +84,9 @@ final class PostgresPool: @unchecked Sendable {
         try await submit(route) { keep in .transaction { keep(try body($0)) } }
     }
 
-    func run<T: Sendable>(
-        _ query: SQLQuery, _ route: PostgresJob.Route, value: @escaping @Sendable (PostgresReply) -> T
-    ) async throws -> T {
+    func run(_ query: SQLQuery, _ route: PostgresJob.Route) async throws -> StatementResult {
         try PostgresConnection.admit(query)
-        return try await submit(route) { keep in .statement(query) { keep(value($0)) } }
+        return try await submit(route) { keep in .statement(query, keep: keep) }
     }
 
     private func submit<T: Sendable>(
