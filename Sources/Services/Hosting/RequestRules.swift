@@ -29,18 +29,20 @@ package struct RequestRules: RouterMiddleware, RPCMiddleware {
         next: @concurrent (Request, ServiceContext) async throws -> Response
     ) async throws -> Response {
         var request: Request = request
-        let (limit, count): (Int, Locked<Int>) = (context.maxUploadSize, Locked(0))
-        let length: Int? = request.headers[.contentLength].flatMap { Int($0) }
+        let limit: Int = context.maxUploadSize
+        let length: Int? = request.declaredLength
         guard length ?? 0 <= limit else { throw Problem.payloadTooLarge(limit: limit) }
-        let counting: @Sendable (ByteBuffer) throws -> ByteBuffer = { chunk in
-            count.withLock { $0 += chunk.readableBytes }
-            if count.withLock({ $0 }) <= limit { return chunk } else { throw Problem.payloadTooLarge(limit: limit) }
-        }
         if length == nil, request.method == .get {
             // Read the body now instead of wrapping it in `counting`. Wrapping would break Hummingbird's detection of a
             // disconnect, on which a GET handler that streams its response may rely.
             _ = try await request.collectBody(upTo: limit)
         } else if length == nil {
+            let count: Locked<Int> = Locked(0)
+            let counting: @Sendable (ByteBuffer) throws -> ByteBuffer = { chunk in
+                count.withLock { $0 += chunk.readableBytes }
+                guard count.withLock({ $0 }) <= limit else { throw Problem.payloadTooLarge(limit: limit) }
+                return chunk
+            }
             request.body = RequestBody(asyncSequence: request.body.map(counting))
         }
         let fields: [String] = settings.trustedProxies > 0 ? request.headers[values: Self.forwardedFor] : []

@@ -29,7 +29,7 @@ extension ServiceResponder {
         async throws -> Response
     {
         var request: Request = request
-        let length: Int? = request.headers[.contentLength].flatMap { Int($0) }
+        let length: Int? = request.declaredLength
         var isUpload: Bool = false
         if let length, length > 0 {
             // Read a small body before queuing, so that a slow sender does not hold a concurrency permit. If the body
@@ -94,7 +94,7 @@ extension ServiceResponder {
     func reserveBody(of request: inout Request, _ context: ServiceContext, on control: ConnectionControl, for key: Int)
         throws -> BodyReservation?
     {
-        if let length: Int = request.headers[.contentLength].flatMap({ Int($0) }) {
+        if let length: Int = request.declaredLength {
             guard length > Self.maxSmallBodyBytes else { return nil }
             let isHeld: Bool = length <= context.maxUploadSize && !control.isBodyStreamed
             return try reserve(isHeld ? length : min(length, Self.readAheadBytes), for: key)

@@ -8,7 +8,9 @@ struct BearerToken: Equatable, Sendable, CustomStringConvertible, CustomReflecta
 
     /// - Throws: 400 for a malformed token.
     init(_ text: String) throws(Problem) {
-        guard (1...Self.maxBytes).contains(text.utf8.count), text.utf8.allSatisfy({ (0x21...0x7E).contains($0) }) else {
+        var text: String = text
+        let isVisible: Bool = text.withUTF8 { $0.allSatisfy { (0x21...0x7E).contains($0) } }
+        guard (1...Self.maxBytes).contains(text.utf8.count), isVisible else {
             throw .badRequest(
                 "A bearer token must have 1 to \(Self.maxBytes) visible ASCII characters.", field: Self.fieldName)
         }
@@ -27,7 +29,7 @@ struct BearerToken: Equatable, Sendable, CustomStringConvertible, CustomReflecta
         let space = UInt8(ascii: " ")
         let scheme = field.utf8.prefix { $0 != space }
         guard scheme.lazy.map({ $0 | 0x20 }).elementsEqual("bearer".utf8) else { return nil }
-        try self.init(String(decoding: field.utf8[scheme.endIndex...].drop { $0 == space }, as: UTF8.self))
+        try self.init(String(Substring(field.utf8[scheme.endIndex...].drop { $0 == space })))
     }
 
     var field: String { "Bearer " + text }

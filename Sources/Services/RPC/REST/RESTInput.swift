@@ -42,6 +42,9 @@ struct RESTInput: Sendable {
     /// - Parameter path: the decoded values of the route's parameters.
     /// - Throws: `Problem` 422 that names the member, or 400 for a body that should be JSON and is not.
     func payload(path: [String], query text: String, body: ByteBuffer) throws -> JSONPayload {
+        if !usesQuery, valueName == nil, pathMembers.isEmpty, text.isEmpty, body.readableBytes > 0 {
+            return JSONPayload(input: try Self.object(in: body))
+        }
         var members: [Member] = zip(pathMembers, path).map { ($0, RESTValue.json($1, as: known.schema(of: $0))) }
         var query: RESTQuery = known.query(text)
         query.parameters = try query.parameters.filter { try !repeats(path, $0.name, $0.suffix + ($0.value ?? "")) }
@@ -106,10 +109,8 @@ struct RESTInput: Sendable {
 
     private func members(of body: ByteBuffer, besides path: [String]) throws -> [Member] {
         guard body.readableBytes > 0 else { return [] }
-        let json: JSONFragment = try Self.checked(body)
-        if let valueName { return [(valueName, json)] }
-        guard json.isObject else { throw Problem.unprocessable("The body must be an object.") }
-        return try dropping(path, from: json.members)
+        if let valueName { return [(valueName, try Self.checked(body))] }
+        return try dropping(path, from: Self.object(in: body).members)
     }
 
     /// Checks a body that the route does not read. Some clients always send one, such as `{}` or the whole record.
@@ -124,6 +125,12 @@ struct RESTInput: Sendable {
             throw Problem.unprocessable(
                 "\"\(member.name)\" must be sent in the query, because this route takes no body.", field: member.name)
         }
+    }
+
+    private static func object(in body: ByteBuffer) throws -> JSONFragment {
+        let json: JSONFragment = try checked(body)
+        guard json.isObject else { throw Problem.unprocessable("The body must be an object.") }
+        return json
     }
 
     private static func checked(_ body: ByteBuffer) throws -> JSONFragment {
