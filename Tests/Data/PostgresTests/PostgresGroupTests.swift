@@ -46,7 +46,10 @@ import Testing
         [("INSERT INTO part VALUES (#)", 1), ("DELETE FROM whole WHERE id = #", 1)],
         // Reads with the condition of a later write.
         [("SELECT n FROM items WHERE id = #", 1), ("UPDATE items SET n = 1 WHERE id = #", 1)],
-        [("SELECT * FROM items WHERE id = 1000 + # + 1000", 0), ("UPDATE items SET n = 1 WHERE id = 1000 + # + 1000", 0)],
+        [
+            ("SELECT * FROM items WHERE id = 1000 + # + 1000", 0),
+            ("UPDATE items SET n = 1 WHERE id = 1000 + # + 1000", 0),
+        ],
         [("SELECT n FROM items WHERE id = #", 1), ("UPDATE plain SET id = id WHERE id = #", 0)],
         [("SELECT count(*) FROM plain WHERE id = #", 1), ("DELETE FROM plain WHERE id = #", 0)],
         [("SELECT DISTINCT id FROM twins WHERE id = #", 1), ("DELETE FROM twins WHERE id = #", 2)],

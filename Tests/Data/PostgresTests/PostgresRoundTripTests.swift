@@ -8,8 +8,7 @@ import TestTiers
 import Testing
 
 @Suite(.tags(.system)) struct PostgresRoundTripTests {
-    @Test func `waiting transactions share their round trips, and a hot row costs one for each body`() async throws
-    {
+    @Test func `waiting transactions share their round trips, and a hot row costs one for each body`() async throws {
         let url: String = try await Bank.server.url()
         // The metric counts the round trips of the whole process.
         await #expect(processExitsWith: .success) { [url = url as String] in try await checkRoundTrips(at: url) }

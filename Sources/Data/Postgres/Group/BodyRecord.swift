@@ -118,7 +118,8 @@ struct BodyRecord {
             hasUnknownChanges = change.assigned == nil || change.callsFunctions
             let rows: RowFilter.RowSet = change.filter.rows(of: query)
             rowChanges.add(change.assigned, of: rows)
-            return selected.last { $0.rows == rows }.map { .fixed($0.count) } ?? .matching(change.filter.counting(query))
+            return selected.last { $0.rows == rows }.map { .fixed($0.count) }
+                ?? .matching(change.filter.counting(query))
         case .read, .other:
             return nil
         }

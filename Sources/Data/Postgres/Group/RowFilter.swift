@@ -25,7 +25,8 @@ struct RowFilter {
     init?(of table: SQLToken, head: ArraySlice<SQLToken>, condition: ArraySlice<SQLToken>) {
         mentioned = Set(condition.map(\.name))
         // A subquery or a function may depend on the body's earlier writes, or on chance.
-        guard !StatementShape.callsFunctions(condition), mentioned.isDisjoint(with: ["SELECT", "TABLE", "CURRENT", ";"])
+        guard !StatementShape.callsFunctions(condition),
+            mentioned.isDisjoint(with: ["SELECT", "TABLE", "CURRENT", ";"])
         else { return nil }
         self.table = table.text
         mayMentionAll = !mentioned.isDisjoint(with: [table.name, "XMIN", "XMAX", "CMIN", "CMAX", "CTID"])

@@ -117,6 +117,13 @@ final class PostgresPool: @unchecked Sendable {
 
     func enqueue(_ job: PostgresJob) {
         let limit = target.settings.maxWaiting
+        // Behind other jobs of a busy lane it cannot start, and whoever leaves the lane updates the schedule.
+        let isBehindOthers: Bool = login.schedule.withLock { _ in
+            guard !isShut, queue.count < limit, queue.isBackedUp(job.route.lane) else { return false }
+            queue.append(job)
+            return true
+        }
+        if isBehindOthers { return }
         var hasRoom = false
         update { _ in
             hasRoom = queue.count < limit

@@ -10,6 +10,8 @@ struct PostgresQueue {
     /// Whether a job of the lane could start if it had a connection.
     func isReady(_ lane: PostgresLane) -> Bool { room[lane.rawValue] > 0 && !jobs[lane.rawValue].isEmpty }
 
+    func isBackedUp(_ lane: PostgresLane) -> Bool { room[lane.rawValue] == 0 && !jobs[lane.rawValue].isEmpty }
+
     func isVacant(_ lane: PostgresLane) -> Bool { room[lane.rawValue] == lane.width && jobs[lane.rawValue].isEmpty }
 
     mutating func append(_ job: PostgresJob) {
