@@ -47,6 +47,9 @@ package struct PostgresError: Error, Sendable, Hashable {
         case ("0A000", _) where routine == "call_bool_check_hook": .readOnly
         case ("42501", _): .permissionDenied
         case ("53100", _): .full
+        // The room for tracking conflicts becomes free when a long transaction ends.
+        case ("53200", _) where ["CreatePredicateLock", "SetRWConflict", "SetPossibleUnsafeConflict"].contains(routine):
+            .conflict
         case (_, "53"): .overloaded
         case (_, "54"): .tooBig
         case (_, "58"): .ioError

@@ -302,6 +302,11 @@ import Testing
 
         try await expectProgress(of: bank, other)
         #expect(call.isRunning)
+        // Otherwise the groups would be spaced out.
+        let isolation: String? = try await other.database.transaction {
+            try $0.queryValue("SHOW transaction_isolation")
+        }
+        #expect(isolation == "read committed")
         gate.open()
         try await lock.value()
         try await call.value()

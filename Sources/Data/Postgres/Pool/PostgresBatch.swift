@@ -14,6 +14,7 @@ final class PostgresBatch {
     /// Statements younger than this are left to finish, because cancelling one closes its connection.
     private static let worthCancelling = Duration.milliseconds(100)
     private static let unexpectedWriters = SQLError(.conflict, "a transaction has begun beside the turn")
+    private static let rowIsFree = SQLError(.conflict, "the transaction has only waited for a row")
 
     /// Nil once the batch has freed its slot in the lane.
     private(set) var lane: PostgresLane?
@@ -93,6 +94,7 @@ final class PostgresBatch {
         session.givesUp = givesUp
         defer { session.givesUp = previous }
         // All jobs join before the snapshot, or one would miss what any program has committed since.
+        if route.turn == .grouped { pool.waitForGap() }
         while admitCompanion() {}
         if route.turn == .grouped { gatherUnderLoad() }
         guard route.writes else {
@@ -101,6 +103,7 @@ final class PostgresBatch {
         }
         let begun: PostgresReply = try begin()
         self.begun = begun
+        defer { if route.turn == .grouped { notePacing(after: begun) } }
         let isGroup: Bool = route.turn == .grouped || route.shares
         if isGroup { try performInGroup() } else { try performAlone() }
         if isGroup, !jobs.contains(where: { $0.member?.error == nil }) {
@@ -111,12 +114,19 @@ final class PostgresBatch {
         if route.turn == .beside { try session.joinTurn() }
         // A commit cannot be cancelled and has a timeout, so only statements that cannot block may be sent with it.
         if route.turn != .grouped, !route.isReadCommitted { try session.roundTrip() }
+        if route.turn == .waiting { throw session.fail(Self.rowIsFree) }
         let id: String = try session.confirm(begun)
         if route.turn == .grouped {
             pool.expectsWritersBesideTurn = !begun.lastValueIsTrue
             guard expectsOthers || begun.lastValueIsTrue || !isAlone else { throw session.fail(Self.unexpectedWriters) }
         }
         return id
+    }
+
+    private func notePacing(after begun: PostgresReply) {
+        guard begun.hasSucceeded else { return }
+        pool.notePacing(
+            expectsOthers ? session.opening(from: begun) : nil, wasRejected: session.failure?.code == .conflict)
     }
 
     /// Whether all writers of the schema take turns.
@@ -130,6 +140,8 @@ final class PostgresBatch {
         case .beside:
             pool.expectsWritersBesideTurn = true
             return try session.beginBeside(prefersIndexes: jobs[0].conflictsBeside > 0)
+        case .waiting:
+            return try session.beginWaiting()
         case .exclusive:
             return try session.beginExclusive(isAlone: isAlone, mayBeEnded: !route.mayIdle && route.use != .held)
         case nil:

@@ -13,7 +13,7 @@ enum PostgresLane: Int, CaseIterable {
     case turn
     /// Transactions that have been too slow for that.
     case beside
-    /// Transactions that have met a locked row. One waits for it beside the turn, and the others then return to a group.
+    /// Transactions that have met a locked row. One waits for it outside the turn, and all then return to a group.
     case blocked
     /// Transactions that wait for those beside the turn, which must not hold up the groups.
     case exclusive
@@ -139,9 +139,14 @@ struct PostgresJob: Sendable {
 
     /// Gives a transaction with `writesTakeTurns` the route of one of its lanes.
     mutating func move(to lane: PostgresLane) {
-        let turn: PostgresTurn = lane == .turn ? .grouped : lane == .exclusive ? .exclusive : .beside
-        route = Route(
-            lane: lane, writes: true, turn: turn, shares: lane == .turn, use: turn == .beside ? .slow : .brief)
+        let (turn, use): (PostgresTurn, PostgresDatabase.Use) =
+            switch lane {
+            case .turn: (.grouped, .brief)
+            case .exclusive: (.exclusive, .brief)
+            case .blocked: (.waiting, .slow)
+            default: (.beside, .slow)
+            }
+        route = Route(lane: lane, writes: true, turn: turn, shares: lane == .turn, use: use)
     }
 
     /// Returns the job to retry after a rollback, or nil if its caller should get the error.
@@ -150,8 +155,8 @@ struct PostgresJob: Sendable {
     func again(after failure: SQLError?, wasShared: Bool, wasSilent: Bool) -> PostgresJob? {
         var job = self
         member?.outcome = nil
-        if route.lane == .blocked, failure?.code == .conflict {
-            // The row is free now, and has changed. Beside the turn, this job would only block the next group.
+        if route.lane == .blocked, failure?.code != .busy, failure?.code != .unavailable {
+            // The row is free now. Only a run in the turn decides the outcome.
             job.move(to: .turn)
             return job
         }

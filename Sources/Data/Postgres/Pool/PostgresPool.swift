@@ -30,6 +30,7 @@ final class PostgresPool: @unchecked Sendable {
     /// Whether its last batch in the `turn` lane timed out on a lock.
     private var isStalled: Bool = false
     private let turnState: Locked<(expectsOthers: Bool, evictsFrom: ContinuousClock.Instant)> = Locked((false, .now))
+    private let pacing: Locked<(rule: GroupPacing, next: ContinuousClock.Instant)?> = Locked(nil)
     /// OpenTelemetry's `db.client.connection.wait_time`.
     private let waits: CoreMetrics.Timer
 
@@ -168,6 +169,22 @@ extension PostgresPool {
     }
 
     func leave(_ lane: PostgresLane) { update { _ in queue.leave(lane) } }
+
+    /// Blocks until the next group may begin.
+    func waitForGap() {
+        guard let next = pacing.withLock({ $0?.next }), next > .now else { return }
+        usleep(UInt32(clamping: (next - .now).nanoseconds / 1_000))
+    }
+
+    /// - Parameter opening: nil if the group has had no transaction beside it.
+    func notePacing(_ opening: GroupPacing.Opening?, wasRejected: Bool) {
+        pacing.withLock { pacing in
+            guard let opening else { return pacing = nil }
+            var rule: GroupPacing = pacing.take()?.rule ?? GroupPacing()
+            rule.note(opening, wasRejected: wasRejected)
+            pacing = (rule, .now + rule.gap)
+        }
+    }
 
     /// Looks for a frozen holder of a lock on another connection, unless that was done recently.
     func evictFrozenWriters() {

@@ -47,7 +47,8 @@ extension PostgresSession {
     func beginWriting(
         isAlone: Bool = false, locking locks: [(key: Int64, mode: String)] = [], then expressions: [String] = []
     ) throws -> PostgresReply {
-        try queue(transactionStart: "BEGIN READ WRITE, ISOLATION LEVEL \(isAlone ? "READ COMMITTED" : "SERIALIZABLE")")
+        let level: String = isAlone || !locks.isEmpty ? "READ COMMITTED" : "SERIALIZABLE"
+        try queue(transactionStart: "BEGIN READ WRITE, ISOLATION LEVEL \(level)")
         (isInTransaction, isWriting) = (true, true)
         // A reload may have turned synchronous_commit off since the session began.
         let opening = """
@@ -69,20 +70,20 @@ extension PostgresSession {
                 for: "\(raw: handOver)", as: PreparedStatements.Key(sql: handOver, types: []), isOwn: true)
         }
         // A snapshot from before the wait would be stale. So the session takes the locks, and hands them to a new transaction.
-        // A pooler sees one transaction, and so keeps the session.
+        // A pooler sees one transaction, and so keeps the session. Only the second takes of the server's room for `SERIALIZABLE`.
         try queue(own: "SELECT " + locks.map { "pg_advisory_lock\($1)(\($0))" }.joined(separator: ", "))
-        try queue(transactionStart: "COMMIT AND CHAIN")
+        try queue(transactionStart: "COMMIT AND CHAIN", "SET TRANSACTION ISOLATION LEVEL SERIALIZABLE")
         return try queue(own: handOver)
     }
 
-    private func queue(transactionStart command: String) throws {
+    func queue(transactionStart commands: String...) throws {
         missingMigration = nil
         isBesideTurn = false
         writesInTurn = []
         limitedSince = nil
         wasLong = false
         limitedAfter = nil
-        try queue(command: command)
+        for command in commands { try queue(command: command) }
         if isPooled { try queue(command: server.settings) }
     }
 

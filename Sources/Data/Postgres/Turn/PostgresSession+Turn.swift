@@ -17,13 +17,34 @@ extension PostgresSession {
                     THEN set_config('\($0)', \(limit), true) END
                 """
         }
+        let forPacing: [String] = [
+            "CAST(CAST(pg_snapshot_xmin(pg_current_snapshot()) AS text) AS bigint)",
+            "CAST(current_setting('max_connections') AS bigint)",
+        ]
         let begun: PostgresReply = try beginWriting(
             isAlone: isAlone && !expectsOthers, locking: [(keys.turn, "")],
-            then: limits + [
+            then: limits + (expectsOthers ? forPacing : []) + [
                 "pg_advisory_xact_lock_shared(\(keys.prompt))", "pg_try_advisory_xact_lock(\(keys.beside))",
             ])
         limitedAfter = begun
         return begun
+    }
+
+    /// Reads the reply of `beginGroup` with `expectsOthers`. Returns nil if it has failed, or has found no others.
+    func opening(from begun: PostgresReply) -> GroupPacing.Opening? {
+        guard !begun.lastValueIsTrue, let row = begun.rows.first, let id: String = try? row.decode(at: 0),
+            let transaction = Int(id)
+        else { return nil }
+        let end: Int = row.values.count
+        return try? GroupPacing.Opening(
+            transaction: transaction, oldestRunning: row.decode(at: end - 4), maxConnections: row.decode(at: end - 3))
+    }
+
+    /// Begins a transaction that is never committed, and so need not be known to the groups.
+    func beginWaiting() throws -> PostgresReply {
+        try queue(transactionStart: "BEGIN READ WRITE, ISOLATION LEVEL REPEATABLE READ")
+        (isInTransaction, isWriting) = (true, true)
+        return try queue(command: "SELECT pg_advisory_xact_lock_shared(\(keys.patient))")
     }
 
     /// - Parameter mayBeEnded: whether those who wait for it may end it if its client is frozen.

@@ -4,6 +4,8 @@ enum PostgresTurn: Equatable {
     case grouped
     /// It runs as `SERIALIZABLE` without the lock, and takes it only to commit.
     case beside
+    /// It only waits for a locked row, on a snapshot. It is then rolled back, and returns to a group.
+    case waiting
     /// It waits for the transactions beside the turn, and then runs under the lock without limits.
     case exclusive
 }
