@@ -71,9 +71,8 @@ struct SQLiteWriteScheduleTests {
     @Test mutating func `a caller is slow only until one of its bodies is quick`() {
         add(1, "S", of: 1, taking: 1_000)
         add(2, "a", of: 1)
-        #expect(group() == "S")
         add(2, "b", of: 2)
-        #expect(groups() == ["bb", "aa"])
+        #expect(groups() == ["S", "bb", "aa"])
         add(1, "b", of: 2)
         add(1, "a", of: 1)
         #expect(groups() == ["ba"])

@@ -81,6 +81,8 @@ struct SagaRenewalTests {
         coordinator.register(saga)
         try await whileRunning(coordinator) {
             defer { release.signal() }
+            // A poll that found the saga would sleep until its claim ends, like the renewal below.
+            try await bench.clock.waitForSleeper(until: .seconds(86_400))
             try await coordinator.start(saga, id: "s", state: Trip())
             try await eventually { isWriting.withLock { $0 } }
             try await bench.clock.waitForSleeper(until: .seconds(10) / 3)
