@@ -9,6 +9,7 @@ struct ProveTests {
     init() async throws {
         repository = try await ScriptedRepository(tests: [
             "NodeTests.S/fails()", "NodeTests.S/crashes()", "NodeTests.S/last() .prove", "BoltTests.S/skips() .prove",
+            "PostgresTests.PostgresSerializabilityTests/passes()",
         ])
     }
 
