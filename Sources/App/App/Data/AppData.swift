@@ -8,6 +8,8 @@ public final class AppData: Sendable {
 
     /// Nil unless this process runs partitioned components.
     let partitions: PartitionSet?
+    /// PostgreSQL's object ID of the database that has everything; nil for other deployments.
+    let databaseID: Int?
     /// The databases in the order of the layout, except for those of partitioned components.
     public let databases: [ComponentDatabase]
     private let databasesByName: [String: [ComponentDatabase]]
@@ -36,6 +38,7 @@ public final class AppData: Sendable {
         let owned = startup.partitions == nil ? [] : layout.partitionedSchemas.map { $0.fileName() }
         databases = all.filter { !owned.contains($0.name) }
         partitions = startup.partitions
+        databaseID = startup.databaseID
         databasesByName = startup.databases
         keys = startup.keys
         record = startup.record

@@ -11,6 +11,7 @@ struct DataStartup {
     private(set) var databases: [String: [ComponentDatabase]] = [:]
     private(set) var keys: [String: [UInt8]] = [:]
     private(set) var partitions: PartitionSet?
+    private(set) var databaseID: Int?
 
     /// Returns all databases in the order of `schemas`. After an error, none is open.
     mutating func open(
@@ -23,8 +24,12 @@ struct DataStartup {
                 settings.usesPostgresEngines ? try await SchemaRecord(layout, settings: settings) : nil
             defer { onServer?.database.close() }
             record.givenUp = try await onServer?.check(schemas, tokens: settings.startEmptyTokens) ?? []
-            if let noted, record.givenUp.isEmpty, try await onServer?.isVacant() == true {
-                throw note.emptyDatabaseError(at: settings.location, insteadOf: noted)
+            databaseID = try await onServer?.databaseID()
+            if let noted, let databaseID, record.givenUp.isEmpty, try await onServer?.isVacant() == true {
+                guard note.isReplaced(at: settings.location, by: databaseID) else {
+                    throw note.emptyDatabaseError(at: settings.location, insteadOf: noted)
+                }
+                logger.warning("the database was dropped and created again, and starts empty")
             }
             // Until the database has a record, only the data directory knows what is missing.
             if onServer?.recorded.isEmpty == true, access(settings.directory.path, W_OK) == 0 {

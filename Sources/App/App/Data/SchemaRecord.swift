@@ -62,6 +62,11 @@ struct SchemaRecord {
         return try await !find().contains { $0.prefix == layout.identifier("") }
     }
 
+    func databaseID() async throws -> Int {
+        let id: SQLQuery = "SELECT oid::bigint FROM pg_database WHERE datname = current_database()"
+        return try await database.query(id, as: Int.self)[0]
+    }
+
     func update() async throws {
         let new: [Found] = try await find().filter { $0.prefix == layout.identifier("") && recorded[$0.name] != $0.id }
         guard !new.isEmpty else { return }

@@ -24,13 +24,24 @@ package struct ServerNote: Sendable {
     }
 
     /// The description of the recorded server, or nil if there is no note.
-    var server: String? { try? String(contentsOfFile: path, encoding: .utf8) }
+    var server: String? { lines?.first }
+
+    private var lines: [String]? { (try? String(contentsOfFile: path, encoding: .utf8))?.components(separatedBy: "\n") }
+
+    /// Returns whether the recorded database was dropped and created again, which is no accident of an address or a disk.
+    ///
+    /// A server numbers its objects in rising order, whereas one that has lost its disk begins anew.
+    func isReplaced(at location: DataLocation, by databaseID: Int) -> Bool {
+        guard let lines, lines.count == 2, let recorded = Int(lines[1]) else { return false }
+        return lines[0] == location.description && databaseID > recorded
+    }
 
     /// Records a server by a description without its password. A process on PostgreSQL needs no disk, so a failure is ignored.
-    func write(_ description: String) {
-        guard server != description else { return }
+    func write(_ description: String, databaseID: Int? = nil) {
+        let new: [String] = [description] + (databaseID.map { [String($0)] } ?? [])
+        guard lines != new else { return }
         try? DataDirectory.create(directory)
-        try? DiskFolder.replace(fileAt: path, with: Array(description.utf8))
+        try? DiskFolder.replace(fileAt: path, with: Array(new.joined(separator: "\n").utf8))
     }
 
     func remove() throws {
@@ -84,7 +95,10 @@ extension RuntimeSettings {
         func write(_ kind: ServerNote.Kind, _ description: String) {
             ServerNote(kind, of: layout, in: data.directory).write(description)
         }
-        if usesPostgresEngines { return write(.database, data.location.description) }
+        if usesPostgresEngines {
+            let note = ServerNote(.database, of: layout, in: data.directory)
+            return note.write(data.location.description, databaseID: opened.databaseID)
+        }
         // A move may have taken the databases from the server back to this directory.
         let location: DataLocation? = instances.flatMap { opened.databases(of: $0.component) }.first?.location
         if data.database != nil, let location, case .server = location { write(.database, location.description) }

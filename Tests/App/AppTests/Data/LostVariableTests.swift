@@ -37,6 +37,25 @@ struct LostVariableTests {
         try await app.start()
     }
 
+    @Test(.tags(.system)) func `a database that was created again starts empty, but not one that was emptied`()
+        async throws
+    {
+        let app = try await TransferFixture(onServer: true)
+        let server = try await PostgresServer.shared
+        let name = try #require(app.settings.data.location.description.firstMatch(of: /\/(d\d+)/)).1
+        try await app.start()
+        for statement in ["DROP DATABASE \(name) WITH (FORCE)", "CREATE DATABASE \(name)"] {
+            try await server.sql(statement)
+        }
+        try await app.start()
+
+        let drops = try await server.sql(
+            "SELECT format('DROP SCHEMA %I CASCADE;', nspname) FROM pg_namespace WHERE starts_with(nspname, 'fair_')",
+            at: server.url(String(name)))
+        try await server.sql(drops, at: server.url(String(name)))
+        try await rejection(of: app, naming: "is empty")
+    }
+
     @Test(.tags(.system)) func `files that a database has replaced are not used again`() async throws {
         var app = try await TransferFixture(onServer: false)
         try await app.start()
