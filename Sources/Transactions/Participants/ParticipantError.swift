@@ -44,6 +44,13 @@ public struct ParticipantError: Error, Sendable, CustomStringConvertible {
     }
 }
 
+extension ParticipantError: ClassifiedError {
+    package var failureClass: FailureClass {
+        if [.refused, .invalidCall].contains(code) { return .permanent }
+        return wasNotSent ? .outage : .temporary
+    }
+}
+
 extension ParticipantError: SendingError {
     package var wasNotSent: Bool {
         switch cause {

@@ -358,6 +358,7 @@ struct SagaMachine: Sendable {
             // interrupted it. Set `retryAt`, so that resuming the saga does not count as another crash.
             record.steps[index].retryAt = now
         }
+        record.isParked = true
         return markStuck(reason)
     }
 

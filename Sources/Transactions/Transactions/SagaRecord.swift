@@ -13,6 +13,8 @@ struct SagaRecord: Hashable, Sendable {
     var endedAt: Int64?
     /// Whether the row has a `SkipMark`: a process could not run the saga, and left it for another program version.
     var isSkipped: Bool = false
+    /// Whether the saga is stuck until an operator resumes it. Other stuck sagas are tried again by each new process.
+    var isParked: Bool = false
 }
 
 /// The stored record of a step. A new member must be optional, so that stored rows still decode.

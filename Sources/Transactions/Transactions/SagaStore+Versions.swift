@@ -78,6 +78,7 @@ extension SagaRecord {
         guard phase == .stuck, let stuckPhase else { return }
         phase = stuckPhase
         self.stuckPhase = nil
+        isParked = false
         error = nil
         restoreRollbackCause()
     }
