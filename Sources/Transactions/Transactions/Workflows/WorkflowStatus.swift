@@ -48,4 +48,7 @@ public struct WorkflowStatus: Hashable, Sendable, Codable {
     public let owner: String?
     public let createdAt: Int64
     public let endedAt: Int64?
+
+    /// The prefix of idempotency keys and child IDs. Run IDs can be reused, so the prefix includes the creation time.
+    var prefix: String { "\(id)/\(createdAt)/\(generation)" }
 }

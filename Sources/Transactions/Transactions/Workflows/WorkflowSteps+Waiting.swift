@@ -31,13 +31,15 @@ extension WorkflowSteps {
         Output
     > {
         let (name, label) = (workflow.name, label(.child, workflow.name))
-        let (parent, child) = (id, Self.fitted("\(prefix)/\(label)"))
+        let (parent, child) = (id, Self.childID(prefix: prefix, label: label))
         _ = try await nextEvent(.child, name) { execution in
             let json = try stored(input, as: "the input of the child \(label)", in: execution)
             let event = Event(kind: .child, name: name)
             try await commit(in: execution) { row in
                 let new = WorkflowRow(id: child, connection: row.connection, now: row.now)
-                guard try new.insert(name, input: json, parent: parent, gate: execution.worker.gate) else {
+                let isNew: Bool = try new.insert(name, input: json, parent: parent, gate: execution.worker.gate)
+                // A run that was resumed from an earlier step has started this child before.
+                guard try isNew || new.status()?.parent == parent else {
                     throw WorkflowError(.invalid, "cannot start the child \(child): a run with this id exists")
                 }
                 return .continues(event)
@@ -87,9 +89,10 @@ extension WorkflowSteps {
         throw interrupt(verified(.startsOver(input: SagaStore.text(next))))
     }
 
-    /// Shortens a child workflow's ID if it is too long. Never change this algorithm, because a replay of the parent
-    /// workflow must compute the same ID to find the child.
-    private static func fitted(_ id: String) -> String {
+    /// Returns the ID of a child, shortened if it is too long. Never change this algorithm, because a replay of the
+    /// parent workflow must compute the same ID to find the child.
+    static func childID(prefix: String, label: String) -> String {
+        let id: String = "\(prefix)/\(label)"
         guard id.utf8.count > WorkflowStore.maxNameBytes else { return id }
         let hash = id.utf8.reduce(UInt64(0)) { hash, byte in
             var mixer = SeededRandom(seed: hash ^ UInt64(byte))

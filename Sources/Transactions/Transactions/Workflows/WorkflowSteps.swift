@@ -17,7 +17,6 @@ public final class WorkflowSteps {
 
     /// The ID of the run.
     public let id: String
-    /// The prefix of idempotency keys and child IDs. Run IDs can be reused, so the prefix includes the creation time.
     let prefix: String
     let inputType: any Sendable.Type
     let storedInput: String
@@ -39,7 +38,7 @@ public final class WorkflowSteps {
     ) {
         id = history.status.id
         storedInput = history.input
-        prefix = "\(id)/\(history.status.createdAt)/\(history.status.generation)"
+        prefix = history.status.prefix
         (self.inputType, self.execution, self.end) = (inputType, execution, end)
         isEnded = history.status.phase.isFinal
         progress = WorkflowProgress(position: history.events.count, pending: history.status.pending)

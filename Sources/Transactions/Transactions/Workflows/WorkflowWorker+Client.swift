@@ -70,6 +70,16 @@ extension WorkflowWorker {
         return end != nil
     }
 
+    /// Continues a failed run from one of its steps. That step and the later ones run again, with the same idempotency keys.
+    ///
+    /// - Parameter step: the latest step with this name; nil for the call that failed.
+    /// - Throws: `WorkflowError`: `notFound`; `invalid` if the run has not failed or has no such step, or if `step` is nil
+    ///   and the run did further work after the failure, such as an undo. Also `SQLError`.
+    public func resume(_ id: String, fromStep step: String? = nil) async throws {
+        defer { wake() }
+        try await store.database.transaction { try self.row(id, $0).resume(fromStep: step) }
+    }
+
     /// Waits until a run has ended, or the task is cancelled. It polls, at first often, then at `pollInterval`.
     ///
     /// - Throws: `WorkflowError` (`failed`, `cancelled`, `notFound`; `invalid` for a run of another workflow),
