@@ -16,7 +16,7 @@ struct Clearing: Component {
 
     static func build(_ app: ComponentContext) {
         let locks = LockClient(store: app.store, holder: app.instance.id, logger: app.logger)
-        // A slow run of a job can overlap with the next one in another instance.
+        // An instance that is paused loses its claim on a run, and then continues it beside another instance.
         app.every(.seconds(15), "clear") {
             try await locks.mutex("clearing").withLock(waitingAtMost: .seconds(15)) { held in
                 // The read is fenced too, so that an earlier holder cannot write after it.

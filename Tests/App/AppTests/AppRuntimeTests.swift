@@ -87,7 +87,9 @@ struct AppRuntimeTests {
     }
 
     @Test func `a job that a shutdown cancels is due again`() async throws {
-        let app = try await context()
+        var environment: ComponentEnvironment = try await context().environment
+        environment.workerSettings.shutdownTimeout = .zero
+        let app = ComponentContext(environment)
         let began = Signal<Void>()
         app.every(.seconds(86_400), "fines") {
             began.send()
@@ -96,10 +98,9 @@ struct AppRuntimeTests {
         let group = ServiceGroup(services: app.parts.services, logger: logger)
         async let running: Void = group.run()
         try await began.value
-        #expect(try await app.database.query("SELECT name FROM apus_jobs").count == 1)
         await group.triggerGracefulShutdown()
         try await running
-        #expect(try await app.database.query("SELECT name FROM apus_jobs").isEmpty)
+        #expect(try await app.database.query("SELECT phase FROM apus_workflows", as: String.self) == ["queued"])
     }
 
     @Test func `the middleware of the application handles the preflight of an exposed method`() async throws {

@@ -104,14 +104,17 @@ struct PurgeTests {
         ComponentTables.schedulePurge(in: app, subscriptions: [EventSubscription(of: "orders", to: "t")])
         try await withThrowingTaskGroup(of: Void.self) { tasks in
             defer { tasks.cancelAll() }
-            for case let job as PeriodicWork in app.parts.services { tasks.addTask { try await job.run() } }
+            for service in app.parts.services where !(service is SagaCoordinator) {
+                tasks.addTask { try await service.run() }
+            }
             for (table, _) in rows {
                 try await eventually { try await database.query("SELECT 1 FROM \(raw: table)").count == 10 }
             }
         }
 
         #expect(recorder.maxRows.withLock { $0 } == 500)
-        for (text, statement) in recorder.statements.withLock({ $0 }) where !text.contains("apus_jobs") {
+        for (text, statement) in recorder.statements.withLock({ $0 })
+        where rows.contains(where: { text.contains($0.table) }) {
             let plan = try await database.transaction { sql in
                 if isOnServer {
                     try sql.execute("SET LOCAL enable_seqscan = off")

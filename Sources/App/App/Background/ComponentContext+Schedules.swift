@@ -3,7 +3,10 @@ import ApusRuntime
 public import Foundation
 
 extension ComponentContext {
-    /// Runs a job by the calendar, in one instance of the component or in each partition. It needs `BackgroundTables.migrations`.
+    /// The longest wait after the database could not say whether a time has come.
+    private static let recheckInterval: Duration = .seconds(5)
+
+    /// Runs a job by the calendar, in one instance of the component or in each partition.
     ///
     /// A time that daylight saving time skips is late by the length of the gap. A repeated time runs only once, unless the
     /// expression has every hour. After downtime or a long run, only the latest missed time runs. Runs never overlap. An
@@ -19,13 +22,50 @@ extension ComponentContext {
         retry: RetryPolicy = JobKind<NoContent>.defaultRetry, timeout: Duration = .seconds(600),
         _ job: @escaping @Sendable (Date) async throws -> Void
     ) {
-        let subject: String = "the schedule '\(name)'"
-        let calendar: CalendarSchedule
-        do { calendar = try CalendarSchedule(expression, timeZone: timeZone) } catch {
-            return reject(subject, because: error)
+        do {
+            let calendar: CalendarRecurrence = try CalendarRecurrence(expression, timeZone: timeZone)
+            repeatJob(name, by: calendar, retry: retry, timeout: timeout, job)
+        } catch {
+            reject("the schedule '\(name)'", because: error)
         }
-        let kind = JobKind<Int64>(
-            BackgroundTables.schedulePrefix + name, retry: retry, timeout: timeout, maxConcurrent: 1)
+    }
+
+    /// Runs a job at the component's first start and then once per interval, in one of its instances or in each partition.
+    ///
+    /// The time of the last start is in the database, so restarts do not change the rhythm. Runs never overlap: after
+    /// downtime or a long run, the job runs once for all the times that it has missed. A run that fails is retried, and does
+    /// not hold up the later times. After a resharding, the job may run early, so that no key waits for more than the interval.
+    ///
+    /// - Parameters:
+    ///   - interval: from start to start. Less than a millisecond fails the start.
+    ///   - retry: as for a `JobKind`. The retries end once a later run has succeeded.
+    ///   - timeout: the positive time after which an attempt is cancelled and counts as failed. The default is an hour, or
+    ///     the interval if that is longer.
+    ///   - job: runs again after a crash.
+    public func every(
+        _ interval: Duration, _ name: String, retry: RetryPolicy = JobKind<NoContent>.defaultRetry,
+        timeout: Duration? = nil, _ job: @escaping @Sendable () async throws -> Void
+    ) {
+        guard interval >= .milliseconds(1) else {
+            return reject("the job '\(name)'", because: AppError("its interval is shorter than a millisecond"))
+        }
+        let recurrence = IntervalRecurrence(row: name, milliseconds: interval.milliseconds)
+        repeatJob(name, by: recurrence, retry: retry, timeout: timeout ?? max(interval, .seconds(3_600))) { _ in
+            try await job()
+        }
+    }
+
+    /// Declares a kind of job, and a service that enqueues it for each time of `recurrence`.
+    private func repeatJob(
+        _ name: String, by recurrence: some Recurrence, retry: RetryPolicy, timeout: Duration,
+        _ job: @escaping @Sendable (Date) async throws -> Void
+    ) {
+        let kind = JobKind<Int64>(RecurringRuns.kind(of: name), retry: retry, timeout: timeout, maxConcurrent: 1)
+        let work: PeriodicWork = enqueuer(of: kind.name, named: name, by: recurrence)
+        declare("the job '\(name)'") { parts in
+            parts.jobs.append(name)
+            parts.services.append(work)
+        }
         self.job(kind) { [partition] time, _ in
             let date = Date(timeIntervalSince1970: Double(time) / 1_000)
             guard let partition else { return try await job(date) }
@@ -39,65 +79,56 @@ extension ComponentContext {
             interruption.wasNotSent = true
             guard isDone.withLock({ $0 }) else { throw interruption }
         }
-        // A changed expression has its own row, or it would seem to have missed a time.
-        let row: String = "\(kind.name) \(expression) \(timeZone)"
-        let check: @Sendable ([StoredDatabase]) async throws -> Void = { [self] sources in
-            try await enqueueRun(of: kind.name, in: calendar, row: row, sources: sources)
-        }
-        partition?.state.withLock { $0.arrivalHooks.append(check) }
-        let idle: Locked<Range<Int64>> = Locked(0..<0)
-        // The wall clock is read again after this time, in case it has been set.
-        let maxInterval: Duration = environment.workerSettings.pollInterval * 60
-        var work = PeriodicWork(
-            name: subject,
-            pause: { [clock] in
-                min(maxInterval, .milliseconds(idle.withLock { max(0, $0.upperBound - clock.milliseconds) }))
-            },
-            time: time, logger: logger
-        ) { [self] in
-            let now: Int64 = clock.milliseconds
-            guard !idle.withLock({ $0.contains(now) }) else { return }
-            idle.withLock { $0 = now..<now + Self.jobRetryInterval.milliseconds }
-            try await check([])
-            idle.withLock { $0 = now..<(calendar.first(after: now) ?? .max) }
-        }
-        work.isJob = true
-        declare("the job '\(name)'") { parts in
-            parts.services.append(work)
-            parts.jobs.append(name)
-        }
     }
 
-    /// Enqueues the latest time since the last check. The ID of its run keeps instances whose clocks differ from repeating it.
-    ///
-    /// - Parameter sources: the databases of a partition whose keys are moving here, and would miss a time that it has yet to run.
-    private func enqueueRun(of name: String, in calendar: CalendarSchedule, row: String, sources: [StoredDatabase])
-        async throws
-    {
-        let now: Int64 = clock.milliseconds
-        @Sendable func missed(_ sql: any SQLConnection) throws -> Int64? {
-            let checked: Int64? = try sql.queryValue("SELECT started_at_ms FROM apus_jobs WHERE name = \(row)")
-            return calendar.last(after: checked ?? now, until: now)
+    /// Returns the service that checks a recurrence at its times. Keys that move to this partition cause a check too.
+    private func enqueuer(of kind: String, named name: String, by recurrence: some Recurrence) -> PeriodicWork {
+        let state: Locked<RecurrenceState> = Locked(RecurrenceState())
+        let check: @Sendable (StoredDatabase?) async throws -> Int64 = { [self] source in
+            guard let worker else { return .max }
+            let runs = RecurringRuns(kind: kind, partition: partition?.number, worker: worker, now: clock.milliseconds)
+            let owed: Int64? = try await source?.database.read { try recurrence.owedTime(of: runs, in: $0) }
+            let isFirst: Bool = state.withLock { !$0.hasChecked }
+            let next: Int64 = try await database.transaction { sql in
+                try recurrence.enqueueDueRun(of: runs, owed: owed, isFirstCheck: isFirst, in: sql)
+            }
+            state.withLock { $0.hasChecked = true }
+            worker.wake()
+            return next
         }
-        let runs: SQLQuery = "FROM apus_workflows WHERE name = \(name)"
-        let last: SQLQuery = "SELECT CAST(input AS BIGINT) \(runs) AND ended_at_ms IS NULL ORDER BY id DESC LIMIT 1"
-        let source: StoredDatabase? = sources.first { $0.schema.name == instance.component }
-        let owed: Int64? = try await source?.database.read { try missed($0) ?? $0.queryValue(last, as: Int64.self) }
-        try await database.transaction { [self] sql in
-            let latest: Int64? = try [missed(sql), owed].compactMap { $0 }.max()
-            try sql.execute(
-                """
-                INSERT INTO apus_jobs (name, started_at_ms) VALUES (\(row), \(now))
-                ON CONFLICT (name) DO UPDATE SET started_at_ms = \(now)
-                """)
-            guard let worker, let time = latest else { return }
-            let id: String = "\(name)/\(WallClock.text(milliseconds: time))\(partition.map { "/p\($0.number)" } ?? "")"
-            guard try owed != nil || worker.status(of: id, in: sql) == nil else { return }
-            // A job that is slower than its schedule must not fall behind without bound. The last parked run keeps the alert raised.
-            let late: [String] = try sql.strings("SELECT id \(runs) AND due_at_ms <= \(now) AND token = 0")
-            let parked: [String] = try sql.strings("SELECT id \(runs) AND phase = 'stuck' ORDER BY id").dropLast()
-            for old in late + parked where old < id { _ = try worker.cancel(old, reason: "superseded", in: sql) }
-            try worker.replace(id, with: name, input: time, delay: .zero, in: sql)
+        let onArrival: @Sendable ([StoredDatabase]) async throws -> Void = { [component = instance.component] sources in
+            _ = try await check(sources.first { $0.schema.name == component })
+            state.withLock { $0.haveKeysArrived = true }
         }
+        partition?.state.withLock { $0.arrivalHooks.append(onArrival) }
+        // The wall clock is read again after this time, in case it has been set or keys have arrived.
+        let maxPause: Duration = environment.workerSettings.pollInterval * 60
+        var work = PeriodicWork(
+            name: "the schedule '\(name)'",
+            pause: { [clock] in
+                min(maxPause, .milliseconds(state.withLock { max(0, $0.idle.upperBound - clock.milliseconds) }))
+            },
+            time: time, logger: logger
+        ) { [clock] in
+            let now: Int64 = clock.milliseconds
+            guard state.withLock({ exchange(&$0.haveKeysArrived, with: false) || !$0.idle.contains(now) }) else {
+                return
+            }
+            state.withLock { $0.idle = now..<now + Self.recheckInterval.milliseconds }
+            let next: Int64 = try await check(nil)
+            state.withLock { $0.idle = now..<max(now, next) }
+        }
+        work.isJob = true
+        work.isMaintenance = name.hasPrefix(RecurringRuns.maintenancePrefix)
+        return work
     }
+}
+
+/// The knowledge of one instance about a recurrence.
+private struct RecurrenceState {
+    /// The times at which no check is needed, in milliseconds since 1970.
+    var idle: Range<Int64> = 0..<0
+    var hasChecked: Bool = false
+    /// Whether `idle` may be too long, because keys with an earlier time have arrived since the last check.
+    var haveKeysArrived: Bool = false
 }

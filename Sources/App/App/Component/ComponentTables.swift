@@ -5,7 +5,7 @@ import ApusRuntime
 enum ComponentTables {
     static let migrations: [SQLMigration] =
         SagaCoordinator.migrations + [SagaCoordinator.compactMigration] + Barrier.migrations + Outbox.migrations
-        + Inbox.migrations + [own, Outbox.setAsideMigration, SagaIDPurge.migration]
+        + Inbox.migrations + [own, Outbox.setAsideMigration, SagaIDPurge.migration] + WorkflowWorker.migrations
 
     private static let own: SQLMigration = SQLMigration(
         "1 tables", group: "apus.app",

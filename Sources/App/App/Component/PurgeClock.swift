@@ -7,22 +7,18 @@ import ApusPrimitives
 enum PurgeClock {
     /// The most that one purge advances it. It exceeds a day, because a test's clock runs maintenance only daily.
     private static let maxStep: Duration = .seconds(30 * 3_600)
-    private static let row: String = "apus.purge.clock"
+    private static let stored: StoredTime = StoredTime(name: "apus.purge.clock")
 
     /// Returns its time in milliseconds since 1970; nil if it has not started.
     static func time(in sql: any SQLConnection) throws -> Int64? {
-        try sql.queryValue("SELECT started_at_ms FROM apus_jobs WHERE name = \(row)", as: Int64.self)
+        try stored.read(in: sql)
     }
 
     /// Advances it towards `now`, and returns how far it is behind. Returns nil at its start, when that is not known.
     static func advance(to now: Int64, in database: any SQLDatabase) async throws -> Duration? {
         try await database.transaction { sql -> Duration? in
             let next: Int64? = try time(in: sql).map { min(now, $0 + maxStep.milliseconds) }
-            try sql.execute(
-                """
-                INSERT INTO apus_jobs (name, started_at_ms) VALUES (\(row), \(next ?? now))
-                ON CONFLICT (name) DO UPDATE SET started_at_ms = excluded.started_at_ms
-                """)
+            try stored.write(next ?? now, in: sql)
             return next.map { .milliseconds(now - $0) }
         }
     }

@@ -91,6 +91,13 @@ extension Component {
 
     static var hasBackgroundTables: Bool { migrations.contains { $0.label == BackgroundTables.keys.label } }
 
+    private static func partitioning(by key: PartitionKey) -> DatabaseSchema.Partitioning {
+        if hasBackgroundTables { return BackgroundTables.addingRuns(to: key.partitioning) }
+        // A component lists these standard tables only for a worker of its own, whose runs could never move.
+        let hasOwnWorker: Bool = migrations.contains { $0.label == WorkflowWorker.migrations[0].label }
+        return hasOwnWorker ? key.partitioning : key.partitioningWithRecurrences
+    }
+
     static var schema: DatabaseSchema {
         var schema = DatabaseSchema(name, migrations: hasStandardTables ? allMigrations : migrations)
         if hasAuthStore { schema.afterDataLoss = AuthStore.endAllSessions }
@@ -99,7 +106,7 @@ extension Component {
         }
         if case .adopted(let complete) = storage { complete(&schema) }
         guard let key = partitionKey else { return schema }
-        schema.partitioning = hasBackgroundTables ? BackgroundTables.addingRuns(to: key.partitioning) : key.partitioning
+        schema.partitioning = partitioning(by: key)
         schema.check = { stored, connection in
             // The tables of a newer version have keys that this one does not know. It moves no rows while they exist.
             let newer: [String] = try stored.migrationHistory(connection).namesUnknown(to: stored.knownMigrations)
@@ -145,9 +152,10 @@ extension Component {
         if !hasStandardTables, let user = app.userOfStandardTables {
             throw AppError("\(Self.self) has \(user), which needs the `storage` `.standard`")
         }
-        if app.worker != nil, !hasBackgroundTables {
+        let kinds: [String] = app.worker?.outlines.map(\.name) ?? []
+        if !hasBackgroundTables, kinds.contains(where: { !$0.hasPrefix(BackgroundTables.schedulePrefix) }) {
             throw AppError(
-                "\(Self.self) has a job, schedule or workflow; add `BackgroundTables.migrations` to its `migrations`")
+                "\(Self.self) has a job or workflow; add `BackgroundTables.migrations` to its `migrations`")
         }
         app.checkKeysOfRoutes()
         if app.partition != nil, partitionKey != nil {

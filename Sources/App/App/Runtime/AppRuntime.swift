@@ -335,7 +335,7 @@ public struct AppRuntime: Sendable {
     }
 
     private func services(of context: ComponentContext) throws -> [any Service] {
-        // An overdue step of a saga, and a job, get only one attempt.
+        // An overdue step of a saga gets only one attempt, and periodic work none before its next time.
         var services: [any Service] = context.parts.services.map { service in
             service is SagaCoordinator || service is PeriodicWork ? context.afterPeers(service) : service
         }

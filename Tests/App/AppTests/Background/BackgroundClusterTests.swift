@@ -156,7 +156,7 @@ struct BackgroundClusterTests {
     @Test(.tags(.system)) func `replicas share a schedule and a limit`() async throws {
         let url = try await PostgresServer.shared.newDatabase()
         let first = try await Replica.start(Press.self, url)
-        let backdate: SQLQuery = "UPDATE apus_jobs SET started_at_ms = 0 WHERE name LIKE 'apus.schedule.%'"
+        let backdate: SQLQuery = "UPDATE apus_jobs SET started_at_ms = 0 WHERE name LIKE 'apus.schedule.calendar %'"
         try await eventually { try await first["printer"].database.execute(backdate) == 1 }
         var replicas = [first]
         // Each of these finds that the time was missed.
