@@ -1,7 +1,7 @@
 extension App {
     /// Runs the application for the duration of `body`, without sockets, on databases in memory and a manual clock.
     ///
-    /// Each call has its own data, so tests can run in parallel. Every job has made its first run when `body` begins.
+    /// Each call has its own data, so tests can run in parallel. Each job of `every` has made its first run when `body` begins.
     ///
     /// If `APUS_TEST_DATABASE_URL` names a PostgreSQL database, each component has a temporary schema there instead.
     ///
@@ -9,7 +9,7 @@ extension App {
     ///   - fakes: replace dependencies, `app.http`, and the handlers of methods for calls between components.
     ///   - logLevel: the attempts of sagas are logged only from `notice` down.
     /// - Throws: the error of `body`, a migration or `build`; `AppError` if the declarations are invalid, a service has
-    ///   ended, or a planned crash has not happened.
+    ///   ended, a run has failed or is parked without `TestApp.allowFailures(of:)`, or a planned crash has not happened.
     public static func test(
         faking fakes: [Fake] = [], logLevel: Logger.Level = .warning, _ body: (TestApp) async throws -> Void
     ) async throws {
@@ -24,6 +24,7 @@ extension App {
                 try await body(TestApp(harness: harness))
                 await harness.stopServices()
                 try harness.checkFailure()
+                try await harness.checkRuns()
                 try harness.script.checkCrashes()
             }
         }

@@ -13,10 +13,10 @@ public struct TestApp: Sendable {
 
     /// Waits until the running components have ended their sagas, workflows and jobs, and handled their events.
     ///
-    /// It skips up to 1,000 timers within 366 days, and an hour of backoffs after each. It does not wait for a schedule, a
-    /// delayed job, or a workflow that only a signal can continue.
+    /// It skips up to 1,000 timers within 366 days, and an hour of backoffs after each. It does not wait for the next time
+    /// of a schedule, a job of `every`, a delayed job, or a workflow that only a signal can continue.
     ///
-    /// - Throws: `AppError`, which names the unfinished work and its last error.
+    /// - Throws: `AppError`, which names the unfinished work and its last error, or the runs that have failed or are parked.
     @discardableResult
     public func settled() async throws -> TestApp {
         try await settle(within: .seconds(3_600), timeout: Harness.timeout, maxTimers: 1_000)
@@ -34,7 +34,26 @@ public struct TestApp: Sendable {
         try await settle(within: limit, timeout: timeout, maxTimers: 0)
     }
 
+    /// Lets the runs of a job, schedule, workflow or saga fail or be parked from now on. Otherwise that fails the test.
+    ///
+    /// `runs(of:)` and `sagas(of:)` show whether they did.
+    ///
+    /// - Parameter name: the name in its declaration, in any component.
+    public func allowFailures(of name: String) { harness.allowFailures(of: name) }
+
     private func settle(within limit: Duration, timeout: Duration, maxTimers: Int) async throws -> TestApp {
+        do {
+            try await waitForBacklog(within: limit, timeout: timeout, maxTimers: maxTimers)
+        } catch let error as AppError {
+            // The unfinished work may be waiting for a run that has failed.
+            try await harness.checkRuns()
+            throw error
+        }
+        try await harness.checkRuns()
+        return self
+    }
+
+    private func waitForBacklog(within limit: Duration, timeout: Duration, maxTimers: Int) async throws {
         var end: MonotonicTime = try harness.clock.moment(after: limit)
         let horizon: MonotonicTime = time.now() + TestClock.maxAdvance
         var timers: Int = 0
@@ -53,7 +72,6 @@ public struct TestApp: Sendable {
             }
             return end
         }
-        return self
     }
 
     /// Advances the clock. The jobs, retries and timers that become due have run when it returns, each at its own time.
@@ -74,8 +92,11 @@ public struct TestApp: Sendable {
     }
 
     /// Returns the newest 1,000 runs of the jobs, schedules and workflows of a component, newest first.
+    ///
+    /// A job of `every` keeps only its latest runs. Those of the platform's own maintenance are left out.
     public func runs(of component: any Component.Type) async throws -> [WorkflowStatus] {
         try await WorkflowWorker(database: database(of: component), owner: "test").recent(limit: .max)
+            .filter { !$0.workflow.hasPrefix(RecurringRuns.maintenanceKindPrefix) }
     }
 
     /// Changes a setting. The value applies when this returns, and after restarts.

@@ -29,6 +29,8 @@ public struct ExplorationOptions: Sendable {
     public var secrets: [Secret: String] = [:]
     /// The replacements for dependencies, `app.http` and the methods that peers call. All simulated processes share them.
     public var fakes: [Fake] = []
+    /// The names of the jobs, schedules, workflows and sagas whose runs may fail or be parked. Any other fails the exploration.
+    public var allowedFailures: [String] = []
     /// Prepares the application once and without faults, such as by signing users up. Every run begins with its result.
     public var setUp: @Sendable (ExploredApp) async throws -> Void = { _ in }
     /// The time at which the application starts, from 1970 to 2200. The default is 7 January 2030 at 09:00 UTC, and the dates of

@@ -93,7 +93,9 @@ public struct ExploredApp: Sendable {
         }
     }
 
-    /// Waits until no fault is in effect, all sagas have ended, and all events are handled. The run fails if that never happens.
+    /// Waits until no fault is in effect, all sagas have ended, and all events are handled.
+    ///
+    /// The run fails if that never happens, or if a job, workflow or saga has failed or is parked.
     public func settled() async throws { try await world.settle() }
 
     /// Lets virtual time pass. More than a minute is skipped, so a job then runs only once.
@@ -105,6 +107,8 @@ public struct ExploredApp: Sendable {
         guard (.zero...World.maxTimer).contains(duration) else {
             throw AppError("the clock cannot advance by \(DurationText.rounded(duration)); use zero to 366 days")
         }
+        // A failed run could be purged in the meantime.
+        try await world.checkRuns()
         if try await world.advance(by: duration) { try await world.catchUp() }
     }
 

@@ -58,6 +58,8 @@ struct Backlog: Sendable {
     }
 
     /// Starts the due jobs and workflows of a component, and adds those that wait for neither their delay nor a signal alone.
+    ///
+    /// It leaves out the runs of `every`, which never run out, and the stuck runs, which `FailedRuns` reports.
     mutating func addWorkflows(of process: TestProcess, on clock: TestClock) async throws {
         guard let worker = process.context.worker else { return }
         let next: Int64? = try await worker.startDue(in: process.database) { id, run in
@@ -69,6 +71,7 @@ struct Backlog: Sendable {
             """
             SELECT id, phase, error, pending, awaits, due_at_ms FROM apus_workflows
             WHERE ended_at_ms IS NULL AND name IN (\(list: worker.outlines.map(\.name))) AND NOT \(WorkflowWorker.isDelayed)
+                AND NOT \(RecurringRuns.isOfInterval) AND phase <> 'stuck'
                 AND (phase <> 'waiting' OR due_at_ms < \(Int64.max)) ORDER BY due_at_ms, id LIMIT \(Self.maxRuns)
             """)
         for row in rows {

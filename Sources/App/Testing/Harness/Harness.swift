@@ -9,6 +9,7 @@ final class Harness: Sendable {
         var processes: [TestProcess] = []
         var failure: AppError?
         var services: [Task<Void, Never>] = []
+        var allowedFailures: [String] = []
     }
 
     let clock: TestClock = TestClock()
@@ -112,6 +113,19 @@ final class Harness: Sendable {
     /// Throws the first error that would have stopped a process.
     func checkFailure() throws {
         if let failure = state.withLock({ $0.failure }) { throw failure }
+    }
+
+    func allowFailures(of name: String) { state.withLock { $0.allowedFailures.append(name) } }
+
+    /// Throws if a run has failed or is parked, unless the test allows that.
+    func checkRuns() async throws {
+        let failed = FailedRuns(allowed: state.withLock { $0.allowedFailures })
+        var found: [String] = []
+        for (component, database) in zip(components, databases) {
+            found += try await database.read { try failed.descriptions(of: component.name, in: $0) }
+        }
+        guard !found.isEmpty else { return }
+        throw AppError("a run needs an operator, and the test has not called `allowFailures(of:)`", naming: found)
     }
 
     func stopServices() async {

@@ -84,6 +84,7 @@ struct QueuedJobTests {
             try await app.advance(by: .seconds(60))
             #expect(try await app.runs(of: Courses.self).map(\.phase) == [.waiting, .queued])
             await expectAppError("is stuck (cannot decode") { try await app.settled() }
+            app.allowFailures(of: "remind")
         }
     }
 

@@ -15,7 +15,7 @@ struct ScheduleTests {
                 if isFirst { throw Problem.badGateway("The printer is jammed.") }
             }
         }
-        static let migrations = BackgroundTables.migrations + Seats.migrations
+        static let migrations = Seats.migrations
 
         static func build(_ app: ComponentContext) { declare(app) }
     }
@@ -26,7 +26,7 @@ struct ScheduleTests {
 
     struct Forgetful: App {
         struct Part: Component {
-            static func build(_ app: ComponentContext) { Reports.build(app) }
+            static func build(_ app: ComponentContext) { app.job(JobKind<Int>("a")) { _, _ in } }
         }
 
         static let components: [any Component.Type] = [Part.self]
@@ -72,6 +72,7 @@ struct ScheduleTests {
         let start = try Date("2027-03-26T12:00:00Z", strategy: .iso8601)
         try await Reports.$declare.withValue(declare) {
             try await Office.test(startingAt: start, logLevel: .critical) { app in
+                app.allowFailures(of: "broken")
                 try await app.advance(by: .seconds(330))
                 let phases: [WorkflowStatus.Phase] = try await app.runs(of: Reports.self).map(\.phase)
                 #expect(phases == [.stuck, .stuck, .cancelled, .cancelled, .cancelled])
@@ -113,7 +114,8 @@ struct ScheduleTests {
             try await app.advance(by: .seconds(30 * 86_400))
         } check: { app throws in
             #expect(try await app.query(Billing.self, "SELECT 1 FROM notes WHERE entry = 'bill'").count == 4)
-            #expect(try await app.query(Billing.self, "SELECT 1 FROM apus_workflows WHERE id LIKE 'apus.%'").count == 2)
+            let runs: SQLQuery = "SELECT 1 FROM apus_workflows WHERE name = 'apus.schedule.bill'"
+            #expect(try await app.query(Billing.self, runs).count == 2)
         }
     }
 
@@ -130,6 +132,7 @@ struct ScheduleTests {
                 { $0.schedule("a", cron: "0 25 * * *", timeZone: "UTC") { _ in } }
             ),
             ("'Europe/Bonn' is unknown", { $0.schedule("a", cron: "0 0 * * *", timeZone: "Europe/Bonn") { _ in } }),
+            ("shorter than a millisecond", { $0.every(.zero, "a") {} }),
             ("no slash", { $0.job(JobKind<Int>("a/b")) { _, _ in } }),
             ("`maxConcurrent` must be positive", { $0.job(JobKind<Int>("a", maxConcurrent: 0)) { _, _ in } }),
             ("`timeout`", { $0.job(JobKind<Int>("a", timeout: .zero)) { _, _ in } }),

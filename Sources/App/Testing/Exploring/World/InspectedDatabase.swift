@@ -11,6 +11,18 @@ struct InspectedDatabase: Sendable {
         var mayWait: Bool = false
     }
 
+    /// The SQL condition for the jobs and workflows that a scenario does not wait for.
+    ///
+    /// A job of `every` may always be running, so it counts only while it is about to begin.
+    private static var isNotAwaited: SQLQuery {
+        """
+        phase = 'stuck' OR \(WorkflowWorker.isDelayed) AND due_at_ms > \(WallClock.system.milliseconds)
+        OR name LIKE \(RecurringRuns.maintenanceKindPrefix + "%")
+        OR \(RecurringRuns.isOfInterval)
+            AND (phase <> 'queued' OR name IN (SELECT name FROM apus_workflows WHERE owner IS NOT NULL))
+        """
+    }
+
     let component: String
     let partition: Int
     let database: SQLiteDatabase
@@ -33,14 +45,18 @@ struct InspectedDatabase: Sendable {
         return all
     }
 
+    /// Returns a description of each of its runs that fails the exploration.
+    func descriptions(of failed: FailedRuns) async throws -> [String] {
+        guard tables.contains("apus_workflows") else { return [] }
+        return try await database.read { try failed.descriptions(of: component, in: $0) }
+    }
+
     /// Returns its unfinished sagas, workflows and due jobs, and the events in its outbox.
     func work() async throws -> [Work] {
         try await database.read { connection in
             var work: [Work] = []
             for (table, kind) in [("apus_sagas", "saga"), ("apus_workflows", "workflow")] where tables.contains(table) {
-                let isLater: SQLQuery =
-                    kind == "saga"
-                    ? "1 = 0" : "\(WorkflowWorker.isDelayed) AND due_at_ms > \(WallClock.system.milliseconds)"
+                let isLater: SQLQuery = kind == "saga" ? "1 = 0" : Self.isNotAwaited
                 let open: SQLQuery = "FROM \(raw: table) WHERE ended_at_ms IS NULL AND NOT (\(isLater)) ORDER BY id"
                 for row in try connection.query("SELECT * \(open)") {
                     let (id, phase): (String, String) = try (row.decode("id"), row.decode("phase"))
@@ -55,7 +71,7 @@ struct InspectedDatabase: Sendable {
                         Work(
                             name: "the \(kind) '\(id)' of \(component) is \(phase)\(error)",
                             due: isClaimed ? nil : try row.decode("due_at_ms"),
-                            mayWait: kind == "workflow" && phase != "stuck"))
+                            mayWait: kind == "workflow"))
                 }
             }
             for table in ["apus_outbox", "apus_outbox_set_aside"] where tables.contains(table) {

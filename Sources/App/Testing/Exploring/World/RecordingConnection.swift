@@ -25,6 +25,8 @@ final class RecordingConnection: SQLConnection, MigratingConnection {
     private let application: String
     private let task: UInt
     private var hasOwnChange: Bool = false
+    /// The result of `runsOfScenario` before the first write to `apus_workflows`.
+    private var earlierRuns: [[SQLValue]]?
 
     /// - Parameter task: as for `RunLog.frames`.
     init(_ base: any SQLConnection, of application: String, awaitedBy task: UInt) {
@@ -36,8 +38,9 @@ final class RecordingConnection: SQLConnection, MigratingConnection {
     var migrationEngine: (any MigrationEngine)? { (base as? any MigratingConnection)?.migrationEngine }
 
     func query(_ query: SQLQuery) throws -> [SQLRow] {
-        let rows: [SQLRow] = try base.query(query)
         let sql: String = query.sql
+        try prepare(for: sql)
+        let rows: [SQLRow] = try base.query(query)
         queries.append(Statement(sql: sql, bindings: query.bindings))
         note(query, sql: sql, mayHaveChanged: !rows.isEmpty && !sql.hasPrefix("SELECT")) {
             let shown: [String] = rows.prefix(Self.maxShownRows).map {
@@ -49,9 +52,30 @@ final class RecordingConnection: SQLConnection, MigratingConnection {
     }
 
     func execute(_ query: SQLQuery) throws -> Int {
+        let sql: String = query.sql
+        try prepare(for: sql)
         let count: Int = try base.execute(query)
-        note(query, sql: query.sql, mayHaveChanged: count > 0) { count == 1 ? "1 row" : "\(count) rows" }
+        note(query, sql: sql, mayHaveChanged: count > 0) { count == 1 ? "1 row" : "\(count) rows" }
         return count
+    }
+
+    /// Returns `changes` without the worker's bookkeeping if that concerns only the runs of `every`.
+    ///
+    /// Those come with time, and would shift the numbers by which seeds name the commits of other jobs and workflows.
+    func changesOfScenario() throws -> [String] {
+        guard let earlierRuns, try earlierRuns == runsOfScenario() else { return changes }
+        return changes.filter { !$0.contains(" apus_workflow") }
+    }
+
+    private func prepare(for sql: String) throws {
+        guard earlierRuns == nil, !sql.hasPrefix("SELECT"), strstr(sql, "apus_workflows") != nil,
+            Self.target(of: sql, after: Self.writes)?.table == "apus_workflows"
+        else { return }
+        earlierRuns = try runsOfScenario()
+    }
+
+    private func runsOfScenario() throws -> [[SQLValue]] {
+        try base.query("SELECT * FROM apus_workflows WHERE NOT \(RecurringRuns.isOfInterval) ORDER BY id").map(\.values)
     }
 
     private func note(_ query: SQLQuery, sql: String, mayHaveChanged: Bool, result: () -> String) {

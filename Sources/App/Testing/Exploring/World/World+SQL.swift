@@ -114,13 +114,14 @@ extension World: SQLSimulator {
     private func commit(_ recorder: RecordingConnection, on path: String?, in process: SimulatedProcess) throws
         -> Fault?
     {
+        let changes: [String] = try recorder.changesOfScenario()
         // The platform's own tables only add noise beside those of the application.
-        let own: [String] = recorder.changes.filter { !$0.contains(" apus_") && !$0.hasSuffix(markSuffix) }
-        let text: String = "commits \((own.isEmpty ? Self.asInSeeds(recorder.changes) : own).joined(separator: ", "))"
+        let own: [String] = changes.filter { !$0.contains(" apus_") && !$0.hasSuffix(markSuffix) }
+        let text: String = "commits \((own.isEmpty ? Self.asInSeeds(changes) : own).joined(separator: ", "))"
         // A coordinator or worker stores its clock every second of a wait. These would be most of the points.
-        let isTick: Bool = own.isEmpty && recorder.changes.allSatisfy { $0.hasSuffix("_clock") }
+        let isTick: Bool = own.isEmpty && changes.allSatisfy { $0.hasSuffix("_clock") }
         // These come with time, and would multiply the runs of a scenario that advances the clock.
-        let isPeriodic: Bool = recorder.changes.allSatisfy { $0.hasSuffix(markSuffix) || $0.hasSuffix(" apus_jobs") }
+        let isPeriodic: Bool = changes.allSatisfy { $0.hasSuffix(markSuffix) || $0.hasSuffix(" apus_jobs") }
         var fault: Fault?
         if process !== host, !isTick {
             fault = pass(

@@ -35,6 +35,7 @@ extension World {
                 examined = nil
             } else if examined != version {
                 examined = version
+                try await checkRuns()
                 let work: [InspectedDatabase.Work] = try await unfinishedWork(mustEnd: true)
                 backlog = work.map(\.name)
                 if examined == version, unfinished.isEmpty, !work.isEmpty {
@@ -62,6 +63,15 @@ extension World {
             var task: UInt = 0
             guard isDue || !unfinished.isEmpty || apus_sim_next_sleeper(.max, &task) < end else { return }
             try await wait(for: Self.settleInterval)
+        }
+    }
+
+    /// Fails the run if a job, workflow or saga has failed or is parked, unless the options allow that.
+    func checkRuns() async throws {
+        for database in databases {
+            let failed: [String] = try await database.descriptions(of: FailedRuns(allowed: options.allowedFailures))
+            guard let first = failed.first else { continue }
+            RunLog.fail("A run needs an operator, and is not among the `allowedFailures`: \(first).")
         }
     }
 
