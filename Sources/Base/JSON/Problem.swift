@@ -1,6 +1,6 @@
 import ApusObservability
 import ApusPrimitives
-import ApusResilience
+package import ApusResilience
 import Foundation
 
 /// An RFC 9457 problem: the error format of every service and of the gateway.
@@ -26,6 +26,8 @@ public struct Problem: Error, Hashable, Sendable {
     public package(set) var isBeforeWork = false
     /// Set by a client that could not send its call. It is not passed on to other services.
     package var wasNotSent: Bool = false
+    /// Overrides the class that follows from the status. It is not passed on to other services.
+    package var localFailureClass: FailureClass?
 
     public init(
         status: Int, type: String = "about:blank", title: String? = nil, detail: String? = nil,

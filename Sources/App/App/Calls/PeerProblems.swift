@@ -35,6 +35,7 @@ public struct PeerProblems: RouterMiddleware {
             level: problem.status == 503 ? .debug : .warning, "a call to another service failed",
             metadata: ["error": "\(problem)"])
         problem.detail = detail
+        problem.upstreamStatus = nil
         return problem
     }
 }

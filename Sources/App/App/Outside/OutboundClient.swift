@@ -6,8 +6,6 @@ import NIOCore
 
 /// An HTTP client for servers outside the application. It adds only `traceparent` and `User-Agent`, and follows no redirect.
 public struct OutboundClient: Sendable {
-    private typealias Policies = Locked<[(settings: ResiliencePolicy.Configuration, policy: ResiliencePolicy)]>
-
     /// A response with the status 429 or 5xx, which the policy counts as a failure.
     private struct StatusError: Error, CustomStringConvertible {
         let response: OutboundResponse
@@ -23,11 +21,14 @@ public struct OutboundClient: Sendable {
     private static let pollInterval: Duration = .seconds(1)
     /// How long it is repeated if the policy has no deadline.
     private static let maxPollingTime: Duration = .seconds(30)
-    /// Further hosts get a new policy for each call, so that URLs from users cannot fill the memory or the metrics.
-    private static let maxPolicies: Int = 256
-    private static let policies: Dependency<Policies> = Dependency("apus.http") { _ in Locked([]) }
-    /// Users' URLs have their own, so that they cannot open the breaker of a host that the application needs.
-    private static let userPolicies: Dependency<Policies> = Dependency("apus.publicHTTP") { _ in Locked([]) }
+    private static let policies: Dependency<OutboundPolicies> = Dependency("apus.http") {
+        OutboundPolicies(time: $0.time, logger: $0.logger)
+    }
+    /// Users' URLs have their own, so that they cannot open the breaker of a host that the application needs. They have
+    /// no metrics, because a user's broken server must not raise an alert.
+    private static let userPolicies: Dependency<OutboundPolicies> = Dependency("apus.publicHTTP") {
+        OutboundPolicies(time: $0.time, logger: nil)
+    }
 
     /// The policy of each host. By default a call has 30 s, and up to three attempts of 10 s. The caller's deadline applies too.
     public var policy: ResiliencePolicy.Configuration = ResiliencePolicy.Configuration(
@@ -39,8 +40,21 @@ public struct OutboundClient: Sendable {
     /// The addresses to which it connects, which are checked after the host is resolved. It skips a host's other addresses.
     public var allowedAddresses: AllowedAddresses
     let app: AppContext
+    /// The hash of the key of `keyed(by:)`, which can be long and must not reach logs or metrics.
+    var key: Int?
 
     private var isForUser: Bool { allowedAddresses == .publicOnly }
+
+    /// Returns a client whose calls have their own circuit breaker, retry budget and bulkhead for each host, so that one
+    /// tenant's broken endpoint does not fail the calls of the others. They also get only a share of the connections.
+    ///
+    /// - Parameter key: any text, such as the ID of a tenant. A process remembers the policies of at most 4,096 pairs of
+    ///   key and host, and forgets first those that it has not used for the longest time.
+    public func keyed(by key: String) -> OutboundClient {
+        var client: OutboundClient = self
+        client.key = key.hashValue
+        return client
+    }
 
     /// Sends a request, and returns the last response, whatever its status. Headers named `apus-…` are dropped.
     ///
@@ -73,7 +87,9 @@ public struct OutboundClient: Sendable {
         let passed: [Bool?] = [app.time, .continuous].map { Deadline.current?.hasPassed(at: $0.now()) }
         func sendWithDeadline() async throws -> OutboundResponse {
             try await Deadline.$current.withValue(passed == [true, false] ? nil : Deadline.current) {
-                try await sendUntilResolved(request, attempts)
+                try await CallerShares.$caller.withValue(key ?? CallerShares.caller) {
+                    try await sendUntilResolved(request, attempts)
+                }
             }
         }
         do {
@@ -102,8 +118,11 @@ public struct OutboundClient: Sendable {
                 throw Problem.outside(isLate ? 504 : 502, detail, type: "urn:apus:problem:outcome-unknown")
             }
             let status: Int = isLate ? 504 : rejection?.isBeforeSending == true ? 503 : 502
-            throw Problem.outside(status, "The call to \(host) failed: \(ErrorText.describe(error))").retrying(
-                after: rejection?.retryAfter)
+            var problem: Problem = .outside(status, "The call to \(host) failed: \(ErrorText.describe(error))")
+            if status == 502, Self.isUnsent(after: rejection?.cause ?? error) {
+                problem.extensions["policy"] = .string(Problem.connectionPolicy)
+            }
+            throw problem.retrying(after: rejection?.retryAfter)
         }
     }
 
@@ -152,7 +171,8 @@ public struct OutboundClient: Sendable {
             }
             return error is Problem ? .stop : safety.decision(on: error, notBegun: Self.isUnsent(after: error))
         }
-        return try await hostPolicy(request.host.label).run(
+        let policies: OutboundPolicies = try app.dependency(isForUser ? Self.userPolicies : Self.policies)
+        return try await policies.policy(of: request.host.label, key: key, settings: policy).run(
             safety, classify: decision, outcome: { $0 is Problem ? .ignored : .failure },
             { _ in try await attempt(request, at: request.host.label, attempts) })
     }
@@ -206,17 +226,7 @@ public struct OutboundClient: Sendable {
         if isForUser { throw Problem.unprocessable("The host \(request.host.label) has no public address.") }
         throw Problem.outside(
             502,
-            "\(request.host.label) is link-local or a metadata service; to call it, set `allowedAddresses` to `.all`.")
-    }
-
-    private func hostPolicy(_ host: String) throws -> ResiliencePolicy {
-        try app.dependency(isForUser ? Self.userPolicies : Self.policies).withLock { all in
-            for known in all where known.policy.name == host && known.settings == policy { return known.policy }
-            guard all.count < Self.maxPolicies else { return ResiliencePolicy(host, policy, on: app.time) }
-            // A user's broken server must not raise an alert.
-            let metrics: PolicyMetrics? = isForUser ? nil : PolicyMetrics(host, logger: app.logger)
-            all.append((policy, ResiliencePolicy(host, policy, on: app.time, onEvent: metrics?.record)))
-            return all[all.count - 1].policy
-        }
+            "\(request.host.label) is link-local or a metadata service; to call it, set `allowedAddresses` to `.all`."
+        )
     }
 }

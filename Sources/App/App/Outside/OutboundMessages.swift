@@ -35,16 +35,31 @@ public struct OutboundResponse: Sendable {
         self.init(status: status, headers: ["content-type": "application/json"], body: try JSONCoding.encode(json))
     }
 
+    /// Checks the status.
+    ///
+    /// - Throws: `Problem` 502 for another status, so that a client does not get the server's 401 or 404 as its own. Background
+    ///   work still reacts to the server's status: a 4xx is a permanent failure, except 401, 403, 408, 409 and 429.
+    public func check(statuses: Range<Int> = 200..<300) throws {
+        guard statuses.contains(status) else { throw problem("The response has the status \(status).") }
+    }
+
     /// Decodes the JSON body, and ignores unknown members.
     ///
-    /// - Throws: `Problem` 502 for another status or body, so that a client does not get the server's 401 or 404 as its own.
+    /// - Throws: as `check(statuses:)`; `Problem` 502 for an invalid body.
     public func decode<Value: Decodable>(_ type: Value.Type = Value.self, statuses: Range<Int> = 200..<300) throws
         -> Value
     {
-        guard statuses.contains(status) else { throw Problem.outside(502, "The response has the status \(status).") }
+        try check(statuses: statuses)
         do { return try JSONCoding.decode(type, from: body) } catch {
-            throw Problem.outside(502, "The response is not a valid \(type): \(error)")
+            throw problem("The response is not a valid \(type): \(error)")
         }
+    }
+
+    private func problem(_ detail: String) -> Problem {
+        var problem: Problem = .outside(502, detail)
+        problem.upstreamStatus = status
+        // The header is parsed and written again, which drops an invalid one and limits the delay.
+        return problem.retrying(after: Problem(status: status, headers: headers).retryAfter)
     }
 }
 
