@@ -5,7 +5,8 @@ import ApusResilience
 public import Logging
 public import ServiceLifecycle
 
-/// Runs a handler for each message of a group: a return is an ack, an error a nack, a `PoisonMessage` a dead letter.
+/// Runs a handler for each message of a group: a return is an ack, and an error a nack. A `PoisonMessage` or another
+/// permanent error, such as a `Problem` 404, makes it a dead letter immediately.
 ///
 /// After `UnreadableMessage`, `HandlerOutage`, or the `SQLError` of an unavailable database, the message is redelivered
 /// without using an attempt.
@@ -217,7 +218,7 @@ public struct Subscriber: Service {
         for (verdict, tags) in tags { try await consumer.settle(tags, verdict) }
     }
 
-    /// Keeps a `PoisonMessage` that was thrown for a whole batch from rejecting all its messages.
+    /// Keeps a permanent error that was thrown for a whole batch from rejecting all its messages.
     private struct BatchError: Error, CustomStringConvertible {
         let cause: any Error
 

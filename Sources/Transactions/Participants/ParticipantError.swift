@@ -38,9 +38,7 @@ public struct ParticipantError: Error, Sendable, CustomStringConvertible {
 
     /// The `classify` of a step that calls a participant: a rejection is final, and `Retry-After` is honoured.
     @Sendable public static func classify(_ error: any Error) -> RetryDecision {
-        guard let error = error as? ParticipantError else { return .standard(error) }
-        if [.refused, .invalidCall].contains(error.code) { return .stop }
-        return error.retryAfter.map { .retryAfter($0) } ?? .retry
+        .inBackground(error)
     }
 }
 
@@ -49,12 +47,12 @@ extension ParticipantError: ClassifiedError {
         if [.refused, .invalidCall].contains(code) { return .permanent }
         return wasNotSent ? .outage : .temporary
     }
-}
 
-extension ParticipantError: SendingError {
+    /// Whether the last attempt found no instance, could not connect, or was rejected by the caller's own policy.
     package var wasNotSent: Bool {
         switch cause {
-        case let error as any SendingError: error.wasNotSent
+        case let problem as Problem: problem.wasNotSent
+        case let error as ResilienceError: error.failureClass == .outage
         case let error as GRPCError: error.code == .unavailable && error.mayRepeat
         default: cause.map(ServiceClient.neverSent) == true
         }

@@ -24,16 +24,17 @@ extension SagaStep {
     ///   - timeout: the time limit for each attempt of the try, the confirm or the cancel.
     ///   - deadline: how long after its first attempt the try may still be retried. Then the transaction is cancelled.
     ///   - endRetry: the backoff of the confirm and the cancel, which are retried forever; `maxAttempts` is ignored.
-    ///   - classify: decides whether the try is retried after an error.
+    ///   - classify: decides whether the try is retried after an error; the default is that of any step.
     ///   - confirmStep: the confirm's name in the status; by default `<name>/confirm`. It is stored with each saga.
     ///   - reserve: the try phase. It reserves everything that the confirm will need, or throws `SagaAbort`.
-    ///   - confirm: completes what `reserve` has reserved. It cannot fail the transaction: every error is retried.
+    ///   - confirm: completes what `reserve` has reserved. It cannot fail the transaction: every error but a
+    ///     programming error is retried.
     ///   - cancel: runs for each branch whose try has begun, even if the try was rejected or never arrived. It does not
     ///     wait for the compensations of other steps.
     public static func tcc(
         _ name: String, retry: RetryPolicy = .classic, timeout: Duration = .seconds(10),
         deadline: Duration = .seconds(30), endRetry: RetryPolicy = .untilCompensated,
-        classify: @escaping @Sendable (any Error) -> RetryDecision = RetryDecision.standard,
+        classify: (@Sendable (any Error) -> RetryDecision)? = nil,
         confirmStep: String? = nil, try reserve: @escaping Body, confirm: @escaping Body, cancel: @escaping Body
     ) -> SagaStep {
         var step = SagaStep(

@@ -100,7 +100,7 @@ public struct SagaStep<State: Codable & Sendable>: Sendable {
 
     /// Creates a step.
     ///
-    /// If the called service is unreachable (no instance, connection refused, open breaker), the action is retried
+    /// During an outage (no instance, a refused connection, an open breaker, a busy database), the action is retried
     /// without using up its attempts. These free retries continue until `deadline`, or for 60 s if there is none.
     /// `classify` can still end them by returning `.stop`.
     ///
@@ -112,13 +112,14 @@ public struct SagaStep<State: Codable & Sendable>: Sendable {
     ///     would be due later, the saga is compensated instead. A retry that was scheduled in time still runs, even if
     ///     it is late because no coordinator was running.
     ///   - compensationRetry: the backoff of the compensation, which is retried forever; `maxAttempts` is ignored.
-    ///   - classify: decides whether the action is retried after an error. `SagaAbort` is never retried.
+    ///   - classify: decides whether the action is retried after an error. By default, a permanent error, such as a
+    ///     `Problem` 404, compensates the saga, and a programming error parks it. `SagaAbort` is never retried.
     ///   - action: throws `SagaAbort` for a business failure (declined, out of stock).
     ///   - compensation: nil when there is nothing to undo.
     public init(
         _ name: String, retry: RetryPolicy = .classic, timeout: Duration = .seconds(10),
         deadline: Duration? = nil, compensationRetry: RetryPolicy = .untilCompensated,
-        classify: @escaping @Sendable (any Error) -> RetryDecision = RetryDecision.standard,
+        classify: (@Sendable (any Error) -> RetryDecision)? = nil,
         action: @escaping Body, compensation: Body? = nil
     ) {
         self.name = name
@@ -126,7 +127,7 @@ public struct SagaStep<State: Codable & Sendable>: Sendable {
         self.timeout = timeout
         self.deadline = deadline
         self.compensationRetry = compensationRetry
-        self.classify = classify
+        self.classify = classify ?? RetryDecision.inBackground
         self.action = action
         self.compensation = compensation
     }

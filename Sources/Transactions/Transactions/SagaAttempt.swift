@@ -102,7 +102,8 @@ final class SagaAttempt: Sendable {
             try await runMeasured(in: task)
         } failure: { outcome in
             switch outcome {
-            case .failed(let message, _), .notSent(let message, _), .unreadable(let message): message
+            case .failed(let message, _), .outage(let message, _), .parked(let message), .unreadable(let message):
+                message
             case .aborted(let reason, _): "aborted: \(reason)"
             case .succeeded, .waits: nil
             }
@@ -167,7 +168,7 @@ final class SagaAttempt: Sendable {
             if let signal { return try await SagaAttempt(self, signal: signal).runBody(from: now) }
             let outcome = try await runBody(from: now)
             switch outcome {
-            case .waits, .unreadable, .failed(_, .retry), .notSent: return outcome
+            case .waits, .unreadable, .failed(_, .retry), .outage, .parked: return outcome
             case .succeeded, .aborted, .failed:
                 // The step ended without its signal, for example after a timeout. Tell the store to reject the signal
                 // from now on. If the signal has arrived in the meantime, `close` returns false. Then return `.waits`
@@ -197,10 +198,11 @@ final class SagaAttempt: Sendable {
     private func failure(_ error: any Error) -> SagaMachine.Outcome {
         let message = SagaState.message(of: error)
         let decision = error is SagaAbort ? .stop : operation.classify(error)
-        guard decision != .stop, (error as? any SendingError)?.wasNotSent == true else {
-            return .failed(message: message, decision: decision)
+        switch FailureClass(of: error) {
+        case .programError where decision == .stop: return .parked(message: message)
+        case .outage where decision != .stop: return .outage(message: message, decision: decision)
+        default: return .failed(message: message, decision: decision)
         }
-        return .notSent(message: message, decision: decision)
     }
 
     @inline(never)
@@ -214,7 +216,7 @@ final class SagaAttempt: Sendable {
     private func logFailure(_ outcome: SagaMachine.Outcome) {
         let message: String
         switch outcome {
-        case .failed(let text, _), .notSent(let text, _): message = text
+        case .failed(let text, _), .outage(let text, _), .parked(let text): message = text
         case .succeeded, .aborted, .waits, .unreadable: return
         }
         coordinator.logger(for: saga).notice(

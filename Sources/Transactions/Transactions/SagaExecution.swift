@@ -177,11 +177,6 @@ final class SagaExecution {
         let now = checkTime()
         switch report {
         case .finished(let attempt, let outcome):
-            // If this step keeps crashing the service that it calls, the service responds with a special error.
-            // Retrying would not help, so mark the saga as stuck ("parked") until an operator resumes it.
-            if case .failed(let reason, _) = outcome, CrashLog.isParkingReason(reason) {
-                return try step(.parked(reason: reason), at: now, in: &group)
-            }
             // A saga whose state has outgrown the memory for states continues from the database, when there is room.
             if case .succeeded(let state) = outcome, state.count > attempt.work.state.count,
                 StateBudget.isLarge(state.count),

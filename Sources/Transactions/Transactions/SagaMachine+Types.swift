@@ -35,8 +35,10 @@ extension SagaMachine {
         case aborted(reason: String, isFinal: Bool? = nil)
         /// The attempt may have taken effect.
         case failed(message: String, decision: RetryDecision)
-        /// A call could not be sent (`SendingError`). Earlier calls of the attempt may have taken effect.
-        case notSent(message: String, decision: RetryDecision)
+        /// Something that the step needs is unavailable (`FailureClass.outage`). The attempt may have taken effect.
+        case outage(message: String, decision: RetryDecision)
+        /// The step has a programming error, or keeps crashing the service that it calls. It may have taken effect.
+        case parked(message: String)
         /// The step asks to be run again after `pause`.
         case waits(reason: String, pause: Duration)
         /// The stored state or the payload of a signal cannot be decoded, so the step's code did not run.
@@ -47,7 +49,7 @@ extension SagaMachine {
         /// The coordinator has claimed the saga. If the retry budget delays the retries of some steps, `postponed` maps
         /// their indices to their delays.
         case claimed(postponed: [Int: Duration] = [:])
-        /// The saga has repeatedly crashed this process or a service that it calls. Mark the saga as stuck.
+        /// The saga has repeatedly crashed this process. Mark the saga as stuck.
         case parked(reason: String)
         /// The timer of an `Action.wake` has fired. `postponed` has the same meaning as in `claimed`.
         case woke(postponed: [Int: Duration] = [:])

@@ -67,8 +67,6 @@ struct SagaMachine: Sendable {
             return resume() ?? retry(unless: postponed, at: now, using: &random)
         case (.parked(let reason), .idle):
             return resume() ?? park(reason, at: now)
-        case (.parked(let reason), .working):
-            return park(reason, at: now)
         case (.woke(let postponed), .working):
             return retry(unless: postponed, at: now, using: &random)
         case (.saved(let revision), .saving(let saving, let next)) where revision == saving:
@@ -135,10 +133,12 @@ struct SagaMachine: Sendable {
     private mutating func applyOutcomes(at now: Int64, using random: inout some RandomNumberGenerator) -> [Action] {
         guard !pendingOutcomes.isEmpty else { return [] }
         var damage: String?
+        var parkingReason: String?
         var maySkip = skipping != .nothing && !isSaveRequested && !isStopping
         for index in pendingOutcomes.indices {
             let (work, outcome) = pendingOutcomes[index]
             if case .unreadable(let message) = outcome { damage = message }
+            if case .parked(let message) = outcome { parkingReason = message }
             if case .succeeded = outcome {
             } else {
                 maySkip = false
@@ -147,6 +147,7 @@ struct SagaMachine: Sendable {
             finish(work, outcome, at: now, using: &random)
         }
         pendingOutcomes.removeAll(keepingCapacity: true)
+        if let parkingReason { return park(parkingReason, at: now) }
         return damage.map { markStuck($0) } ?? advance(maySkip: maySkip, at: now)
     }
 
@@ -229,7 +230,7 @@ struct SagaMachine: Sendable {
     ) {
         let index = work.index
         switch outcome {
-        case .unreadable:
+        case .unreadable, .parked:
             break
         case .succeeded(let changed):
             guard let merged = SagaState.merge(changed, from: work.state, into: record.state) else {
@@ -256,9 +257,9 @@ struct SagaMachine: Sendable {
         case .failed(let message, let decision):
             markUncertain(work)
             backOff(work, because: message, decision: decision, at: now, using: &random)
-        case .notSent(let message, let decision):
+        case .outage(let message, let decision):
             markUncertain(work)
-            backOff(work, because: message, decision: decision, wasNotSent: true, at: now, using: &random)
+            backOff(work, because: message, decision: decision, isOutage: true, at: now, using: &random)
         case .waits(let reason, let pause):
             markUncertain(work)
             if work.isCompensation {
@@ -277,24 +278,26 @@ struct SagaMachine: Sendable {
     }
 
     private mutating func backOff(
-        _ work: Work, because message: String, decision: RetryDecision, wasNotSent: Bool = false, at now: Int64,
+        _ work: Work, because message: String, decision: RetryDecision, isOutage: Bool = false, at now: Int64,
         using random: inout some RandomNumberGenerator
     ) {
         guard let policy = policy(of: work.index) else { return }
+        var asked = Duration.zero
+        if case .retryAfter(let duration) = decision { asked = min(duration, policy.maxDelay) }
         var attempt = work.attempt
         if !record.steps[work.index].mustEnd {
             var failures = record.steps[work.index].failures ?? StepFailures()
             let isCounted = failures.record(
-                wasNotSent: wasNotSent, hasDeadline: deadline(of: work.index) != nil, at: now)
+                wasNotSent: isOutage, hasDeadline: deadline(of: work.index) != nil, at: now)
             record.steps[work.index].failures = failures
             if !isCounted, let delay = outageDelay(of: work.index, at: now, using: &random) {
-                return schedule(work.index, for: now + delay.milliseconds, because: message, at: now)
+                // A requested delay must not cost the step its last attempts before the deadline.
+                let wait: Duration = isTooLate(now + asked.milliseconds, for: work.index) ? delay : max(delay, asked)
+                return schedule(work.index, for: now + wait.milliseconds, because: message, at: now)
             }
             attempt = failures.count
             if decision == .stop || attempt >= policy.maxAttempts { return fail(work.index, because: message, at: now) }
         }
-        var asked = Duration.zero
-        if case .retryAfter(let duration) = decision { asked = min(duration, policy.maxDelay) }
         let delay = max(policy.delay(afterAttempt: attempt, using: &random), asked)
         schedule(work.index, for: now + delay.milliseconds, because: message, at: now)
     }
@@ -349,7 +352,7 @@ struct SagaMachine: Sendable {
         return save(.released(due: .max), then: [.leave(.ended)])
     }
 
-    /// Marks the saga as stuck because it keeps crashing a process.
+    /// Marks the saga as stuck until an operator resumes it, and abandons the attempts that still run.
     private mutating func park(_ reason: String, at now: Int64) -> [Action] {
         for index in record.steps.indices where record.steps[index].isUnderWay {
             if record.steps[index].phase == .running { record.steps[index].isUncertain = true }

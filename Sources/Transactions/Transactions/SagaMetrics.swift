@@ -23,7 +23,7 @@ struct SagaMetrics: Sendable {
                 case .succeeded: "succeeded"
                 case .aborted: "aborted"
                 case .waits: "waits"
-                case .failed, .notSent, .unreadable: "failed"
+                case .failed, .outage, .parked, .unreadable: "failed"
                 }
             timer(of: operation, result: result).recordNanoseconds(took.nanoseconds)
             guard operation == .compensation || operation == .cancel else { return }

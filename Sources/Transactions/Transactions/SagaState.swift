@@ -38,7 +38,10 @@ enum SagaState {
     static func isJSON(_ state: [UInt8]) -> Bool { (try? JSONScanner.check(state, maxDepth: maxDepth)) != nil }
 
     static func message(of error: any Error) -> String {
-        message(ErrorText.describe(error))
+        let text: String = ErrorText.describe(error)
+        guard (error as? Problem)?.status == 401 else { return message(text) }
+        // The problem's own detail is written for a client.
+        return message("\(text) Background work has no `Caller`, so put the user in its input or state.")
     }
 
     /// Truncates `text` and removes U+0000, because the database would reject a saga with that character.

@@ -51,7 +51,7 @@ import Testing
                     uncertain[index] = true
                     attempts = 0
                 case .outcome(.unreadable): break
-                case .begunAndCrashed, .outcome(.notSent): uncertain[index] = true
+                case .begunAndCrashed, .outcome(.outage), .outcome(.parked): uncertain[index] = true
                 }
                 if failed {
                     undo = (0...index).reversed().filter { steps[$0].hasCompensation && ($0 < index || uncertain[$0]) }
@@ -175,7 +175,7 @@ import Testing
         case 2: .failed(message: "broken", decision: .stop)
         case 3, 4: .failed(message: "broken", decision: .retry)
         case 5: .waits(reason: "not yet", pause: .seconds(1))
-        case 6: .notSent(message: "no instance", decision: .retry)
+        case 6: .outage(message: "no instance", decision: .retry)
         default: .succeeded(state: [UInt8.random(in: 0...255, using: &random)])
         }
     }

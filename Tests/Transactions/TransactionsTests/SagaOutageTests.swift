@@ -23,7 +23,7 @@ struct SagaOutageTests {
             times.append(now)
             var machine = SagaMachine(record: record, plans: ["a": plan])
             let events: [SagaMachine.Event] = [
-                .claimed(), .saved(revision: 2), .finished(ticket: 1, .notSent(message: "down", decision: .retry)),
+                .claimed(), .saved(revision: 2), .finished(ticket: 1, .outage(message: "down", decision: .retry)),
             ]
             for event in events { _ = machine.step(event, at: now, using: &random) }
             record = machine.record

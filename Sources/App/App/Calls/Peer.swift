@@ -8,6 +8,7 @@ public struct Peer: Sendable {
     /// The name of the calling component.
     let origin: String
     let transport: (any PeerTransport)?
+    let methods: ServedMethods
     private let routing: ServiceClient?
     private let key: PartitionKey?
     private let isInPartition: Bool
@@ -17,6 +18,7 @@ public struct Peer: Sendable {
         self.key = key
         origin = environment.instance.component
         transport = environment.transport
+        methods = environment.dependencies.methods
         routing = environment.routing
         isInPartition = environment.partition != nil
     }
@@ -41,10 +43,15 @@ public struct Peer: Sendable {
 
     private func send<Input, Output>(_ method: RPCMethod<Input, Output>, _ input: Input) async throws -> Output {
         guard let transport else { throw AppError("\(origin) calls \(name) in `build`, before anything runs") }
-        if let world = Simulation.world as? any SimulatedEngines {
-            return try await world.calling(with: input) { try await transport.call(method, input, at: name) }
+        do {
+            if let world = Simulation.world as? any SimulatedEngines {
+                return try await world.calling(with: input) { try await transport.call(method, input, at: name) }
+            }
+            return try await transport.call(method, input, at: name)
+        } catch let problem as Problem where problem.status == 501 && methods.lacks(method.signature.name, at: name) {
+            // Otherwise, the response may come from an older version, which a rolling deploy will replace.
+            throw problem.classified(as: .programError)
         }
-        return try await transport.call(method, input, at: name)
     }
 
     /// Calls a method that has no input.

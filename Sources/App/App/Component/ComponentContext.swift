@@ -161,6 +161,7 @@ public final class ComponentContext: @unchecked Sendable {
         if let peer = parts.peers.first(where: { !environment.components.contains($0) }) {
             throw AppError("\(name) calls \(peer), which is missing from the `components` of the application")
         }
+        try environment.dependencies.methods.add(parts.methods.flatMap(\.signatures).map(\.name), of: name)
         if !parts.settings.isEmpty, config == nil { openSettings() }
     }
 

@@ -49,10 +49,12 @@ public struct DatabaseProblems: RouterMiddleware {
     private func problem(for error: any Error, _ logger: Logger) -> any Error {
         if (error as? SQLError)?.code == .invalidCursor { return Problem.badRequest("The cursor is not valid here.") }
         if let failure = error as? SQLError, !failure.isProgramError,
-            let problem = Self.problem(forValues: failure.code)
+            var problem = Self.problem(forValues: failure.code)
         {
             // As a 500, one client's input would count towards the breaker that all callers share.
             logger.info("the values of a request cannot be stored", metadata: ["error": "\(error)"])
+            // Background work retries the database's rejections, so it must recognize those without a slug too.
+            if problem.slug == nil { problem.extensions["policy"] = .string(Problem.databasePolicy) }
             return problem
         }
         if let failure = error as? SQLError, failure.code == .resultTooLarge {
@@ -68,10 +70,11 @@ public struct DatabaseProblems: RouterMiddleware {
         return switch failure.retry {
         case .soon:
             Problem.unavailable(
-                "The database of this service is busy or unavailable.", policy: "database", retryAfter: .seconds(1))
+                "The database of this service is busy or unavailable.", policy: Problem.databasePolicy,
+                retryAfter: .seconds(1))
         case .afterRepair:
             Problem.unavailable(
-                "The database of this service needs repair.", policy: "database", retryAfter: .seconds(5))
+                "The database of this service needs repair.", policy: Problem.databasePolicy, retryAfter: .seconds(5))
         case .never:
             Problem.badGateway(
                 "The database failed during a commit, which may have taken place. Retry with the same Idempotency-Key, or check first."

@@ -108,10 +108,12 @@ extension App {
         let database = try SQLiteDatabase.inMemory()
         defer { database.close() }
         var built: [ComponentContext] = []
+        let dependencies = DependencyValues()
         for component in components {
-            let environment = ComponentEnvironment(
+            var environment = ComponentEnvironment(
                 instance: ComponentInstance(component.name), components: components.map { $0.name }, database: database,
                 store: EmbeddedStore(), logger: Logger(label: name))
+            environment.dependencies = dependencies
             let context = ComponentContext(environment)
             try await component.install(in: context)
             built.append(context)

@@ -23,8 +23,9 @@ extension ComponentContext {
 
     /// Handles each event in a transaction with an inbox, so that it takes effect once.
     ///
-    /// The event must be in `Component.subscriptions`. After errors for about 45 minutes, it becomes a dead letter. An outage of
-    /// the database does not count, and an event that cannot be decoded waits for `Event.maxWait`.
+    /// The event must be in `Component.subscriptions`. After errors for about 45 minutes, it becomes a dead letter, and
+    /// after a permanent error, such as a `Problem` 404, immediately. An outage of the database does not count, and an event that
+    /// cannot be decoded waits for `Event.maxWait`.
     public func on<Payload>(
         _ event: Event<Payload>, _ handler: @escaping @Sendable (Payload, any SQLConnection) throws -> Void
     ) {

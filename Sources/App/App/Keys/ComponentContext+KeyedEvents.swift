@@ -50,6 +50,9 @@ extension ComponentContext {
             throw UnreadableMessage("the owner of the partition handles no events", maxWait: maxWait)
         } catch let error where error is WrongPartition || (error as? Problem)?.status == 503 {
             throw HandlerOutage("the partition is unavailable or moving: \(error)")
+        } catch let problem as Problem {
+            // The handler's errors arrive in the outcome, so a rejected call says nothing about the event.
+            throw problem.classified(as: .temporary)
         }
         guard let error = outcome.error else { return }
         if outcome.isPoison { throw PoisonMessage(error) }
@@ -90,7 +93,7 @@ extension ComponentContext {
                 return ForwardedEvent.Outcome()
             } catch let error where !(error is WrongPartition) {
                 return ForwardedEvent.Outcome(
-                    error: ErrorText.describe(error), isPoison: error is PoisonMessage,
+                    error: ErrorText.describe(error), isPoison: PoisonMessage.isMeant(by: error),
                     postponement: Postponement(after: error)?.rawValue)
             }
         }

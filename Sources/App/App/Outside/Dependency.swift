@@ -23,6 +23,7 @@ package struct DependencyValues: Sendable {
     /// Replaces the transport of a first user that the values may outlive: a partition, or a component in a test.
     package var transport: (any PeerTransport)?
     var routing: ServiceClient?
+    let methods: ServedMethods = ServedMethods()
 
     package init(_ values: [String: any Sendable] = fakes) { self.values = Locked(values) }
 }

@@ -1,5 +1,6 @@
-/// Steps that wait out failures. A `Problem` with a 4xx status other than 408 and 429 compensates the saga immediately, and so
-/// does an SQL statement of the step itself that cannot succeed. Any other error is retried until the step's deadline.
+/// Steps that wait out failures. A permanent error, such as most `Problem`s with a 4xx status, compensates the saga immediately,
+/// and so does an SQL statement of the step itself whose values are rejected. A programming error parks the saga. Any other
+/// error is retried until the step's deadline.
 extension SagaStep {
     /// The body of a step that writes to the component's database.
     public typealias Write = @Sendable (State, any SQLConnection) throws -> Void
@@ -28,7 +29,7 @@ extension SagaStep {
         let body: Body = calling(peer, method.step, input: input)
         return tcc(
             name ?? method.step.method.signature.name, retry: untilDeadline, deadline: deadline,
-            endRetry: untilDeadline, classify: decision, try: body, confirm: body, cancel: body
+            endRetry: untilDeadline, classify: rejectingValues, try: body, confirm: body, cancel: body
         ).readingState
     }
 
@@ -64,7 +65,7 @@ extension SagaStep {
             do { try await action(&state, context) } catch { throw showingReason(error) }
         }
         return SagaStep(
-            name, retry: untilDeadline, deadline: deadline, compensationRetry: untilDeadline, classify: decision,
+            name, retry: untilDeadline, deadline: deadline, compensationRetry: untilDeadline, classify: rejectingValues,
             action: body, compensation: undo)
     }
 
@@ -81,17 +82,12 @@ extension SagaStep {
     private static func calling<Input>(
         _ peer: Peer, _ step: StepMethod<Input>, input: @escaping @Sendable (State) -> Input
     ) -> Body {
-        { state, context in
+        peer.methods.require(step.method.signature.name, at: peer.name, for: peer.origin)
+        return { state, context in
             var branch = BranchCall(context)
             // The sagas of two components can have the same ID.
             branch.transactionID = "\(peer.origin)/\(context.sagaID)"
-            do {
-                _ = try await peer.call(
-                    step.method, .init(branch: branch, input: input(state), history: context.history))
-            } catch let problem as Problem {
-                if let error = problem.parkingError { throw error }
-                throw problem
-            }
+            _ = try await peer.call(step.method, .init(branch: branch, input: input(state), history: context.history))
         }
     }
 
@@ -101,13 +97,8 @@ extension SagaStep {
         return SagaAbort(Problem.conflict(abort.reason).description, isFinal: abort.isFinal ?? true)
     }
 
-    private static func decision(for error: any Error) -> RetryDecision {
-        switch error {
-        case let problem as Problem where (400..<500).contains(problem.status):
-            // A duplicate key may come from an overlapping attempt, whose effect must not be compensated.
-            [408, 429].contains(problem.status) || problem.slug == "duplicate-key" ? .retry : .stop
-        case let error as SQLError where error.retry == .never && error.code != .outcomeUnknown: .stop
-        default: .standard(error)
-        }
+    /// Unlike a job or an event, a saga can respond to values that cannot be stored, as the handler of a `StepMethod` does.
+    private static func rejectingValues(_ error: any Error) -> RetryDecision {
+        (error as? SQLError)?.isAboutStatement == true ? .stop : .inBackground(error)
     }
 }

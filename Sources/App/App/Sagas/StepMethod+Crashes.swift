@@ -20,23 +20,12 @@ extension ComponentContext {
                 call.branch.fencingToken > 1 ? await crashes.history(of: "\(call.branch)") : .init()
             if let reason = past.parkingReason {
                 await crashes.forget("\(call.branch)")
-                throw Problem(status: Problem.parkedStatus, detail: reason)
+                throw Problem.parked(reason)
             }
             let scope: CrashScope? = crashes.scope(isSuspect: past.isSuspect) { [branch = call.branch] in
                 ("\(branch)", "the handler of \(name)")
             }
             return try await CrashScope.within(scope) { try await handler(call) }
         }
-    }
-}
-
-extension Problem {
-    /// Locked. A status below 500 is neither retried nor held against the instance.
-    fileprivate static let parkedStatus: Int = 423
-
-    /// The error with which a step parks its saga, if this is such a response of `serveCountingCrashes`.
-    var parkingError: AppError? {
-        guard status == Self.parkedStatus, let detail, CrashLog.isParkingReason(detail) else { return nil }
-        return AppError(detail)
     }
 }

@@ -10,6 +10,7 @@ extension Problem {
         }
         problem.isBeforeWork = false
         problem.wasNotSent = false
+        problem.localFailureClass = nil
         return problem
     }
 }

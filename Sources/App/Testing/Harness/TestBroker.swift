@@ -95,7 +95,7 @@ final class TestBroker: Sendable {
                 next.due = clock.time.now() + min(max(postponement.delay(atAge: age), age / 4), left)
                 return next
             }
-            if error is PoisonMessage || left <= .zero || entry.attempts >= entry.group.retry.maxAttempts {
+            if PoisonMessage.isMeant(by: error) || left <= .zero || entry.attempts >= entry.group.retry.maxAttempts {
                 logger.warning("\(next.name) has become a dead letter")
                 let letter = entry.message.dead(because: "\(error)")
                 state.withLock { $0.deadLetters[entry.group.topic, default: []].append(letter) }

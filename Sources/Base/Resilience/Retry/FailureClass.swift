@@ -16,6 +16,16 @@ package enum FailureClass: Hashable, Sendable {
     }
 }
 
+extension RetryDecision {
+    /// Returns the decision that follows from the `FailureClass` of `error`. It is the default of saga steps.
+    package static func inBackground(_ error: any Error) -> RetryDecision {
+        switch FailureClass(of: error) {
+        case .permanent, .programError: .stop
+        case .outage, .temporary: (error as? any ClassifiedError)?.retryAfter.map { .retryAfter($0) } ?? .retry
+        }
+    }
+}
+
 /// An error that knows what it means for background work.
 package protocol ClassifiedError: Error {
     var failureClass: FailureClass { get }
@@ -32,14 +42,4 @@ extension ResilienceError: ClassifiedError {
         // A policy that gave up has the error of its last attempt as the cause.
         isBeforeSending ? .outage : cause.map(FailureClass.init(of:)) ?? .temporary
     }
-}
-
-/// A mistake in the program that shows only when background work runs.
-package struct ProgramError: ClassifiedError, CustomStringConvertible {
-    package let description: String
-
-    /// - Parameter message: says what is wrong, and how to fix it.
-    package init(_ message: String) { description = message }
-
-    package var failureClass: FailureClass { .programError }
 }

@@ -1,3 +1,4 @@
+import ApusResilience
 import ApusSQL
 
 /// The reason why a message is delivered again without having used an attempt.
@@ -39,15 +40,8 @@ extension Verdict {
 extension SQLError {
     /// Whether the database is at fault, and not the handler's statement or values.
     fileprivate var isOutage: Bool {
-        switch code {
-        // A statement that is always too slow must run out of attempts.
-        case .interrupted: false
-        case .closed, .outcomeUnknown: true
         // A handler's own statements can cause these, so they count as an outage only in a statement of the inbox.
-        case .readOnly, .permissionDenied: sql?.contains(/apus_(keyed_)?inbox/) == true
-        // Without a statement, the error concerns a single value that the handler could not decode.
-        case .corrupt: sql != nil
-        default: retry != .never
-        }
+        if [.readOnly, .permissionDenied].contains(code) { return sql?.contains(/apus_(keyed_)?inbox/) == true }
+        return failureClass == .outage
     }
 }

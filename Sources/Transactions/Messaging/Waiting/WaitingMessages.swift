@@ -27,7 +27,7 @@ struct WaitingMessages: Sendable {
 
     func verdict(on delivery: Delivery, after error: any Error) -> Verdict {
         guard let postponement = Postponement(after: error) else {
-            return error is PoisonMessage
+            return PoisonMessage.isMeant(by: error)
                 ? .reject(reason: ErrorText.describe(error)) : .nack(reason: ErrorText.describe(error))
         }
         // The broker stores the message's time, so a limit on its age survives restarts.

@@ -129,7 +129,7 @@ extension SagaStepRecord {
 
     mutating func note(_ outcome: SagaMachine.Outcome, of work: SagaMachine.Work, at now: Int64) {
         switch outcome {
-        case .failed(let message, _), .notSent(let message, _), .aborted(let message, _):
+        case .failed(let message, _), .outage(let message, _), .aborted(let message, _), .parked(let message):
             failedAttempts = (failedAttempts ?? []).adding(
                 work.attempt, isCompensation: work.isCompensation, error: message, at: now)
         case .succeeded, .waits, .unreadable: break

@@ -1,0 +1,6 @@
+import ApusPrimitives
+package import ApusResilience
+
+extension CacheError: ClassifiedError {
+    package var failureClass: FailureClass { retry == .never ? .temporary : .outage }
+}
