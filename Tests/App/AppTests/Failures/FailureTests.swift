@@ -20,6 +20,7 @@ struct FailureTests {
             _ = try await app.call(Bench.begin, place, as: "ada")
             try await app.advance(by: .seconds(7_200))
             try await check(app)
+            for name in ["work", "steps"] { app.allowFailures(of: name) }
         }
     }
 
