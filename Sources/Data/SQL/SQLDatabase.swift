@@ -101,9 +101,15 @@ extension SQLConnection {
     }
 
     /// Runs writes without a `RETURNING` like `query(each:)`, and returns for each whether it has changed a row.
-    package func update(each queries: [SQLQuery]) throws -> [Bool] {
-        if let sqlite = self as? SQLiteConnection { return try sqlite.changes(each: queries) }
-        return try query(each: queries) { "\($0) RETURNING 1" }.map { !$0.isEmpty }
+    package func update(each queries: [SQLQuery]) throws -> [Bool] { try update(each: queries, thenQuery: []).changed }
+
+    /// Runs writes like `update(each:)`, and then further queries in the same round trip.
+    package func update(each queries: [SQLQuery], thenQuery reads: [SQLQuery]) throws -> (
+        changed: [Bool], rows: [[SQLRow]]
+    ) {
+        if let sqlite = self as? SQLiteConnection { return try (sqlite.changes(each: queries), query(each: reads)) }
+        let rows: [[SQLRow]] = try query(each: queries.map { "\($0) RETURNING 1" } + reads)
+        return (rows.prefix(queries.count).map { !$0.isEmpty }, Array(rows.dropFirst(queries.count)))
     }
 
     public func insert(_ rows: [[SQLValue]], into table: String, columns: [String]) throws {

@@ -1,5 +1,6 @@
 import ApusChannels
 import ApusPrimitives
+import DequeModule
 
 extension SagaCoordinator {
     /// Waits until a new saga could run without queuing, and then runs `body`. Callers are served in arrival order.
@@ -23,13 +24,13 @@ extension SagaCoordinator {
 
     @usableFromInline
     func reserveCapacity(maxWait: Duration) async throws {
-        if active.withLock({ $0.reserve(evenIfFull: maxWait <= .zero) }) { return }
+        if capacity.withLock({ $0.reserve(among: queue.freeSlots, evenIfFull: maxWait <= .zero) }) { return }
         var alarm: TimeSource.Alarm?
         defer { alarm?.cancel() }
         try await Waiter<Void>.wait { waiter in
-            alarm = time.setAlarm(at: time.now() + maxWait) { [active] in
+            alarm = time.setAlarm(at: time.now() + maxWait) { [capacity] in
                 guard waiter.begin() else { return }
-                _ = active.withLock { $0.reserve(evenIfFull: true) }
+                _ = capacity.withLock { $0.reserve(among: nil, evenIfFull: true) }
                 waiter.answer(.success(()))
             }
             changeCapacity { $0.enqueue(waiter) }
@@ -39,9 +40,45 @@ extension SagaCoordinator {
     @usableFromInline
     func releaseCapacity() { changeCapacity { $0.releaseReservation() } }
 
-    func changeCapacity<Value>(_ change: (inout ActiveSagas) -> Value) -> Value {
-        let (value, granted) = active.withLock { (change(&$0), $0.grantReservations()) }
+    func changeCapacity(_ change: (inout SagaCapacity) -> Void) {
+        let granted: [Waiter<Void>] = capacity.withLock { capacity in
+            change(&capacity)
+            return capacity.grantReservations(among: queue.freeSlots)
+        }
         for waiter in granted { waiter.answer(.success(())) }
-        return value
+    }
+}
+
+/// The reservations of `SagaCoordinator.withCapacity`. Sagas that start in other ways ignore them.
+///
+/// The parameter `freeSlots` is `RunQueue.freeSlots`, which is nil if waiting would not help.
+struct SagaCapacity: Sendable {
+    private var reservations: Int = 0
+    private var waiters = Deque<Waiter<Void>>()
+
+    mutating func reserve(among freeSlots: Int?, evenIfFull: Bool) -> Bool {
+        guard evenIfFull || freeSlots ?? .max > reservations && waiters.isEmpty else { return false }
+        reservations += 1
+        return true
+    }
+
+    mutating func releaseReservation() { reservations -= 1 }
+
+    mutating func enqueue(_ waiter: Waiter<Void>) {
+        while waiters.first?.isGone == true { waiters.removeFirst() }
+        waiters.append(waiter)
+    }
+
+    /// Reserves a slot for each waiting caller while there is one. Returns those callers, which must be resumed.
+    mutating func grantReservations(among freeSlots: @autoclosure () -> Int?) -> [Waiter<Void>] {
+        guard !waiters.isEmpty else { return [] }
+        let slots: Int = freeSlots() ?? .max
+        var granted: [Waiter<Void>] = []
+        while slots > reservations, let waiter = waiters.popFirst() {
+            guard waiter.begin() else { continue }
+            reservations += 1
+            granted.append(waiter)
+        }
+        return granted
     }
 }

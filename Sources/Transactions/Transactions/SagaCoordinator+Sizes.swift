@@ -3,7 +3,7 @@ import ApusPrimitives
 extension SagaCoordinator {
     /// Returns whether a saga with this state waits in the database, because large states have used up their memory.
     package func defers(_ id: String, state: some Encodable) -> Bool {
-        guard active.withLock({ $0.states.isExhausted && $0.sagas[id] == nil }) else { return false }
+        guard queue.state.withLock({ $0.scheduler.defersLargeStates && $0.active[id] == nil }) else { return false }
         return StateBudget.isLarge((try? SagaState.encode(state).count) ?? 0)
     }
 

@@ -16,15 +16,12 @@ extension SagaCoordinator {
         if let rejection = rejection(ofStateBytes: row.state.utf8.count) { throw rejection }
         // The caller expects a duplicate ID to throw here. So do not use `store.insert`: on PostgreSQL, its error would
         // only be thrown by a later statement or by the commit.
-        try connection.execute(store.insertion(of: row, due: row.createdAt))
+        try connection.execute(store.insertion(of: row))
         traces.remember(id, startedIn: SagaTraces.active)
     }
 
     /// Checks for new sagas now instead of at the next poll.
-    public func wake() {
-        active.withLock { $0.needsPoll = true }
-        wakeLoop()
-    }
+    public func wake() { queue.wake() }
 
     /// Creates a saga. Concurrent calls are batched into one statement.
     ///
@@ -53,7 +50,7 @@ extension SagaCoordinator {
         try await create(saga, id: id, state: state) { row in
             try await store.database.transaction { [self] connection -> Reason? in
                 if let reason = try body(connection) { return reason }
-                try insert([row], in: connection)
+                try store.insert([row], in: connection)
                 return nil
             }
         }
@@ -68,16 +65,14 @@ extension SagaCoordinator {
         committing commit: (_ insertion: @escaping @Sendable () -> SQLQuery) async throws -> Reason?
     ) async throws -> Reason? {
         try await create(saga, id: id, state: state) { row in
-            try await commit { [self] in
-                store.insertion(of: row, due: row.isClaimed ? clock.now() + claimMilliseconds : row.createdAt)
-            }
+            try await commit { [store] in store.insertion(of: row) }
         }
     }
 
     private enum Start {
         /// The saga skips the queue. It runs as soon as its row is committed, without waiting for a poll to find it.
-        case admitted(ClaimedSaga, session: Int)
-        case queued(id: String, hasTrace: Bool)
+        case admitted(ClaimedSaga, RunClaim, session: Int)
+        case queued(hasTrace: Bool)
     }
 
     /// Creates a saga, and calls `commit` to insert the saga's row into the database.
@@ -88,12 +83,17 @@ extension SagaCoordinator {
     ) async throws -> Reason? {
         let (start, row) = try prepare(saga, id: id, state: state)
         var isCreated = false
-        defer { finish(start, isCreated: isCreated) }
+        defer { finish(start, of: row, isCreated: isCreated) }
         try beginStart(ofStateBytes: row.state.utf8.count)
         defer { endStart(ofStateBytes: row.state.utf8.count) }
-        let reason = try await commit(row)
-        isCreated = reason == nil
-        return reason
+        do {
+            let reason = try await commit(row)
+            isCreated = reason == nil
+            return reason
+        } catch let error as SQLError where error.code == .outcomeUnknown {
+            queue.doubt()
+            throw error
+        }
     }
 
     @inline(never)
@@ -102,27 +102,31 @@ extension SagaCoordinator {
         let trace = SagaTraces.active
         if let claimed = begin(record, fixedState: saga.hasFixedState ? state : nil, trace: trace) {
             let row = try store.newRow(claimed.begun?.machine.recordToSave ?? record, isClaimed: true)
-            if let session = active.withLock({ $0.admit(claimed) }) {
-                return (.admitted(claimed, session: session), row)
+            let run = RunCandidate(
+                id: id, lane: RunLane(name: saga.name), dueAt: record.createdAt, bytes: record.state.count)
+            if let (claim, session) = queue.admit(run, state: record.state) {
+                return (.admitted(claimed, claim, session: session), row)
             }
         }
         let row = try store.newRow(record, isClaimed: false)
-        return (.queued(id: id, hasTrace: traces.remember(id, startedIn: trace)), row)
+        return (.queued(hasTrace: traces.remember(id, startedIn: trace)), row)
     }
 
     @inline(never)
-    private func finish(_ start: Start, isCreated: Bool) {
+    private func finish(_ start: Start, of row: SagaStore.NewRow, isCreated: Bool) {
         switch start {
-        case .admitted(let saga, let session):
-            if isCreated { saga.progress.saved(saga.record) } else { saga.pass?.end() }
-            if changeCapacity({ $0.hand(over: saga, isCreated: isCreated, of: session) }) { wakeLoop() }
-        case .queued(let id, let hasTrace):
-            if isCreated { wake() } else if hasTrace { traces.forget(id) }
+        case .admitted(let saga, let claim, let session):
+            if isCreated {
+                saga.progress.saved(saga.record)
+                progress.withLock { $0[row.id] = saga.progress }
+            }
+            guard !queue.hand(over: claim, work: isCreated ? work(for: saga) : nil, of: session) else { return }
+            if isCreated { progress.withLock { $0[row.id] = nil } }
+            changeCapacity { _ in }
+        case .queued(let hasTrace):
+            if isCreated { queue.announce(RunLane(name: row.name), dueAt: row.createdAt) }
+            if !isCreated, hasTrace { traces.forget(row.id) }
         }
-    }
-
-    func insert(_ rows: [SagaStore.NewRow], in connection: any SQLConnection) throws {
-        try store.insert(rows, claimedFor: settings.claimTTL, in: connection)
     }
 
     private func record<State>(of saga: Saga<State>, id: String, state: State) throws -> SagaRecord {
@@ -133,7 +137,7 @@ extension SagaCoordinator {
     }
 
     /// Prepares a new saga in memory, so that this coordinator can run it immediately. Returns nil if the saga must be
-    /// queued instead, for example because it belongs to a partition that is being moved.
+    /// queued instead, for example because it begins with a wait.
     private func begin(_ record: SagaRecord, fixedState: (any Sendable)?, trace: TraceContext?) -> ClaimedSaga? {
         guard let definition = definitions.withLock({ $0[record.name] }) else { return nil }
         var machine = machine(for: record, of: definition)
@@ -141,13 +145,8 @@ extension SagaCoordinator {
         guard case .save(let revision, .kept) = machine.step(.claimed(), at: clock.now(), using: &random).first else {
             return nil
         }
-        var pass: (any SagaPass)?
-        if let gate = store.gate {
-            pass = gate.enter(gate.key(of: record.id, state: record.state))
-            if pass == nil { return nil }
-        }
         return ClaimedSaga(
             record: machine.record, fencingToken: 1,
-            begun: .init(machine: machine, revision: revision, fixedState: fixedState, trace: trace), pass: pass)
+            begun: .init(machine: machine, revision: revision, fixedState: fixedState, trace: trace))
     }
 }

@@ -13,8 +13,8 @@ public import ServiceLifecycle
 /// default the saga's progress is committed before each step begins, so after a crash the interrupted step is known,
 /// and runs again with the same idempotency key.
 ///
-/// Several coordinators, in one or several processes, can share a database. One of them at a time holds the claim (a
-/// lease) on a saga, and renews it before it expires. Each claim has a higher fencing token than the last, and every
+/// Several coordinators, in one or several processes, can share a database. One of them at a time holds the claim on a
+/// saga, and keeps it by renewing its lease. Each claim has a higher fencing token than the last, and every
 /// write is conditional on that token. A coordinator that has lost a claim stops running the saga immediately.
 public final class SagaCoordinator: Service {
     public struct Settings: Sendable {
@@ -75,11 +75,12 @@ public final class SagaCoordinator: Service {
     let starts: SQLBatch<SagaStore.NewRow, Void>
     let metrics = SagaMetrics()
     let traces = SagaTraces()
-    /// Wakes the main loop. Notifications that arrive before it wakes are coalesced.
-    let wakeUps = Channel<Void>(capacity: 1)
+    package let queue: RunQueue
     let definitions = Locked<[String: SagaDefinition]>([:])
     let observers = Locked<[Observer]>([])
-    let active: Locked<ActiveSagas>
+    /// The progress of the sagas that are running here.
+    let progress: Locked<[String: SagaProgress]> = Locked([:])
+    let capacity: Locked<SagaCapacity> = Locked(SagaCapacity())
     /// The total size of the large states that are being stored.
     let startingBytes: Locked<Int> = Locked(0)
     let budgets: SagaBudgets
@@ -98,29 +99,39 @@ public final class SagaCoordinator: Service {
     ///     time; if they do, the second fences off the first, so that only one of them writes to a saga.
     ///   - wallClock: milliseconds since 1970. The clocks of all coordinators of a database must agree to within a
     ///     fraction of `claimTTL`.
-    public init(
+    public convenience init(
         database: any SQLDatabase, owner: String, settings: Settings = Settings(), time: TimeSource = .continuous,
         wallClock: @escaping @Sendable () -> Int64 = SagaCoordinator.systemMilliseconds,
         logger: Logger = Logger(label: "apus.saga")
     ) {
-        self.owner = owner
+        let timing = Runner.Settings(
+            claimTTL: settings.claimTTL, pollInterval: settings.pollInterval, shutdownTimeout: settings.shutdownTimeout)
+        self.init(
+            on: Runner(
+                database: database, owner: owner, settings: timing, time: time, wallClock: wallClock, logger: logger),
+            settings: settings)
+    }
+
+    /// Creates a coordinator on a runner that may have other drivers. The runner's own timing replaces that of `settings`.
+    package init(on runner: Runner, settings: Settings) {
+        owner = runner.owner
         self.settings = settings
-        active = Locked(ActiveSagas(limit: settings.maxConcurrent, maxBytes: settings.maxRunningBytes))
         budgets = SagaBudgets(settings.retryBudget)
         overdueAfter = Locked(settings.overdueAfter)
-        self.time = time
-        clock = SteadyClock(wallClock, table: SagaStore.clockTable)
-        self.logger = logger.lateBound
-        var random = SystemRandomNumberGenerator()
-        let run = ULID(unixMilliseconds: UInt64(max(0, wallClock())), using: &random)
-        store = SagaStore(
-            database: database, owner: owner, run: run.description, clock: clock, time: time,
-            claimTTL: settings.claimTTL)
-        monitor = WorkerEvidence(
-            database: database, table: "apus_sagas", clock: clock, owner: owner, claimTTL: settings.claimTTL
-        ).monitor(named: "SagaCoordinator", migrations: Self.migrations)
-        starts = database.batched { [store] rows, connection in
-            try store.insert(rows, claimedFor: settings.claimTTL, in: connection)
+        time = runner.time
+        clock = runner.clock
+        logger = runner.logger
+        store = SagaStore(runner: runner)
+        queue = RunQueue(
+            SagaStore.table, of: runner,
+            settings: RunQueue.Settings(
+                capacity: settings.maxConcurrent, maxStateBytes: settings.maxRunningBytes,
+                retention: settings.retention,
+                purgeBatch: settings.purgeBatch, finishesAtShutdown: true))
+        monitor = WorkerEvidence(runner: runner, table: SagaStore.table)
+            .monitor(named: "SagaCoordinator", migrations: Self.migrations)
+        starts = runner.database.batched { [store] rows, connection in
+            try store.insert(rows, in: connection)
             return rows.map { _ in }
         }
     }
@@ -141,6 +152,7 @@ public final class SagaCoordinator: Service {
             precondition(definitions[saga.name] == nil, "the saga \(saga.name) is already registered")
             definitions[saga.name] = definition
         }
+        queue.register(saga.name)
     }
 
     /// Registers the saga definitions of `other`, for a command-line tool that manages sagas without running them.
@@ -161,7 +173,7 @@ public final class SagaCoordinator: Service {
 
     /// Replaces `Settings.maxConcurrent` at run time. Running sagas continue.
     public func update(maxConcurrent: Int) {
-        active.withLock { $0.limit = maxConcurrent }
+        queue.state.withLock { $0.scheduler.capacity = maxConcurrent }
         wake()
     }
 
@@ -184,7 +196,7 @@ public final class SagaCoordinator: Service {
     }
 
     /// Whether a new saga would have to queue, because `maxConcurrent` sagas are running or others are already queuing.
-    public var isSaturated: Bool { active.withLock { $0.hasBacklog || $0.room <= 0 } }
+    public var isSaturated: Bool { queue.isSaturated }
 
     /// Returns nil if there is no such saga, or if it was purged.
     public func status(of id: String) async throws -> SagaStatus? {
@@ -197,7 +209,7 @@ public final class SagaCoordinator: Service {
     /// The status may include unsaved steps, which would run again after a crash. A final phase is shown only once it
     /// is saved.
     public func runningStatus(of id: String) -> SagaStatus? {
-        active.withLock { $0.sagas[id] }?.status(owner: owner)
+        progress.withLock { $0[id] }?.status(owner: owner)
     }
 
     /// Returns the most recent sagas, newest first.

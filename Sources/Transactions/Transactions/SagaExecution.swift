@@ -45,7 +45,7 @@ final class SagaExecution {
     let fixedState: (any Sendable)?
     /// The writes that running attempts have registered with `SagaContext.atCommit`, kept until each attempt ends.
     let writes = Locked<[SagaWrite]>([])
-    private(set) var crashes = CrashLog.History()
+    private let crashes: CrashGuard
     private var machine: SagaMachine
     private var storedState: [UInt8]
     private var wakes = Set<Int64>()
@@ -55,9 +55,11 @@ final class SagaExecution {
     private var pendingReport: Report?
     /// Nil while this execution runs. It becomes true if the saga ends, and false if the saga will be continued later.
     private var hasEnded: Bool?
+    private var ending: RunWork.Ending = .abandoned
 
-    init(_ saga: ClaimedSaga, definition: SagaDefinition, coordinator: SagaCoordinator) {
+    init(_ saga: ClaimedSaga, definition: SagaDefinition, coordinator: SagaCoordinator, crashes: CrashGuard) {
         self.saga = saga
+        self.crashes = crashes
         self.definition = definition
         self.coordinator = coordinator
         fixedState = saga.begun?.fixedState ?? definition.fixedState(saga.record.state)
@@ -68,11 +70,14 @@ final class SagaExecution {
     private var logger: Logger { coordinator.logger(for: saga) }
 
     /// Runs the saga until it ends, waits or loses its claim. On cancellation, it stops without saving.
-    ///
-    /// - Returns: whether the saga ended.
-    func run() async -> Bool {
-        if saga.begun == nil { crashes = await readCrashes() }
-        return await TelemetryRecorder.isOn ? runInSpan() : supervise()
+    func run() async -> RunWork.Ending {
+        _ = await TelemetryRecorder.isOn ? runInSpan() : supervise()
+        return ending
+    }
+
+    /// Returns a `CrashScope` for this step. If the process crashes inside the scope, the crash log names the step.
+    func crashScope(step: String, isCompensation: Bool) -> CrashScope? {
+        crashes.scope(in: "the \(isCompensation ? "compensation of" : "step") \(step)")
     }
 
     @inline(never)
@@ -180,7 +185,7 @@ final class SagaExecution {
             // A saga whose state has outgrown the memory for states continues from the database, when there is room.
             if case .succeeded(let state) = outcome, state.count > attempt.work.state.count,
                 StateBudget.isLarge(state.count),
-                !coordinator.active.withLock({ $0.states.set(state.count, for: saga.record.id) })
+                !coordinator.queue.state.withLock({ $0.scheduler.states.set(state.count, for: saga.record.id) })
             {
                 feed(.stopRequested, at: now)
             }
@@ -199,7 +204,7 @@ final class SagaExecution {
     /// Returns the current time. During the last phase of a shutdown, it also asks the state machine to stop.
     private func checkTime() -> Int64 {
         let now = coordinator.clock.now()
-        if coordinator.mustLeave { feed(.stopRequested, at: now) }
+        if coordinator.queue.mustLeave { feed(.stopRequested, at: now) }
         return now
     }
 
@@ -234,6 +239,7 @@ final class SagaExecution {
                 alert(index, of: machine.record)
             case .leave(let departure):
                 left(departure, machine.record)
+                ending = departure == .ended ? .ended : departure == .claimLost ? .superseded : .released
                 return .leave(hasEnded: departure == .ended)
             }
         }

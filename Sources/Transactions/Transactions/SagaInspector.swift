@@ -11,9 +11,8 @@ public struct SagaInspector: Sendable {
 
     /// - Parameter database: must have `SagaCoordinator.migrations` applied; otherwise every method throws `SQLError`.
     public init(database: any SQLDatabase) {
-        let clock = SteadyClock(SagaCoordinator.systemMilliseconds, table: SagaStore.clockTable)
-        // An inspector claims no sagas, so it needs no `owner`, `run` or `claimTTL`.
-        store = SagaStore(database: database, owner: "", run: "", clock: clock, time: .continuous, claimTTL: .zero)
+        // The coordinator never runs, so it needs no name.
+        store = SagaCoordinator(database: database, owner: "").store
     }
 
     /// Creates an inspector that knows which saga names are registered with `coordinator`. A saga with any other name
@@ -47,7 +46,7 @@ public struct SagaInspector: Sendable {
     public func retry(_ id: String, by person: String, reason: String) async throws {
         try SagaStepRecord.Intervention.validate(person: person, reason: reason)
         try await store.database.transaction { [clock = store.clock] connection in
-            try clock.synchronize(in: connection, isNeeded: false)
+            try clock.follow(SagaStore.table.clockTable, in: connection)
             let now = clock.now()
             var record = try SagaStore.record(id, in: connection)
             try record.retryWaitingSteps(.init(kind: .retried, by: person, reason: reason, at: now))

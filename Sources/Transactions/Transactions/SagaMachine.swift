@@ -354,7 +354,9 @@ struct SagaMachine: Sendable {
 
     /// Marks the saga as stuck until an operator resumes it, and abandons the attempts that still run.
     private mutating func park(_ reason: String, at now: Int64) -> [Action] {
-        for index in record.steps.indices where record.steps[index].isUnderWay {
+        for index in record.steps.indices {
+            let step: SagaStepRecord = record.steps[index]
+            guard step.phase == .running || step.phase == .compensating, step.retryAt == nil else { continue }
             if record.steps[index].phase == .running { record.steps[index].isUncertain = true }
             record.steps[index].error = reason
             // When the saga is loaded again, a step that is under way without a `retryAt` looks as if a crash had

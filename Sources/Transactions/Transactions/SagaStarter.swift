@@ -26,7 +26,7 @@ extension SagaCoordinator {
             for index in 0..<min(calls.count, reasons.count) where reasons[index] == nil {
                 rows.append(calls[index].row)
             }
-            try self.insert(rows, in: connection)
+            try self.store.insert(rows, in: connection)
             return reasons
         }
         return SagaStarter(coordinator: self, saga: saga, batch: batch)

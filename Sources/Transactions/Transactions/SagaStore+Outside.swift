@@ -14,7 +14,8 @@ extension SagaStore {
             """
             UPDATE apus_sagas SET phase = \(record.phase.rawValue), stuck_phase = \(record.stuckPhase?.rawValue),
                 error = \(record.error), steps = \(record.steps.storedText()), overdue_at_ms = \(record.overdueAt),
-                ended_at_ms = \(record.endedAt), owner = NULL, run = NULL, due_at_ms = \(record.phase.isFinal ? never : due)
+                ended_at_ms = \(record.endedAt), \(RunTable.release), is_ready = 0, is_parked = \(record.isParked ? 1 : 0),
+                due_at_ms = \(record.phase.isFinal ? RunTable.never : due)
             WHERE id = \(record.id)
             """)
     }
@@ -43,7 +44,7 @@ extension SagaStore {
         let tooLate = SagaError(.wrongPhase, "the saga \(id) no longer waits for the signal \(name)")
         guard inserted == 1 else {
             if try signal(name, for: id, in: connection)?.isEmpty == true { throw tooLate }
-            let row: SQLRow? = try connection.queryOne("SELECT name, run, due_at_ms FROM apus_sagas WHERE id = \(id)")
+            let row: SQLRow? = try connection.queryOne("SELECT \(SagaStatus.columns) FROM apus_sagas WHERE id = \(id)")
             let cause: String? =
                 try record.stuckPhase == .running
                 ? record.error : row.flatMap { try obstacle(of: $0, known: nil, at: now) }
@@ -90,7 +91,8 @@ extension SagaStore {
             "UPDATE apus_saga_signals SET payload = \(text(payload)) WHERE saga_id = \(id) AND name = \(name)")
         try connection.execute(
             """
-            UPDATE apus_sagas SET phase = 'running', stuck_phase = NULL, error = NULL, run = NULL, due_at_ms = \(now)
+            UPDATE apus_sagas SET phase = 'running', stuck_phase = NULL, error = NULL, \(RunTable.release), is_ready = 0,
+                is_parked = 0, due_at_ms = \(now)
             WHERE id = \(id)
             """)
     }

@@ -75,16 +75,16 @@ extension SagaStore {
 
     /// Inserts new sagas. PostgreSQL pipelines the inserts, so a duplicate ID may be reported only by a later statement
     /// or by the commit.
-    func insert(_ rows: [NewRow], claimedFor claimTTL: Duration, in connection: any SQLConnection) throws {
-        let expiry = clock.now() + claimTTL.milliseconds
-        try connection.execute(each: rows) { insertion(of: $0, due: $0.isClaimed ? expiry : $0.createdAt) }
+    func insert(_ rows: [NewRow], in connection: any SQLConnection) throws {
+        try connection.execute(each: rows, insertion)
     }
 
-    func insertion(of row: NewRow, due: Int64) -> SQLQuery {
+    func insertion(of row: NewRow) -> SQLQuery {
         """
-        INSERT INTO apus_sagas (id, name, phase, state, steps, owner, run, token, due_at_ms, created_at_ms)
-        VALUES (\(row.id), \(row.name), 'running', \(row.state), \(row.steps), \(row.isClaimed ? owner : nil),
-            \(row.isClaimed ? run : nil), \(row.isClaimed ? 1 : 0), \(due), \(row.createdAt))
+        INSERT INTO apus_sagas (id, name, phase, state, steps, owner, run, token, is_ready, due_at_ms, created_at_ms)
+        VALUES (\(row.id), \(row.name), 'running', \(row.state), \(row.steps), \(row.isClaimed ? runner.owner : nil),
+            \(row.isClaimed ? runner.lease.id : nil), \(row.isClaimed ? 1 : 0), \(row.isClaimed ? 0 : 1),
+            \(row.isClaimed ? runner.lease.expiry : row.createdAt), \(row.createdAt))
         """
     }
 
@@ -100,11 +100,7 @@ extension SagaStore {
             do {
                 return try await saves(call, timer: save.timer).get()
             } catch let error as SQLError where error.code == .needsOwnTransaction {
-                return try await database.transaction { [self] connection in
-                    try renewer.keepingClaims([save.record.id], where: "run = \(run)", in: connection) {
-                        try Self.writeTogether([call], in: connection, shared: nil)[0]
-                    }
-                }
+                return try await database.transaction { try Self.writeTogether([call], in: $0, shared: nil)[0] }
             }
         } catch {
             guard !save.writes.isEmpty, (error as? SQLError)?.isAboutStatement == true else { throw error }
@@ -173,15 +169,17 @@ extension SagaStore {
     }
 
     /// Returns the UPDATE for a save. It sets only the columns that can have changed, to avoid needless index writes.
-    /// Saving does not extend the coordinator's claim on the saga. Only `renew` does that.
     private func update(
         _ record: SagaRecord, token: Int64, claim: SagaMachine.Claim, shape: Shape, state: String?, steps: String
     ) -> SQLQuery {
+        let run: String = runner.lease.id
         switch (shape, claim) {
         case (.other, _):
             var release: SQLQuery = ""
             if case .released(let due) = claim {
-                release = ", owner = NULL, run = NULL, due_at_ms = \(Self.due(due, of: record))"
+                release = """
+                    , \(RunTable.release), is_parked = \(record.isParked ? 1 : 0), due_at_ms = \(Self.due(due, of: record))
+                    """
             }
             return """
                 UPDATE apus_sagas SET phase = \(record.phase.rawValue), stuck_phase = \(record.stuckPhase?.rawValue),
@@ -200,7 +198,8 @@ extension SagaStore {
             return """
                 UPDATE apus_sagas SET phase = \(record.phase.rawValue), stuck_phase = \(record.stuckPhase?.rawValue),
                     state = COALESCE(\(state), state), steps = \(steps), error = \(record.error),
-                    ended_at_ms = \(record.endedAt), owner = NULL, run = NULL, due_at_ms = \(due)
+                    ended_at_ms = \(record.endedAt), owner = NULL, run = NULL, lost_claims = 0, skipped_by = NULL,
+                    skip_reason = NULL, is_parked = \(record.isParked ? 1 : 0), due_at_ms = \(due)
                 WHERE id = \(record.id) AND token = \(token) AND run = \(run)
                 """
         }

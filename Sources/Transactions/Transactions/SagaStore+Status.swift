@@ -31,26 +31,12 @@ extension SagaStore {
     func countOverdue() async throws -> Int {
         try await database.query("SELECT COUNT(*) FROM apus_sagas WHERE overdue_at_ms IS NOT NULL")[0].decode(at: 0)
     }
-
-    /// Counts the stuck sagas. These include sagas that have waited a long time because no process can run them.
-    /// - Parameter known: the names of the registered sagas.
-    func countStuck(known: [String], at now: Int64) async throws -> Int {
-        try await database.read { connection in
-            try connection.queryValue(
-                """
-                SELECT (SELECT COUNT(*) FROM apus_sagas WHERE phase = 'stuck')
-                    + (SELECT COUNT(*) FROM apus_sagas
-                        WHERE due_at_ms <= \(now - Self.stuckAfterMilliseconds) AND ended_at_ms IS NULL
-                            AND (name NOT IN (\(list: known)) OR \(SkipMark.exists(in: "run"))))
-                """) ?? 0
-        }
-    }
 }
 
 extension SagaStatus {
     /// The columns from which a status is made. They leave out the state, which may be large.
     static var columns: SQLQuery {
-        "id, name, phase, steps, error, owner, run, token, due_at_ms, created_at_ms, ended_at_ms"
+        "id, name, phase, steps, error, owner, skip_reason, token, due_at_ms, created_at_ms, ended_at_ms"
     }
 
     /// - Parameter known: the names of the registered sagas. Any other saga is shown as stuck once it is overdue by

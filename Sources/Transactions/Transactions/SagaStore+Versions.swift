@@ -10,8 +10,10 @@ extension SagaStore {
     ///
     /// - Parameter known: the names of the registered sagas; nil accepts every name.
     static func obstacle(of row: SQLRow, known: Set<String>?, at now: Int64) throws -> String? {
-        guard try row.decode("due_at_ms", as: Int64.self) <= now - stuckAfterMilliseconds else { return nil }
-        if let mark = SkipMark(try row.decode("run", as: String?.self)) { return mark.reason }
+        guard try row.decode("due_at_ms", as: Int64.self) <= now - stuckAfterMilliseconds,
+            try row.decode("owner", as: String?.self) == nil
+        else { return nil }
+        if let reason = try row.decode("skip_reason", as: String?.self) { return reason }
         let name: String = try row.decode("name")
         return known?.contains(name) == false ? "no saga \(name) is registered" : nil
     }
@@ -32,19 +34,6 @@ extension SagaStore {
             }
         }
         return nil
-    }
-
-    /// Releases a saga that this process cannot run, so that another process can try. A `SkipMark` in the row records
-    /// the `reason`, and keeps this process from fetching the saga again.
-    func skip(_ row: SQLRow, because reason: String, at now: Int64, in connection: any SQLConnection) throws {
-        let earlier = SkipMark(try row.decode("run", as: String?.self))
-        let stored: Int64 = try row.decode("due_at_ms")
-        // A skipped saga is reported as stuck once it is 30 s overdue. On the first skip (no `earlier` mark), restart
-        // those 30 s from `now`, so that another process has time to take the saga. A due time of `never` is kept.
-        let due: Int64 = earlier == nil && stored != Self.never ? now : stored
-        let mark: String = SkipMark.text(adding: run, to: earlier, reason: reason)
-        try connection.execute(
-            "UPDATE apus_sagas SET owner = NULL, run = \(mark), due_at_ms = \(due) WHERE id = \(row["id"])")
     }
 }
 

@@ -91,6 +91,27 @@ enum Engine {
     }
 }
 
+extension SagaCoordinator {
+    /// Claims the due sagas of one kind, as a round of the loop would, and does not run them.
+    @discardableResult func claimDue(_ name: String = "trip") async throws -> [RunClaim] {
+        if !queue.names.contains(name) { queue.register(name) }
+        return try await queue.claim(for: self, surveys: true).map(\.claim)
+    }
+
+    func record(of id: String) async throws -> SagaRecord {
+        try await store.database.read { try SagaStore.record(id, in: $0) }
+    }
+}
+
+extension SQLDatabase {
+    /// Returns the time until which the claim of a saga holds, by itself or by its lease.
+    func expiry(of id: String) async throws -> Int64 {
+        let row = try await query(
+            "SELECT due_at_ms, \(RunLease.expiry(in: SagaStore.table)) FROM apus_sagas WHERE id = \(id)")[0]
+        return try max(row.decode(at: 0, as: Int64.self), row.decode(at: 1))
+    }
+}
+
 /// A coordinator on a database of its own, on a clock moved by hand.
 struct Bench {
     let database: SQLiteDatabase
@@ -108,18 +129,16 @@ struct Bench {
     /// Advances the clock once `coordinator` is idle. Advancing it earlier would expire claims and time steps out.
     func pass(_ duration: Duration, whenIdle coordinator: SagaCoordinator) async throws {
         // The sleepers are the claim renewal, the poll and the maintenance.
-        try await eventually { clock.sleeperCount >= 3 && coordinator.active.withLock { $0.ids.isEmpty } }
+        try await eventually { clock.sleeperCount >= 3 && coordinator.queue.claims.isEmpty }
         clock.advance(by: duration)
     }
 
     /// Waits until a coordinator has left the saga to others, and moves the clock until it is shown as stuck.
     func waitUntilStuck(_ id: String, at coordinator: SagaCoordinator) async throws {
         try await eventually {
-            try await !database.query("SELECT 1 FROM apus_sagas WHERE id = \(id) AND run LIKE 'skipped %'").isEmpty
+            try await !database.query("SELECT 1 FROM apus_sagas WHERE id = \(id) AND skipped_by IS NOT NULL").isEmpty
         }
         try await pass(.seconds(30), whenIdle: coordinator)
-        // Its claims have expired, so it starts over, which would interrupt a step that the test causes next.
-        try await pass(.zero, whenIdle: coordinator)
         try await eventually { try await coordinator.status(of: id)?.phase == .stuck }
     }
 

@@ -97,16 +97,12 @@ import Testing
                     }
                     return bench.now >= end
                 }
-                #expect(try await dueTime(bench, "s1") >= end + 6_000)
+                #expect(try await bench.database.expiry(of: "s1") >= end + 6_000)
                 gate.withLock { $0 = 1 }
                 try await eventually { try await second.status(of: "s1")?.phase == .succeeded }
             }
         }
         #expect(begun.withLock { $0 } == [1])
-    }
-
-    private func dueTime(_ bench: Bench, _ id: String) async throws -> Int64 {
-        try await bench.database.read { try $0.queryValue("SELECT due_at_ms FROM apus_sagas WHERE id = \(id)") ?? 0 }
     }
 
     @Test func aCoordinatorThatLostItsClaimWritesNothingMore() async throws {
@@ -130,7 +126,7 @@ import Testing
                     "UPDATE apus_sagas SET owner = 'order-9', run = 'x', token = 2, due_at_ms = \(Int64.max - 1)")
             }
             gate.withLock { $0 = 1 }
-            try await eventually { first.active.withLock { $0.ids.isEmpty } }
+            try await eventually { first.queue.claims.isEmpty }
         }
         let status = try #require(try await first.status(of: "s1"))
         #expect(status.fencingToken == 2 && status.owner == "order-9" && status.steps[0].phase == .running)
@@ -201,7 +197,7 @@ import Testing
             try await first.start(saga, id: "s1", state: Trip())
             try await eventually { begun.withLock { $0 } == [1] }
             await group.triggerGracefulShutdown()
-            try await eventually { first.isStopping }
+            try await eventually { first.queue.finishingEnd != nil }
             // Skip the time for which the shutdown would still finish sagas.
             bench.clock.advance(by: .seconds(4))
             gate.withLock { $0 = 1 }
@@ -232,10 +228,10 @@ import Testing
             try await eventually { begun.withLock { $0 } == [1] }
             await group.triggerGracefulShutdown()
             // If the claims expired before the coordinator noticed the stop, the step would start again.
-            try await eventually { first.isStopping }
+            try await eventually { first.queue.finishingEnd != nil }
             try await eventually {
                 bench.clock.advance(by: .seconds(1))
-                return first.active.withLock { $0.ids.isEmpty }
+                return first.queue.claims.isEmpty
             }
             try await tasks.waitForAll()
         }

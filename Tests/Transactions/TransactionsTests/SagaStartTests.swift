@@ -8,7 +8,7 @@ import Testing
 
 struct SagaStartTests {
     private func ready(_ coordinator: SagaCoordinator) async throws {
-        try await eventually { coordinator.active.withLock { !$0.hasBacklog } }
+        try await eventually { !coordinator.isSaturated }
     }
 
     @Test func `an idle coordinator begins a saga in the commit that creates it, and reports its end`() async throws {
@@ -24,7 +24,7 @@ struct SagaStartTests {
             #expect(try await coordinator.start(saga, id: "no", state: Trip()) { _ in "not today" } == "not today")
             try await coordinator.start(saga, id: "s1", state: Trip())
             await #expect(throws: SQLError.self) { try await coordinator.start(saga, id: "s1", state: Trip()) }
-            try await eventually { coordinator.active.withLock { $0.ids.isEmpty } && !ends.withLock { $0.isEmpty } }
+            try await eventually { coordinator.queue.claims.isEmpty && !ends.withLock { $0.isEmpty } }
         }
         #expect(try await bench.database.query("SELECT owner FROM inserted").map(\.values) == [[.text("test-1")]])
         #expect(bench.world.names == ["+a", "+b", "+c"])

@@ -85,7 +85,7 @@ import Testing
         bench.clock.advance(by: .seconds(30))
         let status = try #require(try await coordinator.recent(limit: 10).first)
         #expect(status.phase == .stuck && status.error == "no saga trip is registered")
-        #expect(try await coordinator.store.countStuck(known: ["other"], at: bench.now) == 1)
+        #expect(try await coordinator.countStuck() == 1)
     }
 
     @Test func aDamagedRowDoesNotKeepTheOthersWaiting() async throws {
@@ -110,53 +110,48 @@ import Testing
         coordinator.register(saga)
         try await coordinator.start(saga, id: "s1", state: Trip())
         let store = coordinator.store
-        let now = bench.now
-        let found = try await store.claim(["trip"], limit: 1, excluding: [], at: now, until: now + 1_000)
-        let claimed = try #require(found.sagas.first)
-        let token = claimed.fencingToken
-        bench.clock.advance(by: .seconds(25))
-        _ = try await store.renew(["s1"], by: .distantFuture)
-        let saved = try await store.write(.init(claimed.record, token: token, claim: .kept, in: store))
-        #expect(saved)
-        let later = try await store.claim(["trip"], limit: 1, excluding: [], at: now + 30_000, until: now + 90_000)
-        #expect(later.sagas.isEmpty)
-        let old = try await store.write(.init(claimed.record, token: token - 1, claim: .kept, in: store))
-        #expect(!old)
+        let token = try #require(try await coordinator.claimDue().first).token
+        let record = try await coordinator.record(of: "s1")
+        let expiry = try await bench.database.expiry(of: "s1")
+        #expect(try await store.write(.init(record, token: token, claim: .kept, in: store)))
+        #expect(try await bench.database.expiry(of: "s1") == expiry)
+        #expect(try await !store.write(.init(record, token: token - 1, claim: .kept, in: store)))
     }
 
-    @Test func `a claim whose response was lost is left to expire`() async throws {
+    @Test func `a claim whose response was lost is released, although the lease is kept for others`() async throws {
         let bench = try await Bench()
         let coordinator = bench.coordinator()
         for id in ["known", "lost"] { try await coordinator.start(bench.world.saga(), id: id, state: Trip()) }
-        let (store, now) = (coordinator.store, bench.now)
-        _ = try await store.claim(["trip"], limit: 2, excluding: [], at: now, until: now + 1_000)
-        bench.clock.advance(by: .seconds(25))
-        _ = try await store.renew(["known"], by: .distantFuture)
-        let later = try await store.claim(["trip"], limit: 2, excluding: [], at: now + 30_000, until: now + 90_000)
-        #expect(later.sagas.map(\.record.id) == ["lost"])
+        let lost = try #require(try await coordinator.claimDue().first { $0.id == "lost" })
+        coordinator.queue.state.withLock { $0.remove(lost) }
+        #expect(try await coordinator.claimDue().isEmpty)
+        coordinator.queue.doubt()
+        #expect(try await coordinator.claimDue().map(\.id) == ["lost"])
     }
 
-    @Test func `claims for a queue search only recent due times, and all of them once a second`() async throws {
+    @Test func `a claim continues where the last one ended, and a backlog hides an earlier saga only briefly`()
+        async throws
+    {
         let bench = try await Bench()
-        let coordinator = bench.coordinator()
+        let coordinator = bench.coordinator { $0.maxConcurrent = 1 }
         let now = bench.now
         func add(_ id: String, due: Int64) async throws {
-            try await coordinator.start(bench.world.saga(), id: id, state: Trip())
+            try await bench.coordinator("other").start(bench.world.saga(), id: id, state: Trip())
             try await bench.database.execute("UPDATE apus_sagas SET due_at_ms = \(due) WHERE id = \(id)")
         }
-        func claim(at time: Int64) async throws -> (ids: [String], nextDue: Int64?) {
-            let found = try await coordinator.store.claim(
-                ["trip"], limit: 1, excluding: [], at: time, until: time + 60_000, hasBacklog: true)
-            return (found.sagas.map(\.record.id), found.nextDue)
+        func claim() async throws -> [String] {
+            let claims = try await coordinator.claimDue()
+            for claim in claims { coordinator.queue.state.withLock { $0.remove(claim) } }
+            return claims.map(\.id)
         }
-        try await add("first", due: now - 20_000)
-        try await add("second", due: now - 10_000)
-        #expect(try await claim(at: now).ids == ["first"])
+        for (number, id) in ["first", "second", "third"].enumerated() {
+            try await add(id, due: now - 100 + Int64(number))
+        }
+        #expect(try await claim() == ["first"])
         try await add("late", due: now - 30_000)
-        #expect(try await claim(at: now).ids == ["second"])
-        let missed = try await claim(at: now)
-        #expect(missed.ids.isEmpty && missed.nextDue == now + 1_000)
-        #expect(try await claim(at: now + 1_000).ids == ["late"])
+        #expect(try await claim() == ["second"])
+        bench.clock.advance(by: .milliseconds(LaneRotation.resetMilliseconds))
+        #expect(try await claim() == ["late"])
     }
 
     @Test func endedSagasAreDeletedAfterTheRetentionAndOthersAreNot() async throws {

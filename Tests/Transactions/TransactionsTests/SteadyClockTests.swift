@@ -15,9 +15,7 @@ struct SteadyClockTests {
             SagaCoordinator(database: database, owner: "a", wallClock: { wall.withLock { $0 } })
         }
         func claims(_ coordinator: SagaCoordinator) async throws -> Int {
-            let now = coordinator.clock.now()
-            return try await coordinator.store.claim(["s"], limit: 1, excluding: [], at: now, until: now + 1).sagas
-                .count
+            try await coordinator.claimDue("s").count
         }
         let record = SagaRecord(id: "1", name: "s", steps: [], state: Array("0".utf8), createdAt: start + 5_000)
         let first = coordinator()
@@ -26,7 +24,7 @@ struct SteadyClockTests {
         wall.withLock { $0 -= twoHours }
         #expect(first.clock.now() == start)
         let second = coordinator()
-        _ = try await second.store.takeOver(["s"], at: second.clock.now())
+        try await second.queue.takeOver()
         #expect(try await claims(second) == 0)
         wall.withLock { $0 += 5_000 }
         #expect(try await claims(second) == 1)

@@ -39,7 +39,7 @@ import Testing
     }
 
     private func expiry(in database: any SQLDatabase) async throws -> Int64 {
-        try await database.query("SELECT due_at_ms FROM apus_workflows")[0].decode(at: 0)
+        try await database.query("SELECT expires_at_ms FROM apus_leases").first?.decode(at: 0, as: Int64.self) ?? 0
     }
 
     @Test func `a job that keeps the writer of SQLite for longer than its claim lasts runs once`() async throws {
@@ -48,7 +48,7 @@ import Testing
             try await bench.database.transaction { _ in block() }
             // The next write already sees the new expiry, so no other worker has had a chance to claim the run.
             let seen: Int64? = try await bench.database.transaction {
-                try $0.queryValue("SELECT due_at_ms FROM apus_workflows")
+                try $0.queryValue("SELECT expires_at_ms FROM apus_leases")
             }
             bench.call("expires at \(seen ?? 0)")
         }
@@ -67,9 +67,13 @@ import Testing
         #expect(bench.calls == ["attempt 1", "expires at 1022000"])
     }
 
-    @Test func `a claim that has waited for the writer of SQLite is renewed before its job begins`() async throws {
+    @Test func `a claim that has waited for the writer of SQLite lasts its whole time`() async throws {
         let bench = try await WorkflowBench()
-        let job = job(of: bench) { bench.call("expires at \(try await expiry(in: bench.database))") }
+        let job = job(of: bench) {
+            bench.call(
+                "expires at \(try await bench.database.query("SELECT due_at_ms FROM apus_workflows", as: Int64.self)[0])"
+            )
+        }
         let worker = try worker(on: bench.database).with(job)
         _ = try await worker.startDue(in: bench.database) { _, _ in }
         try await worker.start(job, id: "r", input: 0)

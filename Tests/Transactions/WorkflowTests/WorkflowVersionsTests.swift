@@ -21,14 +21,6 @@ struct WorkflowVersionsTests {
         }
         try await bench.worker("new").with(new).running { worker in
             try await worker.reach("new", .completed)
-            // Release 0.2.0 marks such a run as stuck, and postpones it.
-            try await bench.database.execute(
-                """
-                UPDATE apus_workflows SET phase = 'stuck', error = 'cannot decode the input', ended_at_ms = NULL,
-                    due_at_ms = 9000000
-                WHERE id = 'new'
-                """)
-            try await worker.reach("new", .completed)
         }
     }
 

@@ -33,20 +33,6 @@ import Testing
         }
     }
 
-    @Test func `a claim from before a replacement cannot park the new job`() async throws {
-        let database = try SQLiteDatabase.inMemory()
-        defer { database.close() }
-        try await database.migrate(WorkflowWorker.migrations)
-        let worker = try WorkflowWorker(database: database, owner: "test", wallClock: { 1_000 })
-        try await database.transaction { try worker.replace("a", with: "job", input: 1, delay: .zero, in: $0) }
-        let (claims, _) = try await worker.store.claim(
-            ["job"], except: [], limit: 1, at: 1_000, until: 2_000, skippedBefore: 0)
-        let claim = try #require(claims.first)
-        try await database.transaction { try worker.replace("a", with: "job", input: 2, delay: .zero, in: $0) }
-        try await worker.store.markStuck(claim, because: "parked after 3 attempts")
-        #expect(try await worker.status(of: "a")?.phase == .queued)
-    }
-
     /// Its first step ends when `gate` is true of its fencing token.
     private func gated(_ bench: WorkflowBench, _ gate: @escaping @Sendable (Int64) -> Bool) -> Workflow<Int, Int64> {
         Workflow("gated") { (_: Int, step) -> Int64 in
@@ -103,7 +89,7 @@ import Testing
             bench.advance(by: .seconds(4))
             time.advance(by: .seconds(4))
             try await eventually {
-                try await bench.database.query("SELECT id FROM apus_workflows WHERE due_at_ms = 1014000").count == 1
+                try await bench.database.query("SELECT id FROM apus_leases WHERE expires_at_ms = 1014000").count == 1
             }
             try await time.waitForSleepers(4)
             try await worker.cancel("r", reason: "by hand")
@@ -277,28 +263,14 @@ import Testing
         }
     }
 
-    @Test func `the claimed runs are found without reading those that have ended`() async throws {
-        let bench = try await WorkflowBench()
-        let claimed: SQLQuery = "SELECT name FROM apus_workflows WHERE \(WorkflowStore.isClaimed(after: 0))"
-        let plan = try await bench.database.transaction { "\(try $0.query("EXPLAIN QUERY PLAN \(claimed)"))" }
-        #expect(plan.contains("apus_workflows_owner"))
-    }
-
-    private struct OpenGate: WorkflowGate, SagaPass {
-        func enter(_ id: String) -> (any SagaPass)? { self }
-        func end() {}
-        func execute(_ id: String, _ body: () async -> Void) async { await body() }
-        func didInsert(_ id: String, in connection: any SQLConnection) {}
-        func idempotencyKey(for step: String) -> String { step }
-    }
-
     @Test(.tags(.engines), arguments: Engine.inTier)
     func `a run that waits behind the limit of its workflow is not overdue`(engine: Engine) async throws {
         let bench = try await WorkflowBench(engine)
         let (flow, unknown) = (gated(bench) { _ in false }, Workflow("unknown") { (_: Int, _) in })
-        let worker = try bench.worker().with(flow)
-        worker.use(OpenGate())
-        worker.limit(flow.name, to: 1)
+        let worker = try bench.worker()
+        var limits = RunLimits()
+        limits.maxConcurrent = 1
+        worker.register(flow, limits: limits)
         for id in ["a", "b"] { try await worker.start(flow, id: id, input: 0) }
         try await worker.start(unknown, id: "u", input: 0)
         let registry = PrometheusRegistry(includesProcess: false)

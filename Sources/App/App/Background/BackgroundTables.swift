@@ -39,55 +39,65 @@ public enum BackgroundTables {
 
 /// Executes each run as work on the partition key in its ID, which has the form of a saga's.
 private struct KeyedRuns: WorkflowGate {
-    let partition: Partition?
-
-    func enter(_ id: String) -> (any SagaPass)? {
-        guard let partition else { return KeylessPass() }
-        if let key = KeyedSagaID.key(of: id) { return partition.enterImmediately(slot: PartitionRoute.slot(of: key)) }
-        return partition.isMoving && id.hasPrefix(BackgroundTables.schedulePrefix) ? nil : KeylessPass()
-    }
-
     func execute(_ id: String, _ body: () async -> Void) async {
         await KeyScope.$key.withValue(KeyedSagaID.key(of: id)) { await body() }
     }
 
     func didInsert(_ id: String, in connection: any SQLConnection) throws {
         guard let key = KeyedSagaID.key(of: id) else { return }
-        try connection.execute("INSERT INTO apus_workflow_keys (id, partition_key) VALUES (\(id), \(key))")
+        try connection.execute(each: [
+            "INSERT INTO apus_workflow_keys (id, partition_key) VALUES (\(id), \(key)) ON CONFLICT DO NOTHING"
+        ])
     }
 
     func idempotencyKey(for step: String) -> String { IdempotencyKey(step)?.text ?? Secrets.digest(step) }
+
+    func afterTransaction(_ action: @escaping @Sendable () -> Void) { TransactionEnd.perform(action) }
 }
 
 extension ComponentContext {
     /// The IDs of child runs keep only the first 200 bytes of a long ID, and these must include the key.
     private static let maxEscapedKeyBytes: Int = 198
 
-    /// Adds a workflow to the component's worker, which the first call creates.
-    ///
-    /// - Parameter maxConcurrent: the limit for all instances together.
-    func register<Input, Output>(_ workflow: Workflow<Input, Output>, maxConcurrent: Int? = nil) {
-        let subject: String = "the job or workflow '\(workflow.name)'"
+    /// The number of jobs and workflows that an instance executes concurrently. No kind may take all of these slots, so a
+    /// flood of slow ones does not delay the others.
+    private static let maxRuns: Int = 320
+    static let maxJobsOfKind: Int = 64
+    /// A workflow spends much of its time waiting for the commit before its next step.
+    static let maxWorkflowsOfKind: Int = 256
+
+    /// Adds a job or workflow to the component's worker, which the first call creates.
+    func register(_ name: String, limits: RunLimits, hasTenant: Bool, _ add: (WorkflowWorker) -> Void) {
+        let subject: String = "the job or workflow '\(name)'"
         do {
-            guard (1...255).contains(workflow.name.utf8.count), !workflow.name.contains("/") else {
+            guard (1...255).contains(name.utf8.count), !name.contains("/") else {
                 throw AppError("its name must have 1 to 255 bytes, and no slash")
             }
-            guard maxConcurrent ?? 1 > 0 else { throw AppError("`maxConcurrent` must be positive") }
+            try limits.check(hasTenant: hasTenant)
             let worker: WorkflowWorker = try self.worker ?? startWorker()
-            declare(subject) { _ in worker.register(workflow) }
-            worker.limit(workflow.name, to: maxConcurrent)
+            declare(subject) { _ in add(worker) }
         } catch {
             reject(subject, because: error)
         }
     }
 
+    /// The one runner of the component's sagas, workflows and jobs.
+    var runner: Runner {
+        if let runner = parts.runner { return runner }
+        let created = Runner(
+            database: database, owner: sagaOwner, settings: environment.workerSettings.timing,
+            time: environment.workerTime ?? time, wallClock: { [clock] in clock.milliseconds }, logger: logger)
+        declare { $0.runner = created }
+        return created
+    }
+
     private func startWorker() throws -> WorkflowWorker {
         var settings: WorkflowWorker.Settings = environment.workerSettings
+        settings.maxConcurrent = Self.maxRuns
         settings.maxRunningBytes = SizeLimits.current.runningBytes
-        let created = try WorkflowWorker(
-            database: database, owner: sagaOwner, settings: settings,
-            time: environment.workerTime ?? time, wallClock: { [clock] in clock.milliseconds }, logger: logger)
-        created.use(KeyedRuns(partition: partition))
+        let created = try WorkflowWorker(on: runner, settings: settings)
+        created.use(KeyedRuns())
+        partition?.admit(runsOf: created)
         run([created])
         worker = created
         return created
@@ -120,6 +130,27 @@ extension ComponentContext {
             case .overloaded: throw Problem.tooManyRequests("The run has too many signals that it has not taken yet.")
             default: throw Problem.badRequest("The request cannot be stored: \(error).")
             }
+        }
+    }
+}
+
+extension RunLimits {
+    init(maxLocal: Int, maxConcurrent: Int?, maxConcurrentPerTenant: Int?, rate: RunRate?) {
+        self.init()
+        self.maxLocal = maxLocal
+        self.maxConcurrent = maxConcurrent
+        self.maxConcurrentPerTenant = maxConcurrentPerTenant
+        self.rate = rate
+    }
+
+    fileprivate func check(hasTenant: Bool) throws {
+        guard maxConcurrent ?? 1 > 0 else { throw AppError("`maxConcurrent` must be positive") }
+        guard maxConcurrentPerTenant ?? 1 > 0 else { throw AppError("`maxConcurrentPerTenant` must be positive") }
+        guard hasTenant || maxConcurrentPerTenant == nil else {
+            throw AppError("`maxConcurrentPerTenant` needs `tenant`")
+        }
+        guard rate?.isValid != false else {
+            throw AppError("its `rate` needs a positive count, and a period from a millisecond to a year")
         }
     }
 }

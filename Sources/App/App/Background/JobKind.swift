@@ -1,4 +1,5 @@
-import Foundation
+import ApusPrimitives
+import ApusRuntime
 
 /// A kind of work that is enqueued in a transaction, and runs at least once in the component that declares it.
 public struct JobKind<Payload: Codable & Sendable>: Sendable {
@@ -11,23 +12,41 @@ public struct JobKind<Payload: Codable & Sendable>: Sendable {
     public let name: String
     let retry: RetryPolicy
     let timeout: Duration
-    let maxConcurrent: Int?
+    let limits: RunLimits
+    let tenant: (@Sendable (Payload) -> String)?
 
     /// Creates a kind of job with its retries and limits.
+    ///
+    /// The limits hold for all instances of the component together, or for each of its partitions.
     ///
     /// - Parameters:
     ///   - name: 1 to 255 bytes without a slash.
     ///   - retry: after the last attempt, the job is parked until an operator retries or cancels it.
     ///   - timeout: the positive time after which an attempt is cancelled and counts as failed.
-    ///   - maxConcurrent: the positive limit for all instances of the component together, or for each of its partitions.
+    ///   - maxConcurrent: the positive number of attempts that may run concurrently. One instance runs at most 64.
+    ///   - tenant: returns whose job it is, in at most 255 bytes. Tenants take turns, so none waits for another's backlog.
+    ///   - maxConcurrentPerTenant: like `maxConcurrent`, for each tenant.
+    ///   - rate: how often attempts may start.
     public init(
-        _ name: String, retry: RetryPolicy = defaultRetry, timeout: Duration = .seconds(60), maxConcurrent: Int? = nil
+        _ name: String, retry: RetryPolicy = defaultRetry, timeout: Duration = .seconds(60), maxConcurrent: Int? = nil,
+        tenant: (@Sendable (Payload) -> String)? = nil, maxConcurrentPerTenant: Int? = nil, rate: RunRate? = nil
     ) {
         self.name = name
         self.retry = retry
         self.timeout = timeout
-        self.maxConcurrent = maxConcurrent
+        self.tenant = tenant
+        limits = RunLimits(
+            maxLocal: ComponentContext.maxJobsOfKind, maxConcurrent: maxConcurrent,
+            maxConcurrentPerTenant: maxConcurrentPerTenant, rate: rate)
     }
+}
+
+/// What `enqueue` does if a job with the same key has not ended.
+public enum ExistingJob: Sendable {
+    /// Replaces it. An attempt that is running finishes first, and the new job takes the place of its retries.
+    case replace
+    /// Keeps it, and drops the new job. A job's own attempt can still enqueue its successor.
+    case keep
 }
 
 extension ComponentContext {
@@ -41,35 +60,55 @@ extension ComponentContext {
         let run: @Sendable ((payload: Payload, attempt: WorkflowStepContext)) async throws -> Void = observed(
             as: .work, "the job", String(kind.name.trimmingPrefix(BackgroundTables.schedulePrefix)),
             subject: { $0.attempt.workflowID }, { try await handler($0.payload, $0.attempt) })
-        let workflow: Workflow<Payload, Void> = .job(kind.name, retry: kind.retry, timeout: kind.timeout) {
-            try await run((payload: $0, attempt: $1))
+        register(kind.name, limits: kind.limits, hasTenant: kind.tenant != nil) { worker in
+            worker.register(
+                job: kind.name, retry: kind.retry, timeout: kind.timeout, limits: kind.limits, tenant: kind.tenant
+            ) { try await run((payload: $0, attempt: $1)) }
         }
-        register(workflow, maxConcurrent: kind.maxConcurrent)
     }
 
     /// Enqueues a job, which exists only if the transaction commits.
     ///
     /// - Parameters:
     ///   - payload: at most 256 KiB as JSON. Add only optional fields in later versions.
-    ///   - key: 1 to 255 bytes without control characters. The job replaces an earlier one of this kind with the same key.
+    ///   - key: 1 to 255 bytes without control characters. A kind has at most one unfinished job with each key.
+    ///   - existing: which of the two to keep if the key has such a job.
     ///   - delay: the time before the first attempt; a negative one counts as zero.
-    /// - Throws: `Problem` 400 for an invalid key or payload, and 409 if the `Caller` would replace another user's job that
-    ///   has not ended; `AppError` unless this component declares the kind; `SQLError`.
+    ///   - priority: from -9 to 9. Among the due jobs of a kind, those with a higher one start first.
+    /// - Returns: false if the existing job was kept.
+    /// - Throws: `Problem` 400 for an invalid key, payload, tenant or priority, and 409 if the key has another user's job
+    ///   that has not ended; `AppError` unless this component declares the kind; `SQLError`.
+    @discardableResult
     public func enqueue<Payload>(
-        _ kind: JobKind<Payload>, _ payload: Payload, key: String? = nil, delay: Duration = .zero,
-        in sql: any SQLConnection
-    ) throws {
-        try withRun(key ?? UUID().uuidString, of: kind.name) { worker, id, keylessID in
+        _ kind: JobKind<Payload>, _ payload: Payload, key: String? = nil, ifExists existing: ExistingJob = .replace,
+        delay: Duration = .zero, priority: Int = 0, in sql: any SQLConnection
+    ) throws -> Bool {
+        try withRun(key ?? Self.newJobKey(), of: kind.name) { worker, id, keylessID in
+            guard key != nil else {
+                try worker.add(id, as: kind.name, input: payload, delay: delay, priority: priority, in: sql)
+                return true
+            }
             // Work without a caller acts for the application, as does a job that enqueues itself again.
-            let isUsersKey: Bool = key != nil && Caller.current.subject != nil
+            let isUsersKey: Bool = Caller.current.subject != nil
             if isUsersKey { try RunCaller.check([id, keylessID], where: "ended_at_ms IS NULL", in: sql) }
-            if key != nil, id != keylessID { _ = try worker.cancel(keylessID, reason: "replaced", in: sql) }
-            try worker.replace(id, with: kind.name, input: payload, delay: delay, in: sql)
+            // A job may be older than the declaration of the partition key.
+            let ids: [String] = id == keylessID ? [id] : [id, keylessID]
+            if existing == .keep, try ids.contains(where: { try worker.hasUnfinishedJob($0, in: sql) }) { return false }
+            if id != keylessID { _ = try worker.cancel(keylessID, reason: "replaced", in: sql) }
+            try worker.replace(id, with: kind.name, input: payload, delay: delay, priority: priority, in: sql)
             if isUsersKey { try RunCaller.record(for: id, in: sql) }
+            return true
         }
     }
 
-    /// Cancels the job with a key if the transaction commits. An attempt that is running is cancelled within four seconds.
+    /// Returns a key that begins with the time, so that new jobs share the pages of the primary key's index.
+    private static func newJobKey() -> String {
+        var random = SystemRandomNumberGenerator()
+        return ULID(unixMilliseconds: UInt64(max(0, WallClock.system.milliseconds)), using: &random).description
+    }
+
+    /// Cancels the job with a key if the transaction commits. An attempt that is running is cancelled within four seconds,
+    /// and counts toward the limits until it has stopped.
     ///
     /// - Returns: false if there is no such job, or it has ended.
     /// - Throws: as `enqueue`, but never 409: it cancels any user's job.

@@ -7,7 +7,7 @@ enum RunCaller {
         statements: ["ALTER TABLE apus_workflows ADD COLUMN caller TEXT"])
 
     static func record(for id: String, in sql: any SQLConnection) throws {
-        try sql.execute("UPDATE apus_workflows SET caller = \(CallerTag.current) WHERE id = \(id)")
+        try sql.execute(each: ["UPDATE apus_workflows SET caller = \(CallerTag.current) WHERE id = \(id)"])
     }
 
     /// Throws `Problem` 409 if another caller has one of these runs, and it meets the condition.

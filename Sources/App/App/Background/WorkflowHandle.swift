@@ -70,10 +70,22 @@ public struct WorkflowHandle<Input: Codable & Sendable, Output: Sendable>: Senda
 extension ComponentContext {
     /// Declares a workflow. The component needs `BackgroundTables.migrations`.
     ///
+    /// The limits are those of a `JobKind`. They count a run only while it executes, and not while it sleeps or waits, so
+    /// `rate` applies to each start and each continuation. One instance executes at most 256 runs of a workflow.
+    ///
     /// - Parameter workflow: its name has 1 to 255 bytes without a slash. Its steps run without a `Caller`.
     @discardableResult
-    public func workflow<Input, Output>(_ workflow: Workflow<Input, Output>) -> WorkflowHandle<Input, Output> {
-        register(workflow)
+    public func workflow<Input, Output>(
+        _ workflow: Workflow<Input, Output>, maxConcurrent: Int? = nil, tenant: (@Sendable (Input) -> String)? = nil,
+        maxConcurrentPerTenant: Int? = nil, rate: RunRate? = nil
+    ) -> WorkflowHandle<Input, Output> {
+        let limits = RunLimits(
+            maxLocal: Self.maxWorkflowsOfKind, maxConcurrent: maxConcurrent,
+            maxConcurrentPerTenant: maxConcurrentPerTenant,
+            rate: rate)
+        register(workflow.name, limits: limits, hasTenant: tenant != nil) {
+            $0.register(workflow, limits: limits, tenant: tenant)
+        }
         (Simulation.world as? any PartSimulator)?.declare(workflow.partName)
         return WorkflowHandle(workflow: workflow, app: self)
     }

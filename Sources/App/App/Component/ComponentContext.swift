@@ -17,6 +17,7 @@ public final class ComponentContext: @unchecked Sendable {
         package var handlers: [EventHandler] = []
         package var services: [any Service] = []
         package var coordinator: SagaCoordinator?
+        var runner: Runner?
         /// The coordinators and workers that are not among `services` themselves.
         var runEngines: [any RunEngine] = []
         var exposedRoutes: [AppDescription.Route] = []

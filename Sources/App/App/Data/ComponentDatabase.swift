@@ -126,7 +126,7 @@ public final class ComponentDatabase: SQLDatabase {
         health.recordSilence()
         health.start(.besideTurn) {
             try? await Deadline.within(DatabaseHealth.besideTurnTimeout) {
-                try await self.following { try await $0.runRenewal { _, _ in } }
+                try await self.following { try await $0.runRenewal { _ in } }
                 self.health.recordResponse()
             }
         }
@@ -224,11 +224,11 @@ public final class ComponentDatabase: SQLDatabase {
 }
 
 extension ComponentDatabase: RenewingDatabase {
-    package func renewal<T: Sendable>(_ body: @escaping SQLRenewal<T>) async throws -> T {
+    package func renewal<T: Sendable>(_ body: @escaping @Sendable (any SQLConnection) throws -> T) async throws -> T {
         try await following { database in
-            try await database.runRenewal { [fence, location] connection, skippingLocked in
+            try await database.runRenewal { [fence, location] connection in
                 try fence?.check(at: location, connection)
-                return try body(connection, skippingLocked)
+                return try body(connection)
             }
         }
     }

@@ -55,7 +55,9 @@ extension KeyedDatabase: CrashStoring {
 
 extension KeyedDatabase: RenewingDatabase {
     /// It takes no pass, because the work whose claim it renews has one.
-    func renewal<T: Sendable>(_ body: @escaping SQLRenewal<T>) async throws -> T { try await database.runRenewal(body) }
+    func renewal<T: Sendable>(_ body: @escaping @Sendable (any SQLConnection) throws -> T) async throws -> T {
+        try await database.runRenewal(body)
+    }
 }
 
 extension KeyedDatabase: SharedPolling {

@@ -15,7 +15,7 @@ struct PausedWhileDrained: Service {
     /// Returns whether a service takes its work from the component's database, and can run again after a cancellation.
     static func applies(to service: any Service) -> Bool {
         service is SagaCoordinator || service is OutboxRelay || (service as? PeriodicWork)?.isJob == true
-            || (service as? WorkflowWorker)?.gate != nil
+            || service is BackgroundWork
             || (service as? AfterPeers).map { applies(to: $0.work) } == true
     }
 
@@ -27,7 +27,8 @@ struct PausedWhileDrained: Service {
             guard !Task.isCancelled else { return }
             if Task.isShuttingDownGracefully {
                 // The other instances may be of a version that cannot finish the sagas of this one.
-                if ((work as? AfterPeers)?.work ?? work) is SagaCoordinator { try await work.run() }
+                let paused: any Service = (work as? AfterPeers)?.work ?? work
+                if paused is BackgroundWork || paused is SagaCoordinator { try await work.run() }
                 return
             }
             logger.info("resuming background work", metadata: metadata)

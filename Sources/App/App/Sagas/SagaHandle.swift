@@ -212,11 +212,7 @@ extension ComponentContext {
         settings.maxConcurrent = HostSettings.applicationConcurrency
         settings.maxStateBytes = SizeLimits.current.sagaStateBytes
         settings.maxRunningBytes = SizeLimits.current.runningBytes
-        let coordinator =
-            parts.coordinator
-            ?? SagaCoordinator(
-                database: database, owner: sagaOwner, settings: settings, time: time,
-                wallClock: { [clock] in clock.milliseconds }, logger: logger)
+        let coordinator: SagaCoordinator = parts.coordinator ?? SagaCoordinator(on: runner, settings: settings)
         declare("the saga '\(saga.name)'") { parts in
             if parts.coordinator == nil {
                 parts.services.append(coordinator)

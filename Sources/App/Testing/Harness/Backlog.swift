@@ -27,15 +27,15 @@ struct Backlog: Sendable {
     /// Adds the sagas of a component, and wakes its coordinators if one is due.
     mutating func addSagas(of process: TestProcess, on clock: TestClock) async throws {
         let rows = try await process.database.query(
-            "SELECT id, owner, run, due_at_ms FROM apus_sagas WHERE ended_at_ms IS NULL ORDER BY id")
+            "SELECT id, owner, skip_reason, due_at_ms FROM apus_sagas WHERE ended_at_ms IS NULL ORDER BY id")
         var running: [String] = []
         for row in rows {
             guard let saga = try await SagaInspector(database: process.database).status(of: row.decode("id")) else {
                 continue
             }
-            if let mark = SkipMark(try row.decode("run", as: String?.self)) {
+            if let reason = try row.decode("skip_reason", as: String?.self) {
                 // A test has no other version that could run it.
-                let name: String = "the saga '\(saga.id)' of \(process.name) is stuck (\(mark.reason))"
+                let name: String = "the saga '\(saga.id)' of \(process.name) is stuck (\(reason))"
                 hasSagas = true
                 items.append(Item(name: name, due: clock.moment(atUnixMilliseconds: .max)))
                 continue
@@ -69,7 +69,7 @@ struct Backlog: Sendable {
         if let next, next > now { workerTimes.append(clock.moment(atUnixMilliseconds: next)) }
         let rows: [SQLRow] = try await process.database.query(
             """
-            SELECT id, phase, error, pending, awaits, due_at_ms FROM apus_workflows
+            SELECT id, phase, error, pending, skip_reason, due_at_ms FROM apus_workflows
             WHERE ended_at_ms IS NULL AND name IN (\(list: worker.outlines.map(\.name))) AND NOT \(WorkflowWorker.isDelayed)
                 AND NOT \(RecurringRuns.isOfInterval) AND phase <> 'stuck'
                 AND (phase <> 'waiting' OR due_at_ms < \(Int64.max)) ORDER BY due_at_ms, id LIMIT \(Self.maxRuns)
@@ -79,7 +79,7 @@ struct Backlog: Sendable {
                 try? JSONDecoder().decode(WorkflowStatus.Pending.self, from: Data($0.utf8))
             }
             // A test has no other version that could continue a run with a mark.
-            let isSkipped: Bool = SkipMark(try row.decode("awaits", as: String?.self)) != nil
+            let isSkipped: Bool = try row.decode("skip_reason", as: String?.self) != nil
             let (id, phase): (String, String) = try (row.decode("id"), isSkipped ? "stuck" : row.decode("phase"))
             let error: String = try (row.decode("error", as: String?.self) ?? pending?.error).map { " (\($0))" } ?? ""
             let due: Int64 = try phase == "stuck" ? .max : row.decode("due_at_ms", as: Int64.self)

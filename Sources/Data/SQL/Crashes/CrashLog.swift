@@ -21,9 +21,6 @@ public struct CrashLog: Sendable {
     private static let maxCrashes: Int = 3
     private static let reasonPrefix: String = "parked after "
 
-    /// The condition that the column `error` does not hold a `parkingReason`.
-    package static var isNotParked: SQLQuery { "COALESCE(error, '') NOT LIKE \(reasonPrefix + "%")" }
-
     package static func isParkingReason(_ text: String) -> Bool { text.hasPrefix(reasonPrefix) }
 
     private let source: (any CrashStoring)?

@@ -231,12 +231,12 @@ public final class SQLiteDatabase: SQLDatabase {
 }
 
 extension SQLiteDatabase: RenewingDatabase {
-    package func renewal<T: Sendable>(_ body: @escaping SQLRenewal<T>) async throws -> T {
+    package func renewal<T: Sendable>(_ body: @escaping @Sendable (any SQLConnection) throws -> T) async throws -> T {
         // A simulation stands for any engine, and chooses the order of the commits itself.
-        guard simulator == nil else { return try await transaction { try body($0, "") } }
+        guard simulator == nil else { return try await transaction(body) }
         return try await withCheckedThrowingContinuation { continuation in
             enqueueWrite(
-                { try body($0, "") }, isRenewal: true, begin: { true }, answer: { continuation.resume(with: $0) })
+                body, isRenewal: true, begin: { true }, answer: { continuation.resume(with: $0) })
         }
     }
 }

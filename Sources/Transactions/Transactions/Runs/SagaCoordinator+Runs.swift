@@ -6,30 +6,24 @@ extension SagaCoordinator: RunEngine {
 
     package func runs(matching query: RunQuery) async throws -> RunListing {
         let names: [String] = names
-        // The condition is a UNION rather than an OR, so that each of its two queries can use an index.
-        let isUnfinished: SQLQuery = """
-            id IN (
-                SELECT id FROM apus_sagas WHERE due_at_ms < \(SagaStore.never) AND ended_at_ms IS NULL
-                UNION ALL SELECT id FROM apus_sagas WHERE phase = 'stuck')
-            """
+        let isUnfinished: SQLQuery = SagaStore.table.isUnfinished()
         let hasStatus: SQLQuery =
             switch query.status {
             case nil: "1 = 1"
             case .running, .waiting: "phase = 'running'"
             case .retrying: "phase = 'running' AND steps LIKE \(#"%"error"%"#)"
             case .overdue: "overdue_at_ms IS NOT NULL"
-            case .stuck: "(phase = 'stuck' OR name NOT IN (\(list: names)) OR \(SkipMark.exists(in: "run")))"
+            case .stuck: "(phase = 'stuck' OR name NOT IN (\(list: names)) OR skipped_by IS NOT NULL)"
             case let status?: "phase = \(status.rawValue)"
             }
         let condition: SQLQuery = query.wantsUnfinished ? "\(isUnfinished) AND \(hasStatus)" : hasStatus
         return try await store.database.read { [self] connection in
-            let state: SQLQuery = store.gate?.isMoving == true ? ", \(SQLQuery.smallSagaState)" : ""
             return try query.search(
                 "apus_sagas",
-                columns: "\(SagaStatus.columns)\(state)",
+                columns: SagaStatus.columns,
                 where: condition, names: names, in: connection
             ) { row in
-                try row["state"] != nil && isCopy(row, connection) ? nil : detail(of: row, known: Set(names)).summary
+                try isCopy(row, connection) ? nil : detail(of: row, known: Set(names)).summary
             }
         }
     }
@@ -58,13 +52,7 @@ extension SagaCoordinator: RunEngine {
     package func perform(_ request: RunRequest) async throws {
         try request.validate(maxPayloadBytes: Self.maxSignalBytes)
         let id: String = request.run.id
-        var pass: (any SagaPass)?
-        if let gate = store.gate,
-            let key = try await store.database.read({ try gate.keys(of: [id], in: $0) })[id]
-        {
-            pass = gate.enter(key)
-            guard pass != nil else { throw SagaError(.wrongPhase, "the saga \(id) is moving to another partition") }
-        }
+        let pass: (any RunPass)? = try await queue.pass(for: id)
         defer { pass?.end() }
         let name: String? = try await store.database.transaction { [self] in try commit(request, in: $0) }
         guard let name else { return }
@@ -78,7 +66,7 @@ extension SagaCoordinator: RunEngine {
         var record: SagaRecord = try SagaStore.record(id, in: connection)
         let earlier: [(key: String, record: RunIntervention)] = try Self.interventions(in: id, connection)
         guard !earlier.contains(where: { $0.key == request.key }) else { return nil }
-        try clock.synchronize(in: connection, isNeeded: false)
+        try clock.follow(SagaStore.table.clockTable, in: connection)
         let definition: SagaDefinition? = definitions.withLock { [name = record.name] in $0[name] }
         let intervention: RunIntervention = request.intervention(at: clock.now())
         try request.checkStuck(
@@ -107,10 +95,12 @@ extension SagaCoordinator: RunEngine {
                 record.phase = .compensated
                 record.endedAt = clock.wall()
             }
-            // If the saga has an `owner`, that coordinator may be running a step right now. Its claim on the saga
-            // expires at `due_at_ms`. Delay the compensation until then, so that the step has ended first.
-            let expiry: Int64? = try connection.queryValue(
-                "SELECT due_at_ms FROM apus_sagas WHERE id = \(id) AND owner IS NOT NULL")
+            // If the saga has an `owner`, that coordinator may be running a step right now. Delay the compensation until
+            // its claim would expire, so that the step has ended first.
+            let claim: SQLRow? = try connection.queryOne(
+                "SELECT due_at_ms, \(RunLease.expiry(in: SagaStore.table)) FROM apus_sagas WHERE id = \(id) AND owner IS NOT NULL"
+            )
+            let expiry: Int64? = try claim.map { try max($0.decode(at: 0, as: Int64.self), $0.decode(at: 1)) }
             try SagaStore.forceSave(record, at: expiry ?? intervention.at, in: connection)
         case .retry, .resolve:
             try SagaStore.forceSave(record, at: intervention.at, in: connection)
@@ -143,10 +133,8 @@ extension SagaCoordinator: RunEngine {
     /// Returns whether to hide `row` from operators, because a resharding can put a saga in two databases at once. The
     /// row is hidden if `gate.enter` returns nil: the saga belongs to another partition, or is moving to one.
     private func isCopy(_ row: SQLRow, _ connection: any SQLConnection) throws -> Bool {
-        guard let gate = store.gate, gate.isMoving else { return false }
-        let pass: (any SagaPass)? = gate.enter(try gate.key(of: row, in: connection))
-        pass?.end()
-        return pass == nil
+        guard let admission = queue.admission, admission.gate.isMoving else { return false }
+        return try admission.passes(for: [row.decode("id")], in: connection).isEmpty
     }
 
     private func detail(of row: SQLRow, known: Set<String>) throws -> RunDetail {

@@ -9,10 +9,13 @@ package struct WorkflowOutline {
 
 extension WorkflowWorker {
     package var outlines: [WorkflowOutline] {
-        state.withLock { Array($0.definitions.values) }.sorted { $0.name < $1.name }.map {
-            WorkflowOutline(
-                name: $0.name, input: $0.inputType as? any Decodable.Type,
-                output: $0.outputType as? any Decodable.Type)
-        }
+        let (workflows, jobs) = state.withLock { (Array($0.definitions.values), Array($0.jobs.values)) }
+        let outlines: [WorkflowOutline] =
+            workflows.map {
+                WorkflowOutline(
+                    name: $0.name, input: $0.inputType as? any Decodable.Type,
+                    output: $0.outputType as? any Decodable.Type)
+            } + jobs.map { WorkflowOutline(name: $0.name, input: $0.inputType, output: nil) }
+        return outlines.sorted { $0.name < $1.name }
     }
 }

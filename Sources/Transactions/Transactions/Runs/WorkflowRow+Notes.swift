@@ -60,7 +60,7 @@ extension WorkflowRow {
         try connection.execute(
             """
             INSERT INTO apus_workflow_signals (run, number, name, idempotency_key, payload, sent_at_ms, taken_at_ms)
-            VALUES (\(id), \(number), '', \(key), \(json), \(now), \(WorkflowStore.never))
+            VALUES (\(id), \(number), '', \(key), \(json), \(now), \(RunTable.never))
             """)
     }
 }

@@ -8,7 +8,7 @@ extension WorkflowWorker: RunEngine {
     package var runKind: RunKind { .workflow }
 
     package func runs(matching query: RunQuery) async throws -> RunListing {
-        let names: [String] = state.withLock { $0.definitions.keys.sorted() }
+        let names: [String] = queue.names
         let condition: SQLQuery =
             switch query.status {
             case nil: query.isUnfinishedOnly ? "ended_at_ms IS NULL" : "1 = 1"
@@ -54,9 +54,8 @@ extension WorkflowWorker: RunEngine {
     package func perform(_ request: RunRequest) async throws {
         try request.validate(maxPayloadBytes: settings.maxValueBytes)
         let id: String = request.run.id
-        let pass: (any SagaPass)? = gate?.enter(id)
+        let pass: (any RunPass)? = try await queue.pass(for: id)
         defer { pass?.end() }
-        if gate != nil, pass == nil { throw SagaError(.wrongPhase, "the run \(id) is moving to another partition") }
         let result: (workflow: String, transition: WorkflowRow.Transition?)?
         do {
             if request.action.kind == .signal { try await checkPayload(of: request) }
@@ -132,7 +131,7 @@ extension WorkflowWorker: RunEngine {
             error: nil, parent: status.parent, owner: nil, createdAt: status.createdAt, endedAt: nil)
         let signal = WorkflowHistory.Event(kind: .signal, name: request.action.step ?? "", value: request.payload)
         let replayed = WorkflowHistory(status: resumed, input: history.input, events: history.events + [signal])
-        if case .stuck(let reason) = await definition.play(replayed, in: nil).ending {
+        if case .mismatch(let reason) = await definition.play(replayed, in: nil).ending {
             throw SagaError(.invalidArgument, "the payload does not fit the signal: \(SagaState.message(reason))")
         }
     }

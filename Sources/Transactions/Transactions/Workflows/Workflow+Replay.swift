@@ -14,7 +14,7 @@ extension Workflow {
         let isOpen = status.phase != .completed && status.phase != .failed
         let mismatch: String? =
             switch await definition.play(history, in: nil).ending {
-            case .stuck(let reason): reason
+            case .stuck(let reason), .mismatch(let reason): reason
             case .runaway: WorkflowExecution.runaway
             case .abandoned(let error): throw error
             case .completed: status.phase == .failed ? "the run failed, but the code returns" : nil

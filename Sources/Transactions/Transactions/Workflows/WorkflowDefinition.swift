@@ -12,6 +12,8 @@ struct WorkflowDefinition: Sendable {
         /// The worker is stopping, and another worker may continue the run immediately.
         case yields
         case stuck(String)
+        /// The stored run does not match this version of the code, and another version may be able to continue it.
+        case mismatch(String)
         /// The worker tried to stop the workflow by making its steps throw, but the workflow kept catching the errors.
         /// To end that loop, the worker suspends the workflow's task forever, which leaks the task's memory.
         case runaway
@@ -27,7 +29,7 @@ struct WorkflowDefinition: Sendable {
         var failure: String? {
             switch ending {
             case .failed(let error): "failed: \(error)"
-            case .stuck(let reason): "stuck: \(SagaState.message(reason))"
+            case .stuck(let reason), .mismatch(let reason): "stuck: \(SagaState.message(reason))"
             case .runaway: "stuck: \(WorkflowExecution.runaway)"
             case .completed, .startsOver, .parked, .yields, .abandoned: unsaved.pending?.error
             }

@@ -6,181 +6,145 @@ import ApusSQL
 import Logging
 import Metrics
 
-/// Executes a workflow run that this worker has claimed (locked for itself). It first replays the steps that are
-/// already stored. Then it runs new steps until the run waits, ends or loses the claim.
+/// Executes a workflow run that this worker has claimed. It first replays the steps that are already stored. Then it runs
+/// new steps until the run waits, ends or loses the claim.
 struct WorkflowExecution: Sendable {
-    /// Transient errors after which `SQLDatabase` has certainly committed nothing.
-    private static let transientCodes: Set<SQLError.Code> = [
-        .busy, .overloaded, .conflict, .unavailable, .interrupted, .full, .readOnly,
-    ]
-    /// The backoff after the first transient error. It doubles up to `pollInterval`.
-    private static let firstBackoff = Duration.milliseconds(10)
     /// Histories up to this size are bounded by their number, and never wait for memory.
     private static let maxSmallHistoryBytes: Int = 256 << 10
+    static let runaway = "the code catches every error in an endless loop: catch only WorkflowError"
 
-    let claim: WorkflowClaim
-    let worker: WorkflowWorker
-    let logger: Logger
+    let run: ClaimedRun
+    let crashes: CrashGuard
+    /// Whether this execution has made a write of its own, which may have started a child.
+    private let hasChangedRows: Locked<Bool> = Locked(false)
 
-    init(_ claim: WorkflowClaim, worker: WorkflowWorker) {
-        (self.claim, self.worker) = (claim, worker)
-        var logger = worker.logger
-        logger[metadataKey: "workflow"] = "\(claim.workflow)"
-        logger[metadataKey: "workflow_id"] = "\(claim.id)"
-        self.logger = logger
+    init(run: ClaimedRun, crashes: CrashGuard) {
+        self.run = run
+        self.crashes = crashes
     }
 
-    /// - Parameter claimed: the time just before the run was claimed. The first `claimTTL` is counted from this time.
-    func run(_ definition: WorkflowDefinition, claimed: MonotonicTime) async {
-        var valid: MonotonicTime = claimed + worker.settings.claimTTL
-        // A claim that has waited for other writers could expire before its first renewal.
-        if worker.time.now() - claimed > worker.renewer.interval {
-            guard let renewal = try? await renew(by: worker.time.now() + worker.settings.claimTTL) else { return }
-            valid = renewal.validUntil
-        }
-        await withTaskGroup(of: Void.self) { [valid] group in
-            group.addTask {
-                _ = await traced("workflow \(claim.workflow)", failure: { $0 }, { await advance(definition) })
+    var worker: WorkflowWorker { run.worker }
+    var logger: Logger { run.logger }
+
+    /// Executes the workflow's body once, and stores the outcome.
+    func advance(_ definition: WorkflowDefinition) async -> RunWork.Ending {
+        await run.execute(as: "workflow") {
+            if let reason = crashes.parkingReason {
+                return (try await run.markStuck(because: reason, until: RunTable.never), reason)
             }
-            group.addTask { await keepClaim(validUntil: valid) }
-            await group.next()
-            group.cancelAll()
+            let bytes: Int = try await historyBytes()
+            let permits: Int = bytes > Self.maxSmallHistoryBytes ? min(bytes, worker.settings.maxRunningBytes) : 0
+            if permits > 0 { try await worker.historyMemory.acquire(permits) }
+            defer { if permits > 0 { worker.historyMemory.release(permits) } }
+            do {
+                let history: WorkflowHistory = try await history()
+                let pass: WorkflowDefinition.Pass = await CrashScope.within(crashes.scope(in: "the code between steps"))
+                {
+                    await definition.play(history, in: self)
+                }
+                return (try await settle(pass, of: history), pass.failure)
+            } catch let damage as WorkflowError {
+                return (try await run.markStuck(because: damage.message, until: nextTry), damage.message)
+            }
         }
     }
 
-    /// Runs `body` in a tracing span. Each execution of a run is a separate trace, which can be found by the run's ID.
-    func traced<Value>(
-        _ name: @autoclosure () -> String, failure: (Value) -> String? = { _ in nil }, _ body: () async throws -> Value
-    ) async rethrows -> Value {
+    /// Runs `body` in a span of the run's trace.
+    func traced<Value>(_ name: @autoclosure () -> String, _ body: () async throws -> Value) async rethrows -> Value {
         guard TelemetryRecorder.isOn else { return try await body() }
-        return try await TraceContext.next().run(
-            body, failure: failure,
-            facts: {
-                SpanFacts(name(), .internal, [.init("workflow.name", claim.workflow), .init("workflow.id", claim.id)])
-            })
+        return try await TraceContext.next().run(body) { run.facts(name()) }
     }
 
-    /// Saves the progress. Transient errors are retried, because a step whose result is not saved would run again.
+    /// Saves the progress, and applies `change` to the run's row in the same transaction.
+    ///
+    /// - Parameter change: nil if the run just goes on. That save shares its statements with those of other runs.
     @discardableResult func write(
-        _ progress: WorkflowProgress, _ change: @escaping @Sendable (WorkflowRow) throws -> WorkflowRow.Transition
+        _ progress: WorkflowProgress, _ change: (@Sendable (WorkflowRow) throws -> WorkflowRow.Transition)?
     ) async throws -> WorkflowRow.Transition {
-        var backoff = Backoff(from: Self.firstBackoff, to: worker.settings.pollInterval)
-        while true {
-            do {
-                return try await worker.store.write(progress, under: claim, at: worker.clock.now(), change)
-            } catch let error as SQLError where Self.transientCodes.contains(error.code) {
-                try Task.checkCancellation()
-                logger.warning("cannot save the workflow; trying again", metadata: ["error": "\(error)"])
-                try await worker.time.sleep(for: backoff.next())
-            }
+        guard let change else { return try await run.save(WorkflowSave(progress, of: run)) }
+        hasChangedRows.withLock { $0 = true }
+        return try await run.write(progress, change)
+    }
+
+    /// A run that has never been claimed has no events, so it needs no read.
+    private var isNew: Bool { run.claim.token == 1 && !run.hasDamagedPending }
+    private var nextTry: Int64 { worker.moment(after: worker.settings.stuckRetryInterval) }
+
+    private func historyBytes() async throws -> Int {
+        guard !isNew else { return 0 }
+        let size: SQLQuery =
+            "SELECT COALESCE(SUM(octet_length(value)), 0) FROM apus_workflow_events WHERE run = \(run.claim.id)"
+        return try await worker.store.database.query(size).first?.decode(at: 0, as: Int.self) ?? 0
+    }
+
+    private func history() async throws -> WorkflowHistory {
+        guard !isNew else { return WorkflowHistory(status: run.status, input: run.input, events: []) }
+        guard !run.hasDamagedPending else {
+            throw WorkflowError(.invalid, "the pending call of the run \(run.claim.id) cannot be decoded")
         }
+        let rows: [SQLRow] = try await worker.store.database.query(WorkflowRow.events(of: run.claim.id))
+        return try WorkflowHistory(status: run.status, input: run.input, rows: rows)
     }
 
-    func attempted(_ step: String, outcome: String, took: Duration) {
-        Timer(
-            label: "apus_workflow_step_duration_seconds",
-            dimensions: [("workflow", claim.workflow), ("step", step), ("outcome", outcome)]
-        ).recordNanoseconds(took.nanoseconds)
-    }
-
-    /// Renews the claim periodically. Returns when the claim is lost, or could not be renewed before it expired.
-    private func keepClaim(validUntil first: MonotonicTime) async {
-        let time: TimeSource = worker.time
-        var valid: MonotonicTime = first
-        var interval: Duration = worker.renewer.interval
-        while time.now() < valid, (try? await time.sleep(for: interval)) != nil, time.now() < valid {
-            do {
-                guard let renewal = try await renew(by: valid) else { return }
-                valid = renewal.validUntil
-                interval = renewal.locked.isEmpty ? worker.renewer.interval : worker.renewer.lockedInterval
-            } catch {
-                if Task.isCancelled || time.now() >= valid { return }
-                logger.warning("cannot renew the claim on a workflow", metadata: ["error": "\(error)"])
-            }
-        }
-    }
-
-    /// Returns nil if the claim is lost.
-    private func renew(by end: MonotonicTime) async throws -> ClaimRenewer.Outcome? {
-        let renewal: ClaimRenewer.Outcome = try await worker.renewer.renew(
-            [claim.id], where: worker.store.held(claim), by: end)
-        return renewal.renewedCount == 0 && renewal.locked.isEmpty ? nil : renewal
-    }
-
-    /// Executes the workflow's body once and stores the outcome. Returns the error for the tracing span, if any.
-    private func advance(_ definition: WorkflowDefinition) async -> String? {
-        do {
-            let bytes: Int = min(claim.historyBytes, worker.settings.maxRunningBytes)
-            let isLarge: Bool = claim.historyBytes > Self.maxSmallHistoryBytes
-            if isLarge { try await worker.historyMemory.acquire(bytes) }
-            defer { if isLarge { worker.historyMemory.release(bytes) } }
-            let pass = try await playUnlessParked(definition)
-            try await settle(pass)
-            return pass.failure
-        } catch is WorkflowStore.ClaimLost {
-            logger.notice("the workflow was taken over by another worker, or cancelled")
-            return "taken over by another worker, or cancelled"
-        } catch {
-            if !Task.isCancelled { logger.warning("cannot continue the workflow", metadata: ["error": "\(error)"]) }
-            let damage = (error as? WorkflowError).map { SagaState.message($0.message) }
-            let delay =
-                damage != nil
-                ? worker.settings.stuckRetryInterval : Task.isCancelled ? .zero : worker.settings.pollInterval
-            // Release the claim in a new task, since this task may be cancelled. An unreleased claim simply expires.
-            _ = await Task {
-                try await worker.store.release(claim, until: worker.moment(after: delay), stuckBecause: damage)
-            }.result
-            return Task.isCancelled ? "interrupted" : SagaState.message(of: error)
-        }
-    }
-
-    private func settle(_ pass: WorkflowDefinition.Pass) async throws {
-        let retry = worker.moment(after: worker.settings.stuckRetryInterval)
+    private func settle(_ pass: WorkflowDefinition.Pass, of history: WorkflowHistory) async throws -> RunWork.Ending {
         switch pass.ending {
         case .completed(let json), .startsOver(let json):
             do {
                 _ = try worker.checked(json)
             } catch {
-                return try await markStuck(pass, "the result or next input cannot be stored: \(error)", until: retry)
+                return try await markStuck(pass, "the result or next input cannot be stored: \(error)")
             }
             if case .startsOver = pass.ending {
-                try await write(pass.unsaved) { try $0.startOver(input: json) }
-            } else {
-                let transition = try await write(pass.unsaved) { try $0.end(as: .completed, output: json) }
-                worker.ended(claim.id, of: claim.workflow, as: .completed, in: transition)
+                try await run.write(pass.unsaved) { try $0.startOver(input: json) }
+                return .released
             }
+            let isAlone: Bool =
+                run.status.parent == nil && !hasChangedRows.withLock { $0 }
+                && !history.events.contains { $0.kind == .child }
+            let transition: WorkflowRow.Transition =
+                try await isAlone
+                ? run.save(WorkflowSave(completing: run, output: json, progress: pass.unsaved, at: worker.clock.now()))
+                : run.write(pass.unsaved) { try $0.end(as: .completed, output: json) }
+            return ended(as: .completed, in: transition)
         case .failed(let error):
-            let transition = try await write(pass.unsaved) { try $0.end(as: .failed, error: error) }
-            worker.ended(claim.id, of: claim.workflow, as: .failed, in: transition)
-            logger.notice("the workflow failed", metadata: ["error": "\(error)"])
+            let transition = try await run.write(pass.unsaved) { try $0.end(as: .failed, error: error) }
+            logger.error("the workflow failed", metadata: ["error": "\(error)"])
+            return ended(as: .failed, in: transition)
         case .yields:
-            try await write(pass.unsaved) { try $0.release(as: .queued, until: $0.now) }
+            try await run.write(pass.unsaved) { try $0.release(as: .queued, until: $0.now) }
+            return .released
         case .stuck(let reason):
-            try await markStuck(pass, reason, until: retry)
+            return try await markStuck(pass, reason)
+        case .mismatch(let reason):
+            // A step may have finished just before its result turned out not to decode.
+            if !pass.unsaved.events.isEmpty { try await write(pass.unsaved, nil) }
+            return try await run.skip(because: reason)
         case .runaway:
-            // The workflow keeps catching the error that should stop it. The worker may already have released its claim
-            // on the run. Use `store.markStuck`, because `self.markStuck` fails once the claim is released.
-            logger.error("the workflow is stuck", metadata: ["error": "\(Self.runaway)"])
-            try await worker.store.markStuck(claim, because: Self.runaway)
+            // The claim may have been released already, so only the token is compared. A restart tries the run again.
+            logger.error("the run is parked", metadata: ["error": "\(Self.runaway)"])
+            try await worker.store.database.execute(
+                """
+                UPDATE apus_workflows SET phase = 'stuck', error = \(Self.runaway), awaits = NULL, \(RunTable.release),
+                    is_ready = 0, next_due_at_ms = NULL, due_at_ms = \(RunTable.never)
+                WHERE id = \(run.claim.id) AND token = \(run.claim.token) AND ended_at_ms IS NULL
+                """)
+            return .superseded
         case .abandoned(let error):
             throw error
         case .parked:
-            break
+            return .released
         }
     }
 
-    static let runaway = "the code catches every error in an endless loop: catch only WorkflowError"
+    private func ended(as phase: WorkflowStatus.Phase, in transition: WorkflowRow.Transition) -> RunWork.Ending {
+        worker.ended(run.claim.id, of: run.status.workflow, as: phase, in: transition)
+        // The end may have made the parent due.
+        if run.status.parent != nil { worker.wake() }
+        return .ended
+    }
 
-    private func markStuck(_ pass: WorkflowDefinition.Pass, _ reason: String, until due: Int64) async throws {
-        let reason = SagaState.message(reason)
-        let process: String = worker.store.process
-        let dependsOnVersion: Bool = WorkflowStore.versionErrors.contains { reason.hasPrefix($0) }
-        let mark: String? = dependsOnVersion ? SkipMark.text(adding: process, to: claim.mark, reason: reason) : nil
-        if dependsOnVersion, !claim.wasStuck, claim.mark?.processes.contains(process) != true {
-            try await write(pass.unsaved) { try $0.release(as: .queued, until: $0.now, awaiting: mark, error: reason) }
-            return logger.notice("the workflow is left to another version", metadata: ["reason": "\(reason)"])
-        }
-        try await write(pass.unsaved) { try $0.release(as: .stuck, until: due, awaiting: mark, error: reason) }
-        logger.error("the workflow is stuck", metadata: ["error": "\(reason)"])
+    private func markStuck(_ pass: WorkflowDefinition.Pass, _ reason: String) async throws -> RunWork.Ending {
+        try await write(pass.unsaved, nil)
+        return try await run.markStuck(because: reason, until: nextTry)
     }
 }

@@ -30,19 +30,35 @@ extension WorkflowRow {
         guard let run = try connection.queryOne("SELECT input, pending FROM apus_workflows WHERE id = \(id)"),
             try run.decode("pending", as: String?.self) == nil || status.pending != nil
         else { throw WorkflowError(.invalid, "the pending call of the run \(id) cannot be decoded") }
+        return try WorkflowHistory(
+            status: status, input: run.decode("input"), rows: connection.query(Self.events(of: id)))
+    }
+
+    static func events(of id: String) -> SQLQuery {
         // `maxHistoryBytes` is the limit of a history.
         let query: SQLQuery = "SELECT * FROM apus_workflow_events WHERE run = \(id) ORDER BY number"
-        let rows = try connection.query(query.withoutResultLimit)
+        return query.withoutResultLimit
+    }
+}
+
+extension WorkflowHistory {
+    /// Decodes the result of `WorkflowRow.events(of:)`.
+    ///
+    /// - Throws: `WorkflowError.Code.invalid` for a damaged history.
+    init(status: WorkflowStatus, input: String, rows: [SQLRow]) throws {
         let events = try zip(1..., rows).map { number, row in
             guard try row.decode("number", as: Int.self) == number,
                 let kind = Event.Kind(rawValue: try row.decode("kind"))
-            else { throw WorkflowError(.invalid, "event \(number) of the run \(id) is missing, or of an unknown kind") }
+            else {
+                throw WorkflowError(
+                    .invalid, "event \(number) of the run \(status.id) is missing, or of an unknown kind")
+            }
             return try Event(
                 kind: kind, name: row.decode("name"), value: row.decode("value"),
                 errorCode: row.decode("error_code", as: String?.self).map(WorkflowError.Code.init(rawValue:)),
                 error: row.decode("error"))
         }
-        return WorkflowHistory(status: status, input: try run.decode("input"), events: events)
+        self.init(status: status, input: input, events: events)
     }
 }
 

@@ -19,28 +19,46 @@ struct WorkflowRow {
     let id: String
     let connection: any SQLConnection
     let now: Int64
+    /// Whether this is a write of the worker that has claimed the run.
+    var isHolder: Bool = false
 
     /// Creates the run. Returns false if one with this ID exists.
-    func insert(_ workflow: String, input: String, parent: String? = nil, gate: (any WorkflowGate)?) throws -> Bool {
+    func insert(
+        _ workflow: String, input: String, parent: String? = nil, placement: RunPlacement = RunPlacement(),
+        gate: (any WorkflowGate)?
+    ) throws -> Bool {
+        let insertion: SQLQuery = try insertion(of: workflow, input: input, parent: parent, placement: placement)
+        guard try connection.execute("\(insertion) ON CONFLICT DO NOTHING") == 1 else { return false }
+        try gate?.didInsert(id, in: connection)
+        return true
+    }
+
+    /// Returns the `INSERT` of the run. It has nothing but bindings, so those of many transactions become one statement.
+    func insertion(of workflow: String, input: String, parent: String? = nil, placement: RunPlacement) throws
+        -> SQLQuery
+    {
         try WorkflowStore.check(id, as: "the id of a run")
         try WorkflowStore.check(workflow, as: "the name of a workflow")
-        let count: Int = try connection.execute(
+        let phase: WorkflowStatus.Phase = placement.dueAt == nil ? .queued : .waiting
+        return """
+            INSERT INTO apus_workflows (
+                id, name, phase, generation, input, parent, token, is_ready, priority, tenant, trace, due_at_ms, created_at_ms)
+            VALUES (\(id), \(workflow), \(phase.rawValue), \(1), \(input), \(parent), \(0), \(phase == .queued ? 1 : 0),
+                \(placement.priority), \(placement.tenant), \(placement.trace), \(placement.dueAt ?? now), \(now))
             """
-            INSERT INTO apus_workflows (id, name, phase, generation, input, parent, token, due_at_ms, created_at_ms)
-            VALUES (\(id), \(workflow), 'queued', 1, \(input), \(parent), 0, \(now), \(now)) ON CONFLICT DO NOTHING
-            """)
-        if count == 1 { try gate?.didInsert(id, in: connection) }
-        return count == 1
     }
 
     func append(_ events: [Event], after position: Int) throws {
-        for (number, event) in zip((position + 1)..., events) {
-            try connection.execute(
-                """
-                INSERT INTO apus_workflow_events (run, number, kind, name, value, error_code, error)
-                VALUES (\(id), \(number), \(event.kind.rawValue), \(event.name), \(event.value),
-                    \(event.errorCode?.rawValue), \(event.error))
-                """)
+        try connection.execute(each: Self.insertions(of: events, into: id, after: position))
+    }
+
+    static func insertions(of events: [Event], into id: String, after position: Int) -> [SQLQuery] {
+        zip((position + 1)..., events).map { number, event in
+            """
+            INSERT INTO apus_workflow_events (run, number, kind, name, value, error_code, error)
+            VALUES (\(id), \(number), \(event.kind.rawValue), \(event.name), \(event.value),
+                \(event.errorCode?.rawValue), \(event.error))
+            """
         }
     }
 
@@ -48,18 +66,38 @@ struct WorkflowRow {
         try release(as: .waiting, until: due, awaiting: subject)
     }
 
+    /// Sets the phase of the run, and when it is next due. A stuck run that is never due is parked for an operator.
+    ///
+    /// If a worker is executing the run and this is not its own write, it is told to stop. It keeps its claim until it has,
+    /// so that it still counts toward the limits.
     func release(
         as phase: WorkflowStatus.Phase, until due: Int64, awaiting subject: String? = nil, error: String? = nil
     )
         throws -> Transition
     {
-        try connection.execute(
+        let schedule: SQLQuery =
+            isHolder
+            ? "\(RunTable.release), due_at_ms = \(due)"
+            : """
+            lost_claims = 0, skipped_by = NULL, skip_reason = NULL, must_stop = CASE WHEN owner IS NULL THEN 0 ELSE 1 END,
+            \(Self.schedule(at: "CAST(\(due) AS BIGINT)"))
             """
-            UPDATE apus_workflows
-            SET phase = \(phase.rawValue), error = \(error), awaits = \(subject), owner = NULL, due_at_ms = \(due)
+        try connection.execute(each: [
+            """
+            UPDATE apus_workflows SET phase = \(phase.rawValue), error = \(error), awaits = \(subject), is_ready = 0,
+                is_parked = \(phase == .stuck && due == RunTable.never ? 1 : 0), \(schedule)
             WHERE id = \(id)
-            """)
+            """
+        ])
         return .released
+    }
+
+    /// Returns the assignments that make a run due at a time, which for a claimed run applies once the claim has ended.
+    static func schedule(at due: SQLQuery) -> SQLQuery {
+        """
+        due_at_ms = CASE WHEN apus_workflows.owner IS NULL THEN \(due) ELSE apus_workflows.due_at_ms END,
+        next_due_at_ms = CASE WHEN apus_workflows.owner IS NOT NULL THEN \(due) END
+        """
     }
 
     func end(as phase: WorkflowStatus.Phase, output: String? = nil, error: String? = nil) throws -> Transition {
@@ -68,7 +106,7 @@ struct WorkflowRow {
         )?.decode("parent", as: String?.self)
         if let parent { try wake(parent, awaiting: "child \(id)") }
         try disownChildren()
-        _ = try release(as: phase, until: WorkflowStore.never, error: error)
+        _ = try release(as: phase, until: RunTable.never, error: error)
         return .ended(droppedSignals: try waitingSignals())
     }
 
@@ -143,14 +181,16 @@ struct WorkflowRow {
         case .success(let output): .continues(Event(kind: .result, name: label, value: output))
         case .failure(let error):
             .continues(Event(kind: .result, name: label, errorCode: error.code, error: error.message))
-        case nil: try park(until: WorkflowStore.never, awaiting: "child \(child)")
+        case nil: try park(until: RunTable.never, awaiting: "child \(child)")
         }
     }
 
     private func waitingSignals() throws -> Int {
-        let count: Int? = try connection.queryValue(
-            "SELECT COUNT(*) FROM apus_workflow_signals WHERE run = \(id) AND taken_at_ms IS NULL")
-        return count ?? 0
+        try connection.queryValue(Self.waitingSignals(of: id)) ?? 0
+    }
+
+    static func waitingSignals(of id: String) -> SQLQuery {
+        "SELECT COUNT(*) FROM apus_workflow_signals WHERE run = \(id) AND taken_at_ms IS NULL"
     }
 
     private func wake(_ run: String, awaiting subject: String) throws {

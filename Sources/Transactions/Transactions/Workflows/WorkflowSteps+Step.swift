@@ -59,15 +59,16 @@ extension WorkflowSteps {
                 of: name, key: worker.gate?.idempotencyKey(for: key) ?? key, in: execution)
             let start = worker.time.now()
             func report(_ outcome: String) {
-                execution.attempted(name, outcome: outcome, took: worker.time.now() - start)
+                worker.attempted(
+                    name, of: execution.run.status.workflow, outcome: outcome, took: worker.time.now() - start)
             }
             let value: Value
             do {
                 value = try await execution.traced("step \(name)") {
-                    try await Deadline(after: timeout, from: start).run(on: worker.time) {
-                        try await RepeatedWork.run(if: context.attempt > 1) {
-                            try await execution.attributingTraps(to: name) { try await body(context) }
-                        }
+                    try await execution.run.attempt(
+                        name, number: context.attempt, timeout: timeout, crashes: execution.crashes
+                    ) {
+                        try await body(context)
                     }
                 }
             } catch let abort as WorkflowAbort {
@@ -104,9 +105,9 @@ extension WorkflowSteps {
         failures?.beginRetry(due: progress.pending?.until, at: now)
         progress.pending = .init(
             kind: .step, name: name, since: now, attempts: attempt, error: progress.pending?.error, failures: failures)
-        try await commit(in: execution) { _ in .continues(nil) }
+        try await commit(in: execution, nil)
         return WorkflowStepContext(
-            workflowID: id, idempotencyKey: key, attempt: attempt, fencingToken: execution.claim.fencingToken)
+            workflowID: id, idempotencyKey: key, attempt: attempt, fencingToken: execution.run.claim.token)
     }
 
     /// Returns the backoff before the next attempt, or nil if the attempts are used up.
@@ -143,7 +144,7 @@ extension WorkflowSteps {
         if due == nil { execution.logger.error("the job has no attempt left", metadata: ["error": "\(message)"]) }
         try await commit(in: execution) { row in
             try row.noteFailure(of: attempt, error: message, event: event)
-            guard let due else { return try row.release(as: .stuck, until: WorkflowStore.never, error: reason) }
+            guard let due else { return try row.release(as: .stuck, until: RunTable.never, error: reason) }
             return try row.park(until: due)
         }
     }

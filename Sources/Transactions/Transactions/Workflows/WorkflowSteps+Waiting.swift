@@ -8,7 +8,7 @@ extension WorkflowSteps {
     /// meanwhile, the wait still ends on time, to within about a second.
     public func sleep(_ name: String, for duration: Duration) async throws {
         _ = try await nextEvent(.timer, name) { execution in
-            let due = beginWait(.timer, name, for: duration, in: execution) ?? WorkflowStore.never
+            let due = beginWait(.timer, name, for: duration, in: execution) ?? RunTable.never
             if due > execution.worker.clock.now() { try await commit(in: execution) { try $0.park(until: due) } }
             return append(Event(kind: .timer, name: name))
         }
@@ -81,8 +81,7 @@ extension WorkflowSteps {
         let earlier: [UInt8] = Array(storedInput.utf8)
         if let known = try? SagaState.encode(SagaState.decode(earlier) as Input) {
             do { try SagaState.checkKeepsMembers(of: earlier, before: known, after: next) } catch {
-                // With this prefix, the run is first left to the workers of other versions.
-                throw interrupt(.stuck("cannot decode the whole input: \(error.message)"))
+                throw interrupt(.mismatch("cannot decode the whole input: \(error.message)"))
             }
             next = SagaState.preserving(earlier, before: known, after: next, as: Input.self)
         }
@@ -103,7 +102,7 @@ extension WorkflowSteps {
 
     private func take(_ name: String, timeout: Duration?) async throws -> Event {
         try await nextEvent(.signal, name) { execution in
-            let until = beginWait(.signal, name, for: timeout, in: execution) ?? WorkflowStore.never
+            let until = beginWait(.signal, name, for: timeout, in: execution) ?? RunTable.never
             return try await commitWait(in: execution) { try $0.takeSignal(name, until: until) }
         }
     }

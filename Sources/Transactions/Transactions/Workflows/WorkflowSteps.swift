@@ -103,7 +103,7 @@ public final class WorkflowSteps {
 
     /// Commits the unsaved `progress` together with `change`. Throws `Interruption` if the run must wait or stop.
     @discardableResult func commit(
-        in execution: WorkflowExecution, _ change: @escaping @Sendable (WorkflowRow) throws -> WorkflowRow.Transition
+        in execution: WorkflowExecution, _ change: (@Sendable (WorkflowRow) throws -> WorkflowRow.Transition)?
     ) async throws -> Event? {
         let transition: WorkflowRow.Transition
         do {
@@ -124,7 +124,7 @@ public final class WorkflowSteps {
         do {
             return try coding.decode(json)
         } catch {
-            throw interrupt(.stuck("cannot decode \(source) as \(Value.self): \(error)"))
+            throw interrupt(.mismatch("cannot decode \(source) as \(Value.self): \(error)"))
         }
     }
 
@@ -174,7 +174,7 @@ public final class WorkflowSteps {
 
     private func mismatch(_ action: String, _ next: (kind: Event.Kind, name: String)) -> WorkflowDefinition.Ending {
         let location = "call \(recorded.startIndex + 1)"
-        return .stuck(
+        return .mismatch(
             "not deterministic: at \(location) the history has \(next.kind.named(next.name)), but the code \(action)")
     }
 }

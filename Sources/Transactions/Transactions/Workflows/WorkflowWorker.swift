@@ -25,7 +25,7 @@ public final class WorkflowWorker: Service {
         /// The interval at which a stuck run is retried.
         ///
         /// It is also the grace period for a run whose history does not match this worker's code. Other workers get
-        /// this long to take the run over. After that, this worker marks it as stuck.
+        /// this long to take the run over. After that, it is marked as stuck, and waits for a worker with other code.
         public var stuckRetryInterval: Duration = .seconds(60)
         /// The retention period of ended runs. A run keeps the idempotency keys of its signals; one that has started over
         /// keeps each for 90 days longer than this.
@@ -43,6 +43,10 @@ public final class WorkflowWorker: Service {
         public var maxWaitingSignals = 1_000
 
         public init() {}
+
+        package var timing: Runner.Settings {
+            Runner.Settings(claimTTL: claimTTL, pollInterval: pollInterval, shutdownTimeout: shutdownTimeout)
+        }
 
         fileprivate func check() throws {
             let positive: KeyValuePairs = [
@@ -62,10 +66,12 @@ public final class WorkflowWorker: Service {
 
     struct State {
         var definitions: [String: WorkflowDefinition] = [:]
-        var active: Set<String> = []
-        var isStopping = false
-        var hasTakenOver: Bool = false
-        var admission: WorkflowAdmission?
+        var jobs: [String: JobDefinition] = [:]
+        /// For each kind that has tenants, the function that gets an input and returns its tenant.
+        var tenants: [String: @Sendable (any Sendable) -> String] = [:]
+        var gate: (any WorkflowGate)?
+        /// This worker's share of the gauges of active, stuck and overdue runs.
+        var gauges: [String: (meter: Meter, value: Int)] = [:]
     }
 
     /// The migrations that create the workflow tables. Pass them to `SQLDatabase.migrate` before running a worker.
@@ -77,12 +83,14 @@ public final class WorkflowWorker: Service {
     let clock: SteadyClock
     let logger: Logger
     let store: WorkflowStore
-    let renewer: ClaimRenewer
+    package let queue: RunQueue
     let state = Locked(State())
     /// Has a permit for each byte of `Settings.maxRunningBytes`.
     let historyMemory: Semaphore
-    /// Wakes the main loop. Notifications that arrive before it wakes are coalesced.
-    let wakeUps = Channel<Void>(capacity: 1)
+    /// The counters of ended runs, by workflow and phase. Looking one up by its labels would cost more than the job.
+    private let endCounters: Locked<[String: [WorkflowStatus.Phase: Counter]]> = Locked([:])
+    /// The timers of attempts, by their labels, for the same reason.
+    let stepTimers: Locked<[[String]: Timer]> = Locked([:])
 
     /// - Parameters:
     ///   - owner: the name of this instance, such as "order-1". Keep it across restarts, so that the restarted worker
@@ -90,38 +98,55 @@ public final class WorkflowWorker: Service {
     ///   - wallClock: milliseconds since 1970. The clocks of all workers of a database must agree to within a fraction
     ///     of `claimTTL`.
     /// - Throws: `WorkflowError.Code.invalid` for a setting of 0 or less; `shutdownTimeout` and `retention` may be 0.
-    public init(
+    public convenience init(
         database: any SQLDatabase, owner: String, settings: Settings = Settings(), time: TimeSource = .continuous,
         wallClock: @escaping @Sendable () -> Int64 = SagaCoordinator.systemMilliseconds,
         logger: Logger = Logger(label: "apus.workflow")
     ) throws {
+        try self.init(
+            on: Runner(
+                database: database, owner: owner, settings: settings.timing, time: time, wallClock: wallClock,
+                logger: logger),
+            settings: settings)
+    }
+
+    /// Creates a worker on a runner that may have other drivers. The runner's own timing replaces that of `settings`.
+    package init(on runner: Runner, settings: Settings) throws {
         try settings.check()
-        (self.settings, self.time, self.logger) = (settings, time, logger.lateBound)
+        self.settings = settings
+        time = runner.time
+        clock = runner.clock
+        logger = runner.logger
         historyMemory = Semaphore(permits: settings.maxRunningBytes)
-        clock = SteadyClock(wallClock, table: WorkflowStore.clockTable)
-        store = WorkflowStore(database: database, owner: owner, clock: clock)
-        renewer = ClaimRenewer(
-            database: database, table: "apus_workflows", clock: clock, time: time, ttl: settings.claimTTL)
-        monitor = WorkerEvidence(
-            database: database, table: "apus_workflows", clock: clock, owner: owner, claimTTL: settings.claimTTL
-        ).monitor(named: "WorkflowWorker", migrations: Self.migrations)
+        store = WorkflowStore(database: runner.database)
+        queue = RunQueue(
+            WorkflowStore.table, of: runner,
+            settings: RunQueue.Settings(
+                capacity: settings.maxConcurrent, retention: settings.retention, purgeBatch: SQLQuery.purgeBatchRows))
+        monitor = WorkerEvidence(runner: runner, table: WorkflowStore.table)
+            .monitor(named: "WorkflowWorker", migrations: Self.migrations)
     }
 
     /// Lets this worker execute `workflow`. Call it before `run`, once for each workflow, including child workflows.
-    public func register<Input, Output>(_ workflow: Workflow<Input, Output>) {
+    public func register<Input, Output>(_ workflow: Workflow<Input, Output>) { register(workflow, limits: RunLimits()) }
+
+    /// - Parameter tenant: returns the tenant of a run from its input.
+    package func register<Input, Output>(
+        _ workflow: Workflow<Input, Output>, limits: RunLimits, tenant: (@Sendable (Input) -> String)? = nil
+    ) {
         monitor.requireRun()
+        queue.register(workflow.name, limits: limits)
         state.withLock { state in
             precondition(state.definitions[workflow.name] == nil, "the workflow \(workflow.name) is already registered")
             state.definitions[workflow.name] = workflow.definition
+            state.tenants[workflow.name] = tenant.map(Self.erasing)
         }
     }
 
     /// Checks for due runs now instead of at the next poll.
-    public func wake() {
-        _ = wakeUps.trySend(())
-    }
+    public func wake() { queue.wake() }
 
-    var isStopping: Bool { state.withLock { $0.isStopping } }
+    var isStopping: Bool { queue.mustLeave }
 
     /// Returns the time on `clock`, in milliseconds, at `duration` from now. It rounds up so that no timer fires early.
     func moment(after duration: Duration) -> Int64 {
@@ -140,8 +165,12 @@ public final class WorkflowWorker: Service {
 
     func ended(_ id: String, of workflow: String, as phase: WorkflowStatus.Phase, in transition: WorkflowRow.Transition)
     {
-        Counter(label: "apus_workflow_total", dimensions: [("workflow", workflow), ("outcome", phase.rawValue)])
-            .increment()
+        let known: Counter? = endCounters.withLock { $0[workflow]?[phase] }
+        let counter: Counter =
+            known
+            ?? Counter(label: "apus_workflow_total", dimensions: [("workflow", workflow), ("outcome", phase.rawValue)])
+        if known == nil { endCounters.withLock { $0[workflow, default: [:]][phase] = counter } }
+        counter.increment()
         guard case .ended(let count) = transition, count > 0 else { return }
         Counter(label: "apus_workflow_dropped_signals_total", dimensions: [("workflow", workflow)]).increment(by: count)
         logger.warning(

@@ -4,19 +4,19 @@ import Testing
 
 struct WorkflowGateTests {
     /// Admits only the run `own`, and counts its open passes.
-    struct Gate: WorkflowGate, SagaPass {
+    struct Gate: RunGate, RunPass {
+        let isMoving = true
         let passes = Locked(0)
 
-        func enter(_ id: String) -> (any SagaPass)? {
+        func enter(_ key: String?, run id: String) -> (any RunPass)? {
             guard id == "own" else { return nil }
             passes.withLock { $0 += 1 }
             return self
         }
 
         func end() { passes.withLock { $0 -= 1 } }
-        func execute(_ id: String, _ body: () async -> Void) async { await body() }
-        func didInsert(_ id: String, in connection: any SQLConnection) {}
-        func idempotencyKey(for step: String) -> String { step }
+        func key(of id: String, state: [UInt8]) -> String? { id }
+        func watch(for queue: RunQueue) {}
     }
 
     @Test func `a worker skips any number of copies, and holds a pass until its run ends`() async throws {
@@ -27,14 +27,15 @@ struct WorkflowGateTests {
         settings.maxConcurrent = 2
         let worker = try WorkflowWorker(database: database, owner: "test", settings: settings, wallClock: { 1_000 })
         let (gate, workflow) = (Gate(), Workflow("nothing") { (_: Int, _) -> Void in })
-        worker.use(gate)
+        worker.queue.use(gate)
         worker.register(workflow)
         for id in (1...9).map({ "copy \($0)" }) + ["own"] { try await worker.start(workflow, id: id, input: 0) }
 
         var runs: [@Sendable () async -> Void] = []
         let next = try await worker.startDue(in: database) { runs.append($1) }
         // The copies stay due, and must not make the worker spin.
-        #expect(next == 1_250 && gate.passes.withLock { $0 } == 1)
+        #expect(next == nil)
+        #expect(gate.passes.withLock { $0 } == 1)
         for run in runs { await run() }
         #expect(gate.passes.withLock { $0 } == 0)
         let touched = try await worker.recent(limit: 10).filter { $0.phase != .queued }

@@ -137,7 +137,7 @@ import Testing
         try await database.execute("INSERT INTO notes VALUES (\(PartitionedBank.key(inSlot: 255)), 1)")
         try await bench.catchUp()
         let before = try await entries()
-        #expect(try await database.runRenewal { sql, _ in try sql.execute("UPDATE notes SET due = 2") } == 1)
+        #expect(try await database.runRenewal { sql in try sql.execute("UPDATE notes SET due = 2") } == 1)
         #expect(try await entries() == before)
         try await database.execute("UPDATE notes SET due = 3")
         #expect(try await entries() > before)

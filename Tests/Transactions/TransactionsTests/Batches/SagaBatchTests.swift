@@ -15,7 +15,7 @@ struct SagaBatchTests {
     ) async throws -> [Output] {
         sagas.database.hold(true)
         let tasks = (0..<count).map { number in Task { await call(number) } }
-        try await eventually { coordinator.active.withLock { $0.ids.count } == count }
+        try await eventually { coordinator.queue.claims.count == count }
         sagas.database.hold(false)
         var outputs: [Output] = []
         for task in tasks { outputs.append(await task.value) }
@@ -58,7 +58,7 @@ struct SagaBatchTests {
         let (saga, largest) = (sagas.bench.world.saga(["a"]), Locked(0))
         try await sagas.run(saga) { coordinator in
             try await coordinator.start(saga, id: "s5", state: Trip())
-            try await eventually { coordinator.active.withLock { $0.ids.isEmpty } }
+            try await eventually { coordinator.queue.claims.isEmpty }
             let accept = coordinator.batchedStart(saga, key: { (number: Int) in number % 10 }) {
                 numbers, connection -> [String?] in
                 #expect(Set(numbers.map { $0 % 10 }).count == numbers.count)
@@ -76,7 +76,7 @@ struct SagaBatchTests {
             }
             let exceptions = [3: "rejected", 5: "duplicate", 7: "broken"]
             #expect(outcomes == (0..<20).map { exceptions[$0] ?? "created" })
-            try await eventually { coordinator.active.withLock { $0.ids.isEmpty } }
+            try await eventually { coordinator.queue.claims.isEmpty }
             let expected = (0..<20).filter { $0 != 3 && $0 != 7 }.map { "s\($0)" }.sorted()
             #expect(
                 try await coordinator.recent(limit: 50).filter { $0.phase == .succeeded }.map(\.id).sorted() == expected

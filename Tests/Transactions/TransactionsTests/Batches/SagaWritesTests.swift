@@ -205,7 +205,7 @@ struct SagaWritesTests {
         let saga = Saga("notes", steps: [step])
         try await sagas.run(saga) { coordinator in
             try await coordinator.start(saga, id: "s", state: 0)
-            try await eventually { coordinator.active.withLock { $0.ids.isEmpty } }
+            try await eventually { coordinator.queue.claims.isEmpty }
             #expect(try await coordinator.status(of: "s")?.steps[0].phase == .running)
         }
         #expect(try await sagas.notes() == [])

@@ -51,7 +51,7 @@ struct SagaOutsideTests {
         }
         #expect(seen.withLock { $0.sorted() } == Array(0..<20))
         #expect(try await !other.send(approval, 1, to: "s"), "a sender may repeat itself after the end")
-        _ = try await coordinator.store.purge(endedBefore: .max, limit: 100)
+        _ = try await coordinator.queue.purge(endedBefore: .max, limit: 100)
         #expect(try await database.query("SELECT 1 FROM apus_saga_signals WHERE saga_id = 's'").isEmpty)
     }
 
@@ -60,15 +60,14 @@ struct SagaOutsideTests {
         let bench = try await Bench()
         let (coordinator, now) = (bench.coordinator(on: try await engine.open()), bench.now)
         try await coordinator.start(saga(.wait(for: approval, timeout: nil) { $0 = $1 }), id: "s", state: 0)
-        func claim() async throws -> ClaimedSaga? {
-            try await coordinator.store.claim(["leave"], limit: 1, excluding: [], at: now, until: now + 1).sagas.first
-        }
-        var record = try #require(try await claim()).record
+        let claim = try #require(try await coordinator.claimDue("leave").first)
+        var record = try await coordinator.record(of: "s")
         try await coordinator.send(approval, 1, to: "s")
         (record.steps[0].phase, record.steps[0].retryAt) = (.running, now + 1_000)
         let save = try SagaStore.Save(record, token: 1, claim: .released(due: now + 1_000), in: coordinator.store)
         #expect(try await coordinator.store.write(save))
-        #expect(try await claim() != nil)
+        coordinator.queue.state.withLock { $0.remove(claim) }
+        #expect(try await coordinator.claimDue("leave").count == 1)
     }
 
     @Test(arguments: [false, true])

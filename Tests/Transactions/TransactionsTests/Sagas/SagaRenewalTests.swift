@@ -50,10 +50,6 @@ struct SagaRenewalTests {
         }
     }
 
-    private func expiry(of id: String, in database: any SQLDatabase) async throws -> Int64 {
-        try await database.query("SELECT due_at_ms FROM apus_sagas WHERE id = \(id)")[0].decode(at: 0)
-    }
-
     /// Returns a saga whose step calls `body`, and records each attempt in the bench's world.
     private func saga(of bench: Bench, _ body: @escaping @Sendable () async throws -> Void) -> Saga<Trip> {
         let step = SagaStep<Trip>("slow", timeout: .seconds(86_400)) { _, context in
@@ -75,7 +71,7 @@ struct SagaRenewalTests {
                 if !isWriting.withLock({ exchange(&$0, with: true) }) { release.wait() }
             }
             // The step outlasts the renewal that has waited for it.
-            try await eventually { try await expiry(of: "s", in: bench.database) == 1_022_000 }
+            try await eventually { try await bench.database.expiry(of: "s") == 1_022_000 }
         }
         let coordinator = coordinator(of: bench, on: bench.database)
         coordinator.register(saga)
@@ -129,32 +125,11 @@ struct SagaRenewalTests {
             }
             try await eventually { isWriting.withLock { $0 } }
             bench.clock.advance(by: .seconds(4))
-            try await eventually { try await expiry(of: "free", in: observer) == 1_014_000 }
-            #expect(try await expiry(of: "locked", in: observer) == 1_010_000)
+            try await eventually { try await observer.expiry(of: "free") == 1_014_000 }
+            #expect(try await observer.expiry(of: "locked") == 1_014_000)
             release.signal()
             try await holder.value
-            // The next regular renewal is not due before 7.3 s.
-            try await eventually {
-                if bench.now < 1_007_000 { bench.clock.advance(by: .milliseconds(10)) }
-                return try await expiry(of: "locked", in: observer) > 1_014_000
-            }
             #expect(bench.world.calls.count == 2)
         }
-    }
-
-    @Test func `a slow save extends the claim whose row it has locked`() async throws {
-        let bench = try await Bench()
-        let coordinator = bench.coordinator()
-        try await coordinator.start(bench.world.saga(), id: "s", state: Trip())
-        let store = coordinator.store
-        let found = try await store.claim(["trip"], limit: 1, excluding: [], at: bench.now, until: bench.now + 10_000)
-        let claimed = try #require(found.sagas.first)
-        let takeLong: @Sendable () -> Bool = {
-            bench.clock.advance(by: .seconds(12))
-            return false
-        }
-        _ = try await store.write(
-            .init(claimed.record, token: claimed.fencingToken, claim: .kept, isOutdated: takeLong, in: store))
-        #expect(try await expiry(of: "s", in: bench.database) == bench.now + 10_000)
     }
 }

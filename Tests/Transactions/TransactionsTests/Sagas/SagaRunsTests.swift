@@ -12,16 +12,16 @@ import Testing
 struct SagaRunsTests {
     private static let hourly: RetryPolicy = RetryPolicy(maxAttempts: 9, baseDelay: .seconds(3_600))
 
-    private struct Gate: SagaGate {
-        struct Pass: SagaPass {
+    private struct Gate: RunGate {
+        struct Pass: RunPass {
             func end() {}
         }
 
         let isMoving: Bool = true
 
         func key(of id: String, state: [UInt8]) -> String? { id }
-        func enter(_ key: String?) -> (any SagaPass)? { key == "own" ? Pass() : nil }
-        func watch(for coordinator: SagaCoordinator) {}
+        func enter(_ key: String?, run id: String) -> (any RunPass)? { key == "own" ? Pass() : nil }
+        func watch(for queue: RunQueue) {}
     }
 
     @Test(.tags(.engines), arguments: Engine.inTier)
@@ -94,10 +94,10 @@ struct SagaRunsTests {
         let saga: Saga<Trip> = bench.world.saga()
         coordinator.register(saga)
         try await coordinator.start(saga, id: "s", state: Trip())
-        _ = try await coordinator.store.claim(["trip"], limit: 1, excluding: [], at: bench.now, until: bench.now + 77)
+        try await coordinator.claimDue()
         try await coordinator.act(.cancel)
         let row: SQLRow = try await bench.database.query("SELECT due_at_ms, run FROM apus_sagas")[0]
-        #expect(row.values == [.integer(bench.now + 77), .null])
+        #expect(row.values == [.integer(bench.now + 10_000), .null])
     }
 
     @Test func `a saga cannot be cancelled at a step that must complete`() async throws {
@@ -193,7 +193,7 @@ struct SagaRunsTests {
         let (other, coordinator) = (bench.coordinator("other"), bench.coordinator())
         for each in [other, coordinator] { each.register(saga) }
         for id in ["own", "s"] { try await other.start(saga, id: id, state: Trip()) }
-        coordinator.use(Gate())
+        coordinator.queue.use(Gate())
         #expect(try await coordinator.ids() == ["own"])
         #expect(try await coordinator.run(withID: "s") == nil)
         await coordinator.rejects(.cancel, .wrongPhase)

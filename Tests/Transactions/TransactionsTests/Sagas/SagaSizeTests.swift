@@ -28,7 +28,7 @@ struct SagaSizeTests {
     }
 
     /// Admits every saga, and notes the sizes of the states from which it could read a key.
-    private struct Gate: SagaGate, SagaPass {
+    private struct Gate: RunGate, RunPass {
         let sizes = Locked<Set<Int>>([])
         let isMoving = true
 
@@ -37,8 +37,8 @@ struct SagaSizeTests {
             return id
         }
 
-        func enter(_ key: String?) -> (any SagaPass)? { self }
-        func watch(for coordinator: SagaCoordinator) {}
+        func enter(_ key: String?, run id: String) -> (any RunPass)? { self }
+        func watch(for queue: RunQueue) {}
         func end() {}
     }
 
@@ -54,7 +54,7 @@ struct SagaSizeTests {
         let coordinator = bench.coordinator(on: database) { $0.maxRunningBytes = Self.limit }
         let saga = Saga("trip", steps: [hold.step])
         coordinator.register(saga)
-        if isPartitioned { coordinator.use(gate) }
+        if isPartitioned { coordinator.queue.use(gate) }
         for id in 1...10 { try await coordinator.start(saga, id: "stored \(id)", state: Self.large) }
         try await whileRunning(coordinator) {
             try await eventually { hold.counts.withLock { $0.now == 3 } && !coordinator.isSaturated }
@@ -82,7 +82,7 @@ struct SagaSizeTests {
         try await whileRunning(coordinator) {
             try await eventually {
                 let grown = try await bench.database.query("SELECT 1 FROM apus_sagas WHERE length(state) > 40000")
-                let running = coordinator.active.withLock { $0.ids.count }
+                let running = coordinator.queue.claims.count
                 return grown.count == 8 && running <= 3 && hold.counts.withLock { $0.now } == running && running > 0
             }
             hold.release.send()
@@ -133,7 +133,7 @@ struct SagaSizeTests {
         for id in 1...5 { try await coordinator.start(bench.world.saga(), id: "\(id)", state: state) }
         try await bench.database.execute("UPDATE apus_sagas SET ended_at_ms = 1")
         let counting = CountingTransactions(base: bench.database)
-        #expect(try await bench.coordinator(on: counting).store.purge(endedBefore: 2, limit: 500) == 5)
+        #expect(try await bench.coordinator(on: counting).queue.purge(endedBefore: 2, limit: 500) == 5)
         #expect(counting.count.withLock { $0 } == 3)
     }
 

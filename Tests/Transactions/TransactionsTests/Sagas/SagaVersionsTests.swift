@@ -39,12 +39,12 @@ struct SagaVersionsTests {
         let left = try await old[0].recent(limit: 20).filter { !$0.phase.isFinal }
         #expect(left.count == 7 && bench.world.calls.count == 4)
         #expect(left.allSatisfy { $0.phase == .running && $0.fencingToken == 0 && $0.steps[0].attempts == 0 })
-        #expect(try await old[0].store.countStuck(known: old[0].names, at: bench.now) == 0)
+        #expect(try await old[0].countStuck() == 0)
 
         bench.clock.advance(by: .seconds(30))
         let status = try await new.status(of: "n0")
         #expect(status?.phase == .stuck && status?.error == "the saga trip no longer has the step c")
-        #expect(try await old[0].store.countStuck(known: old[0].names, at: bench.now) == 7)
+        #expect(try await old[0].countStuck() == 7)
 
         new.register(bench.world.saga())
         new.register(seats)
@@ -52,31 +52,33 @@ struct SagaVersionsTests {
     }
 
     @Test(.tags(.engines), arguments: Engine.inTier)
-    func `a running process resumes what release 0.2.0 has marked as stuck, if it can`(engine: Engine) async throws {
+    func `a start resumes what release 0.2.0 has marked as stuck, if it can`(engine: Engine) async throws {
         let bench = try await Bench()
         let database = try await engine.open()
         let new = bench.coordinator(on: database)
         new.register(bench.world.saga())
-        try await whileRunning(new) {
-            try await bench.pass(.zero, whenIdle: new)
-            try await database.transaction { connection in
-                for (id, step, error) in [
-                    ("known", "c", "the saga trip no longer has the step c"),
-                    ("unknown", "d", "the saga trip no longer has the step d"), ("other", "c", "another cause"),
-                ] {
-                    try new.enqueue(bench.world.saga([step]), id: id, state: Trip(), in: connection)
-                    try connection.execute(
-                        """
-                        UPDATE apus_sagas SET phase = 'stuck', stuck_phase = 'running', error = \(error),
-                            due_at_ms = \(Int64.max)
-                        WHERE id = \(id)
-                        """)
-                }
+        try await database.transaction { connection in
+            for (id, step, error) in [
+                ("known", "c", "the saga trip no longer has the step c"),
+                ("unknown", "d", "the saga trip no longer has the step d"),
+            ] {
+                try new.enqueue(bench.world.saga([step]), id: id, state: Trip(), in: connection)
+                try connection.execute(
+                    """
+                    UPDATE apus_sagas SET phase = 'stuck', stuck_phase = 'running', error = \(error), is_ready = 0,
+                        due_at_ms = \(Int64.max)
+                    WHERE id = \(id)
+                    """)
             }
-            new.wake()
-            try await eventually { try await new.status(of: "known")?.phase == .succeeded }
         }
-        for id in ["unknown", "other"] { #expect(try await new.status(of: id)?.phase == .stuck) }
+        try await whileRunning(new) {
+            try await eventually { try await new.status(of: "known")?.phase == .succeeded }
+            try await eventually {
+                try await database.query("SELECT 1 FROM apus_sagas WHERE skipped_by IS NOT NULL").count == 1
+            }
+        }
+        bench.clock.advance(by: .seconds(30))
+        #expect(try await new.status(of: "unknown")?.phase == .stuck)
     }
 
     @Test func `a compensation needs only the steps that it undoes`() async throws {
@@ -109,17 +111,17 @@ struct SagaVersionsTests {
     @Test func `a process that shuts down finishes its sagas, also those that queue or retry soon`() async throws {
         let bench = try await Bench()
         let coordinator = bench.coordinator { $0.maxConcurrent = 1 }
-        let first = SagaStep<Trip>("first") { _, _ in try await eventually { coordinator.isStopping } }
+        let first = SagaStep<Trip>("first") { _, _ in try await eventually { coordinator.queue.finishingEnd != nil } }
         let saga = Saga("trip", steps: [first] + bench.world.saga().steps)
         coordinator.register(saga)
         bench.world.fail("c", with: Broken())
         let group = ServiceGroup(services: [coordinator], logger: coordinator.logger)
         async let ended: Void = group.run()
         for id in ["running", "queued"] { try await coordinator.start(saga, id: id, state: Trip()) }
-        try await eventually { coordinator.active.withLock { !$0.ids.isEmpty } }
+        try await eventually { coordinator.queue.claims.count > 0 }
         await group.triggerGracefulShutdown()
         try await eventually {
-            bench.world.calls.count == 6 && coordinator.active.withLock { $0.ids.isEmpty }
+            bench.world.calls.count == 6 && coordinator.queue.claims.isEmpty
         }
         try await bench.pass(.seconds(2), whenIdle: coordinator)
         coordinator.wake()
@@ -159,11 +161,9 @@ struct SagaVersionsTests {
     }
 
     @Test func `a mark forgets the oldest process at its bound`() {
-        var mark: SkipMark?
-        for number in 0...SkipMark.maxProcesses {
-            mark = SkipMark(SkipMark.text(adding: "\(number)", to: mark, reason: "a, b c"))
-        }
-        #expect(mark?.processes == (1...SkipMark.maxProcesses).map(String.init) && mark?.reason == "a, b c")
+        var mark: String?
+        for number in 0...SkipMark.maxProcesses { mark = SkipMark.adding("\(number)", to: mark) }
+        #expect(mark == (1...SkipMark.maxProcesses).map(String.init).joined(separator: ","))
     }
 
     @Test func `a member under a former name does not undo a change`() {

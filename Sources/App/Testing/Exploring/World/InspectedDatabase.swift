@@ -60,9 +60,9 @@ struct InspectedDatabase: Sendable {
                 let open: SQLQuery = "FROM \(raw: table) WHERE ended_at_ms IS NULL AND NOT (\(isLater)) ORDER BY id"
                 for row in try connection.query("SELECT * \(open)") {
                     let (id, phase): (String, String) = try (row.decode("id"), row.decode("phase"))
-                    if kind == "saga", let mark = SkipMark(try row.decode("run", as: String?.self)) {
+                    if kind == "saga", let reason = try row.decode("skip_reason", as: String?.self) {
                         // An exploration has no other version that could run it.
-                        work.append(Work(name: "the saga '\(id)' of \(component) is stuck (\(mark.reason))", due: .max))
+                        work.append(Work(name: "the saga '\(id)' of \(component) is stuck (\(reason))", due: .max))
                         continue
                     }
                     let error: String = try row.decode("error", as: String?.self).map { " (\($0))" } ?? ""

@@ -78,9 +78,7 @@ struct LogTriggers {
 
         /// These run once for each statement, which may write the rows of a whole batch.
         var postgresTriggers: [SQLQuery] {
-            // A renewal runs beside the other writers, so it cannot number an entry. A copy does not need its expiry.
-            let isRenewal: String = "current_setting('apus.renewing', true) = 'on'"
-            var branches: String = "IF \(isRenewal) OR \(LogTriggers.isSuspended.sql) THEN RETURN NULL; END IF; "
+            var branches: String = "IF \(LogTriggers.isSuspended.sql) THEN RETURN NULL; END IF; "
             var triggers: [SQLQuery] = []
             for (event, versions) in LogTriggers.events {
                 let logged: [SQLQuery] = versions.flatMap {

@@ -6,13 +6,8 @@ struct StateBudget: Sendable {
     static let maxSmallBytes: Int = 16 << 10
 
     let limit: Int
-    /// Large sagas that were due up to this time wait in the database for room; nil if none is known to wait.
-    ///
-    /// The usual search begins after this time, because SQLite reads the whole state of each saga that it passes.
-    var deferredUntil: Int64?
     private var sizes: [String: Int] = [:]
     private var total: Int = 0
-    private var latestBytes: Int = maxSmallBytes
 
     init(limit: Int) {
         self.limit = limit
@@ -23,12 +18,6 @@ struct StateBudget: Sendable {
     /// Whether another large saga may run, whatever its size. The last one exceeds the limit, so that none starves.
     var hasRoom: Bool { total < limit }
 
-    /// The number of further sagas that would fit if they were like the latest large one.
-    var expectedRoom: Int { hasRoom ? (limit - total) / latestBytes + 1 : 0 }
-
-    /// Whether a new large saga has to wait.
-    var isExhausted: Bool { !hasRoom || deferredUntil != nil }
-
     /// Records the size of a saga's state, and returns whether the other sagas leave room for it.
     @discardableResult
     mutating func set(_ bytes: Int, for id: String) -> Bool {
@@ -37,15 +26,10 @@ struct StateBudget: Sendable {
         let fits: Bool = hasRoom
         sizes[id] = bytes
         total += bytes
-        latestBytes = bytes
         return fits
     }
 
-    /// Returns whether the saga had a large state.
-    @discardableResult
-    mutating func remove(_ id: String) -> Bool {
-        guard let bytes = sizes.removeValue(forKey: id) else { return false }
-        total -= bytes
-        return true
+    mutating func remove(_ id: String) {
+        total -= sizes.removeValue(forKey: id) ?? 0
     }
 }

@@ -12,31 +12,42 @@ extension Partition {
         sagasOf coordinator: SagaCoordinator, key: @escaping @Sendable (_ id: String, _ state: [UInt8]) -> String?
     ) {
         coordinator.labelMetrics(partition: number)
-        coordinator.use(PartitionSagaGate(partition: self, readKey: key))
+        coordinator.queue.use(PartitionGate(partition: self, readKey: key) { [number] _ in number == 1 })
+    }
+
+    /// Makes a worker execute only the jobs and workflows whose keys this partition serves.
+    func admit(runsOf worker: WorkflowWorker) {
+        let gate = PartitionGate(partition: self, readKey: { id, _ in KeyedSagaID.key(of: id) }) { [self] id in
+            // A recurring job works on all keys of its partition, so it waits while they move.
+            !isMoving || !id.hasPrefix(BackgroundTables.schedulePrefix)
+        }
+        worker.queue.use(gate)
     }
 }
 
-extension PartitionPass: SagaPass {}
+extension PartitionPass: RunPass {}
 
 /// The pass of a run that never moves.
-struct KeylessPass: SagaPass {
+private struct KeylessPass: RunPass {
     func end() {}
 }
 
-private struct PartitionSagaGate: SagaGate {
+private struct PartitionGate: RunGate {
     let partition: Partition
     let readKey: @Sendable (String, [UInt8]) -> String?
+    /// Returns whether the run with an ID, which has no key, may execute here now.
+    let admitsKeyless: @Sendable (String) -> Bool
 
     var isMoving: Bool { partition.isMoving }
 
     func key(of id: String, state: [UInt8]) -> String? { readKey(id, state) }
 
-    func enter(_ key: String?) -> (any SagaPass)? {
-        guard let key else { return partition.number == 1 ? KeylessPass() : nil }
+    func enter(_ key: String?, run id: String) -> (any RunPass)? {
+        guard let key else { return admitsKeyless(id) ? KeylessPass() : nil }
         return partition.enterImmediately(slot: PartitionRoute.slot(of: key))
     }
 
-    func watch(for coordinator: SagaCoordinator) async {
+    func watch(for queue: RunQueue) async {
         var served: Set<Int> = []
         var followed: Set<Int> = []
         while !Task.isCancelled {
@@ -44,21 +55,21 @@ private struct PartitionSagaGate: SagaGate {
             let sources = Set(slots.values.filter { $0.phase == .arriving || $0.phase == .arrived }.map(\.peer))
             followed.formIntersection(sources)
             // The move reports a source that is unavailable, and its next change repeats this.
-            for source in sources.subtracting(followed) where (try? await followClock(of: source, coordinator)) != nil {
+            for source in sources.subtracting(followed) where (try? await followClock(of: source, queue)) != nil {
                 followed.insert(source)
             }
-            coordinator.wake()
+            queue.wake()
             let earlier = exchange(&served, with: Set(slots.filter(\.value.isServed).keys))
-            if !served.isSubset(of: earlier) { await coordinator.adoptArrivals() }
+            if !served.isSubset(of: earlier) { await queue.adoptArrivals() }
             try? await change.value
         }
     }
 
-    private func followClock(of source: Int, _ coordinator: SagaCoordinator) async throws {
+    private func followClock(of source: Int, _ queue: RunQueue) async throws {
         let databases = try await partition.set.open(source, for: .serving)
         defer { for stored in databases { stored.close() } }
         for stored in databases {
-            try await stored.database.read { try coordinator.followClock(of: $0, tables: stored.tables($0)) }
+            try await stored.database.read { try queue.followClock(of: $0, tables: stored.tables($0)) }
         }
     }
 }

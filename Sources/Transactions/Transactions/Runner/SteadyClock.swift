@@ -8,16 +8,14 @@ import ApusSQL
 /// the database follow the clock that is furthest ahead.
 final class SteadyClock: Sendable {
     /// The largest backward jump of the wall clock that is accepted as normal skew, without a correction.
-    private static let toleranceMilliseconds: Int64 = 1_000
+    static let toleranceMilliseconds: Int64 = 1_000
     private static let minWriteIntervalMilliseconds: Int64 = 1_000
 
     let wall: @Sendable () -> Int64
-    private let table: String
     private let state = Locked<(last: Int64, lead: Int64)>((0, 0))
 
-    init(_ wall: @escaping @Sendable () -> Int64, table: String) {
+    init(_ wall: @escaping @Sendable () -> Int64) {
         self.wall = wall
-        self.table = table
     }
 
     /// Returns the migration that creates the clock's table, in a `group` of its own.
@@ -44,24 +42,31 @@ final class SteadyClock: Sendable {
     }
 
     /// Creates the clock's row, which shows other processes that a coordinator or worker has run on this database.
-    func markAsUsed(in connection: any SQLConnection) throws {
+    static func markAsUsed(_ table: String, in connection: any SQLConnection) throws {
         try connection.execute("INSERT INTO \(raw: table) (id, time_ms) VALUES (1, 0) ON CONFLICT DO NOTHING")
     }
 
-    func isMarkedAsUsed(in connection: any SQLConnection) throws -> Bool {
+    static func isMarkedAsUsed(_ table: String, in connection: any SQLConnection) throws -> Bool {
         try !connection.query("SELECT 1 FROM \(raw: table)").isEmpty
     }
 
-    /// Advances this clock to the time stored in the database, if that is later.
+    static func query(of table: String) -> SQLQuery { "SELECT time_ms FROM \(raw: table)" }
+
+    /// Advances this clock to the time stored in `table`, if that is later.
+    func follow(_ table: String, in connection: any SQLConnection) throws {
+        try synchronize(with: connection.query(Self.query(of: table)), of: table, isNeeded: false, in: connection)
+    }
+
+    /// Advances this clock to the result of `query(of:)`, if that is later.
     ///
     /// - Parameter isNeeded: whether to also store this clock's time. Pass true while any timer or retry is pending.
-    func synchronize(in connection: any SQLConnection, isNeeded: Bool) throws {
-        let stored: Int64 = try connection.queryValue("SELECT time_ms FROM \(raw: table)") ?? 0
+    func synchronize(with rows: [SQLRow], of table: String, isNeeded: Bool, in connection: any SQLConnection) throws {
+        let stored: Int64 = try rows.first?.decode(at: 0, as: Int64.self) ?? 0
         state.withLock { $0.last = max($0.last, stored) }
         let now = now()
         guard isNeeded, now - stored >= Self.minWriteIntervalMilliseconds else { return }
-        try connection.execute(
+        try connection.execute(each: [
             "INSERT INTO \(raw: table) (id, time_ms) VALUES (1, \(now)) ON CONFLICT (id) DO UPDATE SET time_ms = \(now)"
-        )
+        ])
     }
 }

@@ -1,0 +1,263 @@
+import ApusChannels
+import ApusPrimitives
+package import ApusSQL
+import Logging
+
+/// Claims the runs of one table for a runner, and gives each a task. It is the shell around a `RunScheduler`.
+package final class RunQueue: Sendable {
+    struct Settings: Sendable {
+        /// The number of runs that execute concurrently.
+        let capacity: Int
+        /// The total size of the large states in memory.
+        var maxStateBytes: Int = .max
+        let retention: Duration
+        let purgeBatch: Int
+        /// Whether a graceful shutdown first tries to bring the runs to their ends.
+        var finishesAtShutdown: Bool = false
+    }
+
+    /// A claimed run whose task has not begun.
+    struct Start: Sendable {
+        let claim: RunClaim
+        let work: RunWork
+    }
+
+    struct State: Sendable {
+        var scheduler: RunScheduler
+        var admission: RunAdmission?
+        /// The claims until their tasks end. A run may give up its slot before that, while its outcome is being saved.
+        var active: [String: RunClaim] = [:]
+        /// The active runs whose rows are not committed yet.
+        var unstored: Set<String> = []
+        var starts: [Start] = []
+        /// It goes up each time the loop starts or stops, so it is odd while the loop runs.
+        var session: Int = 0
+        var needsSurvey: Bool = true
+        /// Whether a survey has told the scheduler what is due since the loop started.
+        var hasSurveyed: Bool = false
+        /// Whether this process may have written `must_stop` for an active run.
+        var needsStopCheck: Bool = false
+        /// The due time of the next timer, according to the last survey.
+        var nextDue: Int64?
+        /// The time of the last survey that has searched everything.
+        var surveyedAt: Int64 = .min
+        /// Whether a later survey has left something out.
+        var hasSurveyedPartly: Bool = false
+        /// Until this time, the table may have claims of this runner that it does not know, since a response was lost.
+        var doubtUntil: MonotonicTime?
+
+        var isRunning: Bool { session % 2 == 1 }
+        /// The number of runs that may be claimed. As many as execute may wait for their outcomes to be saved.
+        var room: Int { min(scheduler.room, scheduler.capacity - (active.count - scheduler.running.count) / 2) }
+    }
+
+    package let runner: Runner
+    let table: RunTable
+    let settings: Settings
+    let state: Locked<State>
+    /// Wakes the loop. Notifications that arrive before it wakes are coalesced.
+    let wakeUps = Channel<Void>(capacity: 1)
+
+    init(_ table: RunTable, of runner: Runner, settings: Settings) {
+        self.runner = runner
+        self.table = table
+        self.settings = settings
+        state = Locked(
+            State(scheduler: RunScheduler(capacity: settings.capacity, maxStateBytes: settings.maxStateBytes)))
+    }
+
+    var admission: RunAdmission? { state.withLock { $0.admission } }
+    var names: [String] { state.withLock { $0.scheduler.kinds.keys.sorted() } }
+    var claims: [RunClaim] { state.withLock { Array($0.active.values) } }
+
+    /// The kinds whose runs may have to wait although slots are free.
+    var limitedKinds: Set<String> {
+        state.withLock { Set($0.scheduler.kinds.filter { $1.limits.countsOtherRunners || $1.limits.rate != nil }.keys) }
+    }
+
+    /// Whether a run that has not ended must stop as soon as its progress is saved, because of a shutdown.
+    var mustLeave: Bool { finishingEnd.map { runner.time.now() >= $0 } ?? false }
+
+    /// The end of the first phase of a shutdown, in which runs still start. Without one, a busy runner might never stop.
+    var finishingEnd: MonotonicTime? {
+        runner.stoppingSince.map { $0 + (settings.finishesAtShutdown ? runner.settings.shutdownTimeout / 3 : .zero) }
+    }
+
+    func register(_ name: String, limits: RunLimits = RunLimits()) {
+        state.withLock { $0.scheduler.register(name, limits: limits) }
+    }
+
+    /// Restricts the queue to the runs that `gate` admits. Call it before any run is created or claimed.
+    package func use(_ gate: any RunGate) { state.withLock { $0.admission = RunAdmission(gate, table: table) } }
+
+    /// Searches for due runs now, instead of at the next poll.
+    package func wake() {
+        state.withLock { $0.needsSurvey = true }
+        wakeLoop()
+    }
+
+    /// Claims a run that a transaction has made ready, without a search.
+    func announce(_ lane: RunLane, dueAt: Int64) {
+        state.withLock { $0.scheduler.announce(lane, dueAt: dueAt) }
+        wakeLoop()
+    }
+
+    /// Notes a timer that a transaction has stored.
+    func announce(timer dueAt: Int64) {
+        state.withLock { $0.nextDue = min($0.nextDue ?? .max, dueAt) }
+        wakeLoop()
+    }
+
+    /// Stops the active runs that a transaction has cancelled, without waiting for the next renewal to find them.
+    func checkStops() {
+        state.withLock { $0.needsStopCheck = true }
+        wake()
+    }
+
+    /// Gives up the slot of a run whose code has returned, so that the next claim can share a commit with its outcome.
+    func vacate(_ claim: RunClaim) {
+        state.withLock { $0.scheduler.finish(claim.id) }
+        wakeLoop()
+    }
+
+    func wakeLoop() { _ = wakeUps.trySend(()) }
+
+    /// Returns the claims whose runs must stop, because they were cancelled or are no longer this runner's.
+    func stops(among claims: [RunClaim], in connection: any SQLConnection) throws -> [(RunClaim, RunClaim.Stop)] {
+        let stored: [RunClaim] = state.withLock { state in claims.filter { !state.unstored.contains($0.id) } }
+        let head: SQLQuery = "SELECT token, run, must_stop FROM \(table.name) WHERE id ="
+        return try zip(stored, connection.query(each: stored) { "\(head) \($0.id)" }).compactMap { claim, rows in
+            guard let row = rows.first, try row.decode("token", as: Int64.self) == claim.token,
+                try row.decode("run", as: String?.self) == runner.lease.id
+            else { return (claim, .lost) }
+            return try row.decode("must_stop", as: Int.self) == 1 ? (claim, .requested) : nil
+        }
+    }
+
+    /// Runs a transaction on the table, and keeps the passes of its runs until it has ended.
+    func transaction<Value: Sendable>(
+        in database: (any SQLDatabase)? = nil, _ body: @escaping @Sendable (RunStore) throws -> Value
+    ) async throws -> Value {
+        let admission: RunAdmission? = admission
+        let result: (value: Value, passes: [String: any RunPass]) = try await (database ?? runner.database).transaction
+        {
+            [self] connection in
+            // A rehearsal would be wasted, since most transactions before this one add runs.
+            try (connection as? any SQLSavepoints)?.waitForEarlierBodies()
+            let store = RunStore(table, of: runner, admission: admission, in: connection)
+            return (try body(store), store.passes)
+        }
+        return withExtendedLifetime(result.passes) { result.value }
+    }
+
+    /// Returns the pass that an operator's action on a run needs; nil without a gate, or if there is no such run.
+    ///
+    /// - Throws: `SagaError.Code.wrongPhase` if the run is being moved.
+    func pass(for id: String) async throws -> (any RunPass)? {
+        guard let admission else { return nil }
+        return try await runner.database.read { [table] connection in
+            guard try !connection.query("SELECT 1 FROM \(table.name) WHERE id = \(id)").isEmpty else { return nil }
+            guard let pass = try admission.passes(for: [id], in: connection)[id] else {
+                throw SagaError(.wrongPhase, "the \(table.noun) \(id) is moving to another partition")
+            }
+            return pass
+        }
+    }
+
+    /// Reads the table without asking the gate.
+    func read<Value: Sendable>(_ body: @escaping @Sendable (RunStore) throws -> Value) async throws -> Value {
+        try await runner.database.read { [self] in try body(RunStore(table, of: runner, admission: nil, in: $0)) }
+    }
+
+    /// Releases the claims that came with the runs that a resharding has moved here, so that those run immediately.
+    package func adoptArrivals() async {
+        do {
+            let isForeign: SQLQuery = "COALESCE(run, '') <> \(runner.lease.id)"
+            _ = try await transaction { try $0.takeOver(where: isForeign, isLost: false) }
+            wake()
+        } catch {
+            guard !Task.isCancelled else { return }
+            runner.logger.warning("cannot take over claims: they will expire", metadata: ["error": "\(error)"])
+        }
+    }
+
+    /// Prepares for a resharding that moves runs here from the database of `connection`.
+    ///
+    /// They were scheduled by the clock of that database. So that they do not run late, this runner's clock is advanced to
+    /// at least the same time.
+    package func followClock(of connection: any SQLConnection, tables: some Sequence<String>) throws {
+        if tables.contains(table.clockTable) { try runner.clock.follow(table.clockTable, in: connection) }
+    }
+}
+
+/// Runs that are claimed by the transaction that creates them, which saves the commit of a claim.
+extension RunQueue {
+    /// The number of new runs that could start immediately; nil if the loop is not running, so that waiting is futile.
+    var freeSlots: Int? {
+        guard runner.stoppingSince == nil else { return nil }
+        return state.withLock { $0.isRunning ? freeSlots(in: $0) : nil }
+    }
+
+    /// Whether a new run would have to queue.
+    var isSaturated: Bool { state.withLock { freeSlots(in: $0) == 0 } }
+
+    private func freeSlots(in state: State) -> Int {
+        state.hasSurveyed && !state.scheduler.hasBacklog(at: .max) ? max(0, state.room) : 0
+    }
+
+    /// Reserves a slot for a new run, unless it has to queue.
+    ///
+    /// - Returns: its claim, and the session to pass to `hand(over:work:of:)`.
+    func admit(_ run: RunCandidate, state stored: [UInt8]) -> (claim: RunClaim, session: Int)? {
+        guard runner.stoppingSince == nil else { return nil }
+        let gate: (any RunGate)? = admission?.gate
+        let pass: (any RunPass)? = gate.flatMap { $0.enter($0.key(of: run.id, state: stored), run: run.id) }
+        guard gate == nil || pass != nil else { return nil }
+        let claim = RunClaim(run, token: 1, validUntil: runner.lease.validity, pass: pass)
+        return state.withLock { state in
+            guard state.isRunning, freeSlots(in: state) > 0, state.active[run.id] == nil else { return nil }
+            if StateBudget.isLarge(run.bytes), state.scheduler.defersLargeStates { return nil }
+            state.scheduler.start(run)
+            state.active[run.id] = claim
+            state.unstored.insert(run.id)
+            return (claim, state.session)
+        }
+    }
+
+    /// Starts an admitted run once its row is committed, or else frees its slot.
+    ///
+    /// - Parameter work: nil if the run was not stored.
+    /// - Returns: whether it starts. If the loop has stopped meanwhile, a later survey finds the run.
+    func hand(over claim: RunClaim, work: RunWork?, of session: Int) -> Bool {
+        let (isStarted, mustWake): (Bool, Bool) = state.withLock { state in
+            state.unstored.remove(claim.id)
+            guard let work, session == state.session else {
+                state.remove(claim)
+                if work != nil { state.doubtUntil = runner.lease.validity }
+                // A claim may have held back a stored run with this ID.
+                if state.scheduler.hasDueRuns || work != nil { state.needsSurvey = true }
+                return (false, true)
+            }
+            state.starts.append(Start(claim: claim, work: work))
+            return (true, state.starts.count == 1)
+        }
+        if !isStarted { claim.pass?.end() }
+        if mustWake { wakeLoop() }
+        return isStarted
+    }
+
+    /// Notes that a transaction with a claim may have committed although it has failed.
+    func doubt() {
+        state.withLock { state in
+            state.doubtUntil = runner.lease.validity
+            state.needsSurvey = true
+        }
+    }
+}
+
+extension RunQueue.State {
+    mutating func remove(_ claim: RunClaim) {
+        active[claim.id] = nil
+        scheduler.finish(claim.id)
+    }
+}
