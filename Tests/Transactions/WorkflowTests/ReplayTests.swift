@@ -9,7 +9,7 @@ import Testing
     let histories = ForeignProgram.tests.appending(path: "Transactions/WorkflowTests/Histories").path
     let go = WorkflowSignal<Bool>("go")
 
-    /// Steps by their names; "wait" waits for `go`, and "?x" is a step x behind `changed`.
+    /// Steps by their names; "wait" waits for `go`, "?x" is a step x behind `changed`, and "!x" has retired that.
     private func flow(_ bench: WorkflowBench, _ calls: String...) -> Workflow<Int, Void> {
         Workflow("flow") { [go] (_: Int, step) in
             for name in calls {
@@ -18,6 +18,7 @@ import Testing
                 } else if name == "throw" {
                     throw Unavailable()
                 } else if !name.hasPrefix("?") || step.changed(name) {
+                    if name.hasPrefix("!") { step.retireChange("?\(name.suffix(1))") }
                     try await step(String(name.suffix(1))) { bench.call("\($0.workflowID) \(name.suffix(1))") }
                 }
             }
@@ -99,7 +100,7 @@ import Testing
             try await worker.reach("new", .waiting)
         }
         // Once no old run is left, the guard can go.
-        try await bench.worker().with(flow(bench, "a", "x", "wait", "y", "b")).running { worker in
+        try await bench.worker().with(flow(bench, "a", "!x", "wait", "y", "b")).running { worker in
             try await worker.send(go, true, to: "new")
             try await worker.reach("new", .completed)
         }

@@ -36,4 +36,25 @@ import Testing
         let result = try await bench.worker("new").with(guarded).running { try await $0.result(of: guarded, id: "r") }
         #expect(result == "new")
     }
+
+    @Test func `a guard is retired beside workers that still have it`() async throws {
+        let bench = try await WorkflowBench()
+        let retired = Workflow("flow") { (_: Int, step) -> String in
+            step.retireChange("provider")
+            _ = try await step.wait(for: go)
+            return try await step("charge") { "new" }
+        }
+        // The unguarded code stands for the version that has dropped `retireChange` too.
+        let versions = [(guarded, retired, "new"), (retired, guarded, "new"), (retired, unguarded, "old")]
+        for (index, (first, second, expected)) in versions.enumerated() {
+            try await bench.worker().with(first).running { worker in
+                try await worker.start(first, id: "\(index)", input: 0)
+                try await worker.reach("\(index)", .waiting)
+            }
+            try await bench.worker().with(second).running { worker in
+                try await worker.send(go, true, to: "\(index)")
+                #expect(try await worker.result(of: second, id: "\(index)") == expected)
+            }
+        }
+    }
 }

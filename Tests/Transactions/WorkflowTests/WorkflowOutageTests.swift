@@ -9,7 +9,7 @@ struct WorkflowOutageTests {
         let bench = try await WorkflowBench()
         let start = bench.clock.withLock { $0 }
         let flow = Workflow("flow") { (_: Int, step) -> Int in
-            try await step("call") { () -> Int in
+            try await step("call", retry: .classic) { () -> Int in
                 bench.call(bench.clock.withLock { $0 } - start < 60_000 ? "free" : "counted")
                 throw ResilienceError(code: .circuitOpen, message: "open", policy: "peer")
             }

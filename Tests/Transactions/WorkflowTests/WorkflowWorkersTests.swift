@@ -92,7 +92,7 @@ import Testing
                 try await bench.database.query("SELECT id FROM apus_leases WHERE expires_at_ms = 1014000").count == 1
             }
             try await time.waitForSleepers(4)
-            try await worker.cancel("r", reason: "by hand")
+            try await worker.cancel("r", reason: "by hand", immediately: true)
             try await eventually {
                 time.advance(by: .milliseconds(10))
                 return bench.calls == ["first 1", "cancelled"]

@@ -107,21 +107,26 @@ final class ClaimedRun: Sendable {
     func write(
         _ progress: WorkflowProgress, _ change: @escaping @Sendable (WorkflowRow) throws -> WorkflowRow.Transition
     ) async throws -> WorkflowRow.Transition {
+        try await retrying { try await writeOnce(progress, change) }
+    }
+
+    /// Writes like `write`, but throws transient errors too.
+    func writeOnce(
+        _ progress: WorkflowProgress, _ change: @escaping @Sendable (WorkflowRow) throws -> WorkflowRow.Transition
+    ) async throws -> WorkflowRow.Transition {
         let pending: String? = try progress.storedPending()
-        return try await retrying {
-            try await worker.store.database.transaction { [self] connection in
-                let count: Int = try connection.execute(
-                    "UPDATE apus_workflows SET phase = 'running', error = NULL, pending = \(pending) WHERE \(isHeld)")
-                guard count == 1 else { throw WorkflowStore.ClaimLost() }
-                let row = WorkflowRow(id: claim.id, connection: connection, now: worker.clock.now(), isHolder: true)
-                try row.append(progress.events, after: progress.position)
-                let transition: WorkflowRow.Transition = try change(row)
-                if case .continues(let event?) = transition {
-                    try row.append([event], after: progress.position + progress.events.count)
-                    try connection.execute(each: ["UPDATE apus_workflows SET pending = NULL WHERE id = \(claim.id)"])
-                }
-                return transition
+        return try await worker.store.database.transaction { [self] connection in
+            let count: Int = try connection.execute(
+                "UPDATE apus_workflows SET phase = 'running', error = NULL, pending = \(pending) WHERE \(isHeld)")
+            guard count == 1 else { throw WorkflowStore.ClaimLost() }
+            let row = WorkflowRow(id: claim.id, connection: connection, now: worker.clock.now(), isHolder: true)
+            try row.append(progress.events, after: progress.position)
+            let transition: WorkflowRow.Transition = try change(row)
+            if case .continues(let event?) = transition {
+                try row.append([event], after: progress.position + progress.events.count)
+                try connection.execute(each: ["UPDATE apus_workflows SET pending = NULL WHERE id = \(claim.id)"])
             }
+            return transition
         }
     }
 

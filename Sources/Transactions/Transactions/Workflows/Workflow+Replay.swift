@@ -20,6 +20,7 @@ extension Workflow {
             case .completed: status.phase == .failed ? "the run failed, but the code returns" : nil
             case .failed(let error):
                 status.phase == .completed ? "the run completed, but the code throws \"\(error)\"" : nil
+            case .cancelled: isOpen ? nil : "the run \(status.phase), but the code ends as cancelled"
             case .parked, .yields, .startsOver: isOpen ? nil : "the run \(status.phase) there, but the code continues"
             }
         if let mismatch {

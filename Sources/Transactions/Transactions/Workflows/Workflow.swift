@@ -12,7 +12,7 @@ public struct Workflow<Input: Codable & Sendable, Output: Sendable>: Sendable {
     /// The text by which the reports of simulation tests refer to this workflow, such as "the workflow 'refund'".
     package var partName: String { definition.partName }
 
-    /// Creates a workflow that runs `body`. If `body` throws an error, the run ends as `failed`.
+    /// Creates a workflow that runs `body`. If `body` throws an error, the run ends as `failed`, and can be resumed.
     public init(_ name: String, _ body: @escaping @Sendable @concurrent (Input, WorkflowSteps) async throws -> Output)
     where Output: Codable {
         self.init(name, coding: WorkflowCoding(), body)

@@ -5,6 +5,8 @@ struct WorkflowDefinition: Sendable {
     enum Ending: Sendable {
         case completed(output: String)
         case failed(String)
+        /// The code has returned or thrown `WorkflowCancellation` after its run was cancelled.
+        case cancelled(reason: String)
         case startsOver(input: String)
         /// The run is waiting, and no longer occupies a worker. A test that replays a recorded run also gets this
         /// result if the recording ends before the workflow does.
@@ -31,7 +33,7 @@ struct WorkflowDefinition: Sendable {
             case .failed(let error): "failed: \(error)"
             case .stuck(let reason), .mismatch(let reason): "stuck: \(SagaState.message(reason))"
             case .runaway: "stuck: \(WorkflowExecution.runaway)"
-            case .completed, .startsOver, .parked, .yields, .abandoned: unsaved.pending?.error
+            case .completed, .cancelled, .startsOver, .parked, .yields, .abandoned: unsaved.pending?.error
             }
         }
     }
@@ -57,9 +59,9 @@ struct WorkflowDefinition: Sendable {
                     }
                     do {
                         try await (Simulation.world as? any PartSimulator)?.run(partName, as: .handler, for: nil) {}
-                        steps.finish(.completed(output: try await body(history.input, steps)))
+                        steps.finish(.success(try await body(history.input, steps)))
                     } catch {
-                        steps.finish(.failed(SagaState.message(of: error)))
+                        steps.finish(.failure(error))
                     }
                 }
                 task.withLock { $0 = started }

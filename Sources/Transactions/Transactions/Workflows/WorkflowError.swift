@@ -9,7 +9,8 @@ public struct WorkflowError: Error, Hashable, Sendable, CustomStringConvertible 
 
         /// A step threw `WorkflowAbort`.
         package static let stepAborted = Code(rawValue: "stepAborted")
-        /// A step has used up its attempts, or its result cannot be stored. The step may have taken effect.
+        /// A step has failed with a permanent error, has used up the attempts of its `retry`, or has a result that cannot be
+        /// stored. The step may have taken effect.
         public static let stepFailed = Code(rawValue: "stepFailed")
         /// The run whose result was requested, such as a child run, threw an error.
         public static let failed = Code(rawValue: "failed")

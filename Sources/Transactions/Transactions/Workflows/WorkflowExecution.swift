@@ -110,6 +110,9 @@ struct WorkflowExecution: Sendable {
             let transition = try await run.write(pass.unsaved) { try $0.end(as: .failed, error: error) }
             logger.error("the workflow failed", metadata: ["error": "\(error)"])
             return ended(as: .failed, in: transition)
+        case .cancelled(let reason):
+            let transition = try await run.write(pass.unsaved) { try $0.end(as: .cancelled, error: reason) }
+            return ended(as: .cancelled, in: transition)
         case .yields:
             try await run.write(pass.unsaved) { try $0.release(as: .queued, until: $0.now) }
             return .released

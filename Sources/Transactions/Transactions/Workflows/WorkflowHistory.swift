@@ -12,6 +12,10 @@ public struct WorkflowHistory: Hashable, Sendable, Codable {
             case result
             /// A version marker: the run took a code path that was added in a later version of the workflow.
             case change
+            /// The workflow read the current time.
+            case time
+            /// The run's cancellation reached its code, at the call with this name. The value is the reason, as plain text.
+            case cancellation
         }
 
         public let kind: Kind
@@ -32,6 +36,14 @@ public struct WorkflowHistory: Hashable, Sendable, Codable {
     /// The workflow's input. Like `events`, it is replaced by each `WorkflowSteps.startOver`.
     public let input: String
     public let events: [Event]
+}
+
+/// The kind and name by which a replay compares a call of the workflow with its history.
+struct WorkflowCall: Equatable, CustomStringConvertible {
+    let kind: WorkflowHistory.Event.Kind
+    let name: String
+
+    var description: String { kind.named(name) }
 }
 
 extension WorkflowHistory.Event.Kind {

@@ -13,8 +13,9 @@ extension WorkflowRow {
     }
 
     /// Returns the output or the error of the run, or nil if it has not ended.
-    func result() throws -> Result<String, WorkflowError>? {
-        let status = try existingStatus()
+    func result() throws -> Result<String, WorkflowError>? { try result(given: existingStatus()) }
+
+    func result(given status: WorkflowStatus) throws -> Result<String, WorkflowError>? {
         switch status.phase {
         case .completed:
             return .success(try connection.queryValue("SELECT output FROM apus_workflows WHERE id = \(id)") ?? "")
@@ -64,7 +65,7 @@ extension WorkflowHistory {
 
 extension WorkflowStatus {
     static var columns: SQLQuery {
-        "id, name, phase, generation, pending, error, parent, owner, created_at_ms, ended_at_ms"
+        "id, name, phase, generation, pending, error, parent, owner, created_at_ms, ended_at_ms, cancel_reason"
     }
 
     /// Decodes a row. A damaged run gets a status too, so that it can be shown and cancelled.
@@ -74,6 +75,7 @@ extension WorkflowStatus {
             generation: row.decode("generation"),
             pending: row.decode("pending", as: String?.self).flatMap { try? WorkflowCoding<Pending>().decode($0) },
             error: row.decode("error"), parent: row.decode("parent"), owner: row.decode("owner"),
-            createdAt: row.decode("created_at_ms"), endedAt: row.decode("ended_at_ms"))
+            createdAt: row.decode("created_at_ms"), endedAt: row.decode("ended_at_ms"),
+            cancelReason: row.decode("cancel_reason"))
     }
 }

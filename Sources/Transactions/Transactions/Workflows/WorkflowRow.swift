@@ -119,72 +119,6 @@ struct WorkflowRow {
         return try release(as: .queued, until: now)
     }
 
-    /// Stores a signal, and wakes the run if it awaits that signal. Returns false if this `key` was used before,
-    /// by this sender or without one.
-    func addSignal(_ name: String, payload: String, key: String?, sender: String? = nil, maxWaiting: Int) throws -> Bool
-    {
-        let status = try existingStatus()
-        let storedKey: String? = key.map { key in sender.map { "\(key) \($0)" } ?? key }
-        let same = try key.map {
-            try connection.query(
-                "SELECT number FROM apus_workflow_signals WHERE run = \(id) AND idempotency_key IN (\($0), \(storedKey))"
-            )
-        }
-        guard same?.isEmpty ?? true else { return false }
-        guard !status.phase.isFinal else {
-            throw WorkflowError(.ended, "the run \(id) has ended: it is \(status.phase)")
-        }
-        guard try waitingSignals() < maxWaiting else {
-            throw WorkflowError(.overloaded, "the run \(id) has \(maxWaiting) signals that it has not taken yet")
-        }
-        let number: Int64 = try nextSignalNumber()
-        try connection.execute(
-            """
-            INSERT INTO apus_workflow_signals (run, number, name, idempotency_key, payload, sent_at_ms)
-            VALUES (\(id), \(number), \(name), \(storedKey), \(payload), \(now))
-            """)
-        try wake(id, awaiting: "signal \(name)")
-        return true
-    }
-
-    func nextSignalNumber() throws -> Int64 {
-        // Serializability keeps two senders from choosing one number. Locking the run's row would block its renewals.
-        let last: Int64? = try connection.queryValue(
-            "SELECT COALESCE(MAX(number), 0) FROM apus_workflow_signals WHERE run = \(id)")
-        return (last ?? 0) + 1
-    }
-
-    /// Consumes the oldest signal called `name`. Signals sent after the deadline `until` are left for a later wait.
-    ///
-    /// If there is no signal and the deadline is still ahead, the run is suspended. If there is no signal and the
-    /// deadline has passed, the wait ends with a timeout.
-    func takeSignal(_ name: String, until: Int64) throws -> Transition {
-        let oldest = try connection.queryOne(
-            """
-            SELECT number, payload FROM apus_workflow_signals
-            WHERE run = \(id) AND name = \(name) AND taken_at_ms IS NULL AND sent_at_ms <= \(until) ORDER BY number LIMIT 1
-            """)
-        guard let oldest else {
-            return until <= now
-                ? .continues(Event(kind: .signal, name: name)) : try park(until: until, awaiting: "signal \(name)")
-        }
-        // Delete the consumed signal's row, unless it has an idempotency key. In that case keep the row without its
-        // payload, so that a resent signal is still recognized as a duplicate.
-        let taken: SQLQuery = "run = \(id) AND number = \(oldest["number"])"
-        try connection.execute("DELETE FROM apus_workflow_signals WHERE \(taken) AND idempotency_key IS NULL")
-        try connection.execute("UPDATE apus_workflow_signals SET payload = NULL, taken_at_ms = \(now) WHERE \(taken)")
-        return .continues(Event(kind: .signal, name: name, value: try oldest.decode("payload", as: String.self)))
-    }
-
-    func takeResult(of child: String, label: String) throws -> Transition {
-        switch try WorkflowRow(id: child, connection: connection, now: now).result() {
-        case .success(let output): .continues(Event(kind: .result, name: label, value: output))
-        case .failure(let error):
-            .continues(Event(kind: .result, name: label, errorCode: error.code, error: error.message))
-        case nil: try park(until: RunTable.never, awaiting: "child \(child)")
-        }
-    }
-
     private func waitingSignals() throws -> Int {
         try connection.queryValue(Self.waitingSignals(of: id)) ?? 0
     }
@@ -193,12 +127,13 @@ struct WorkflowRow {
         "SELECT COUNT(*) FROM apus_workflow_signals WHERE run = \(id) AND taken_at_ms IS NULL"
     }
 
-    private func wake(_ run: String, awaiting subject: String) throws {
-        try connection.execute(
+    func wake(_ run: String, awaiting subject: String) throws {
+        try connection.execute(each: [
             """
             UPDATE apus_workflows SET phase = 'queued', awaits = NULL, due_at_ms = \(now)
-            WHERE id = \(run) AND awaits = \(subject)
-            """)
+            WHERE id = \(run) AND awaits IN (\(subject), \(WorkflowWait.anySubject))
+            """
+        ])
     }
 
     /// Detaches this run's children so that they can be deleted later. The purge of old runs skips runs with a parent.

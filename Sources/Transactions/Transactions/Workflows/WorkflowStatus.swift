@@ -9,7 +9,7 @@ public struct WorkflowStatus: Hashable, Sendable, Codable {
         case waiting
         /// The run cannot continue, for example because the deployed code no longer matches its history, or because the
         /// history is too large. Most stuck runs are retried periodically. A run waits for an operator instead if it
-        /// keeps crashing its process, or if it is a background job with no attempts left.
+        /// keeps crashing its process, or if a step or job has no attempts left.
         case stuck
         case completed
         /// The workflow's body threw an error.
@@ -32,12 +32,17 @@ public struct WorkflowStatus: Hashable, Sendable, Codable {
         /// The error of the last failed attempt, if this is a step.
         public var error: String?
         var failures: StepFailures?
+        /// The signals among the alternatives, if this is a wait for several things. `kind` and `name` are of the first.
+        var alternativeSignals: [String]?
+
+        /// The names of the signals that would end this wait.
+        public var signals: [String] { alternativeSignals ?? (kind == .signal ? [name] : []) }
     }
 
     public let id: String
     public let workflow: String
     public let phase: Phase
-    /// Starts at 1, and each `WorkflowSteps.startOver` increments it.
+    /// Starts at 1. Each `WorkflowSteps.startOver` increments it, and so does the restart of a run that is still stored.
     public let generation: Int
     public let pending: Pending?
     /// The reason why the run is stuck, has failed or was cancelled.
@@ -48,6 +53,8 @@ public struct WorkflowStatus: Hashable, Sendable, Codable {
     public let owner: String?
     public let createdAt: Int64
     public let endedAt: Int64?
+    /// The reason of a cancellation that was passed to the workflow's code. Until the run has ended, it is cleaning up.
+    public internal(set) var cancelReason: String?
 
     /// The prefix of idempotency keys and child IDs. Run IDs can be reused, so the prefix includes the creation time.
     var prefix: String { "\(id)/\(createdAt)/\(generation)" }

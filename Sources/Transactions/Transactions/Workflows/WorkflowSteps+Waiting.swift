@@ -1,32 +1,62 @@
 import ApusPrimitives
 
+public import struct Foundation.Date
+
 extension WorkflowSteps {
     /// If a child workflow's ID is too long, it is cut to this many bytes, and a hash of the full ID is appended.
     private static let keptIDBytes = 200
+    /// It keeps a wait within the range of `Duration.nanoseconds`.
+    private static let maxSleepMilliseconds: Double = 200 * 365 * 86_400_000
+
+    /// Returns the time, in whole milliseconds, at which the run first reached this call. It costs no commit.
+    public func now() async throws -> Date { Date(milliseconds: try await recordedTime()) }
 
     /// Waits for `duration`, counted from when the run first reached this call. If the system clock is set back
     /// meanwhile, the wait still ends on time, to within about a second.
     public func sleep(_ name: String, for duration: Duration) async throws {
-        _ = try await nextEvent(.timer, name) { execution in
-            let due = beginWait(.timer, name, for: duration, in: execution) ?? RunTable.never
-            if due > execution.worker.clock.now() { try await commit(in: execution) { try $0.park(until: due) } }
-            return append(Event(kind: .timer, name: name))
+        try await sleep(name) { _ in duration }
+    }
+
+    /// Waits until `date`, or not at all if it has passed. A wait in progress keeps its date.
+    ///
+    /// - Parameter date: one that is more than 200 years ahead counts as 200 years ahead.
+    public func sleep(_ name: String, until date: Date) async throws {
+        try await sleep(name) { clock in
+            // Dates have rounding errors far below a microsecond, which must not delay the timer by a millisecond.
+            let left: Double = (date.timeIntervalSince1970 * 1_000 - 0.001).rounded(.up) - Double(clock.wall())
+            return left > 0 ? .milliseconds(Int64(min(left, Self.maxSleepMilliseconds))) : .zero
         }
     }
 
     /// Consumes the oldest `signal` that was sent to this run, or waits until one is sent.
     public func wait<Payload>(for signal: WorkflowSignal<Payload>) async throws -> Payload {
-        try outcome(of: await take(signal.name, timeout: nil), by: WorkflowCoding())
+        try await wait(forFirstOf: [.signal(signal) { $0 }])
     }
 
     /// Consumes the oldest `signal` that was sent to this run, or waits until one is sent. Returns nil after `timeout`,
     /// counted from when the run first reached this call.
     public func wait<Payload>(for signal: WorkflowSignal<Payload>, timeout: Duration) async throws -> Payload? {
-        let event = try await take(signal.name, timeout: timeout)
-        return event.value == nil ? nil : .some(try outcome(of: event, by: WorkflowCoding<Payload>()))
+        try await wait(forFirstOf: [WorkflowChoice<Payload>.signal(signal) { $0 }], timeout: timeout)
     }
 
-    /// Starts a child run exactly once, without waiting for it. The child keeps running if this run ends.
+    /// Waits for the first of several signals and children, and returns the value of that choice.
+    ///
+    /// If several have happened already, the earliest counts. The other signals stay for later waits, and the other children
+    /// keep running. A child that has ended satisfies every later wait for it too.
+    ///
+    /// - Parameter choices: at least one, or the run becomes stuck.
+    public func wait<Value>(forFirstOf choices: [WorkflowChoice<Value>]) async throws -> Value {
+        try value(of: await take(choices.map(\.wait), timeout: nil), among: choices)
+    }
+
+    /// Waits like `wait(forFirstOf:)`, but returns nil after `timeout`, counted from when the run first reached this call.
+    public func wait<Value>(forFirstOf choices: [WorkflowChoice<Value>], timeout: Duration) async throws -> Value? {
+        let event: Event = try await take(choices.map(\.wait), timeout: timeout)
+        return event.value == nil && event.errorCode == nil ? nil : .some(try value(of: event, among: choices))
+    }
+
+    /// Starts a child run exactly once, without waiting for it. The child is cancelled with this run, and keeps
+    /// running if this run ends in another way.
     public func start<Input, Output>(_ workflow: Workflow<Input, Output>, input: Input) async throws -> WorkflowChild<
         Output
     > {
@@ -35,9 +65,14 @@ extension WorkflowSteps {
         _ = try await nextEvent(.child, name) { execution in
             let json = try stored(input, as: "the input of the child \(label)", in: execution)
             let event = Event(kind: .child, name: name)
+            let placement: RunPlacement
+            do { placement = try execution.worker.placement(of: name, input: input) } catch {
+                throw interrupt(.stuck("cannot start the child \(child): \(error)"))
+            }
             try await commit(in: execution) { row in
                 let new = WorkflowRow(id: child, connection: row.connection, now: row.now)
-                let isNew: Bool = try new.insert(name, input: json, parent: parent, gate: execution.worker.gate)
+                let isNew: Bool = try new.insert(
+                    name, input: json, parent: parent, placement: placement, gate: execution.worker.gate)
                 // A run that was resumed from an earlier step has started this child before.
                 guard try isNew || new.status()?.parent == parent else {
                     throw WorkflowError(.invalid, "cannot start the child \(child): a run with this id exists")
@@ -54,11 +89,7 @@ extension WorkflowSteps {
     ///
     /// - Throws: `WorkflowError`: `failed`, `cancelled`.
     public func result<Output>(of child: WorkflowChild<Output>) async throws -> Output {
-        let event = try await nextEvent(.result, child.label) { execution in
-            beginWait(.result, child.label, for: nil, in: execution)
-            return try await commitWait(in: execution) { try $0.takeResult(of: child.id, label: child.label) }
-        }
-        return try outcome(of: event, by: child.coding)
+        try await wait(forFirstOf: [.result(of: child) { try $0.get() }])
     }
 
     /// Starts a child and waits for its result, like `start` followed by `result(of:)`.
@@ -74,6 +105,7 @@ extension WorkflowSteps {
     /// - Parameter input: must have the workflow's input type, or the run becomes stuck.
     public func startOver<Input: Codable & Sendable>(with input: Input) async throws -> Never {
         try await checkInterruption()
+        try await checkCancellation(before: [])
         guard Input.self == inputType else {
             throw interrupt(.stuck("startOver(with:) needs the workflow's input type \(inputType), not \(Input.self)"))
         }
@@ -100,11 +132,40 @@ extension WorkflowSteps {
         return "\(String(decoding: id.utf8.prefix(keptIDBytes), as: UTF8.self))#\(String(hash, radix: 16))"
     }
 
-    private func take(_ name: String, timeout: Duration?) async throws -> Event {
-        try await nextEvent(.signal, name) { execution in
-            let until = beginWait(.signal, name, for: timeout, in: execution) ?? RunTable.never
-            return try await commitWait(in: execution) { try $0.takeSignal(name, until: until) }
+    /// Returns the time in milliseconds since 1970 at which the run first reached this call.
+    func recordedTime() async throws -> Int64 {
+        let event: Event = try await nextEvent(.time, "now") { execution in
+            append(Event(kind: .time, name: "now", value: String(execution.worker.clock.wall())))
         }
+        return try outcome(of: event, by: WorkflowCoding())
+    }
+
+    private func sleep(_ name: String, _ duration: (SteadyClock) -> Duration) async throws {
+        _ = try await nextEvent(.timer, name) { execution in
+            let clock: SteadyClock = execution.worker.clock
+            let due: Int64 = beginWait(.timer, name, for: duration(clock), in: execution) ?? RunTable.never
+            if due > clock.now() { try await commit(in: execution) { try $0.park(until: due) } }
+            return append(Event(kind: .timer, name: name))
+        }
+    }
+
+    private func take(_ waits: [WorkflowWait], timeout: Duration?) async throws -> Event {
+        let calls: [WorkflowCall] = waits.map(\.call)
+        guard let first = calls.first else { throw interrupt(.stuck("wait(forFirstOf:) needs at least one choice")) }
+        return try await nextEvent(among: calls) { execution in
+            let until: Int64 = beginWait(first.kind, first.name, for: timeout, in: execution) ?? RunTable.never
+            progress.pending?.alternativeSignals =
+                calls.count == 1 ? nil : calls.filter { $0.kind == .signal }.map(\.name)
+            let event: Event? = try await commit(in: execution) { try $0.takeFirst(of: waits, until: until) }
+            guard let event else { throw interrupt(.parked) }
+            return event
+        }
+    }
+
+    private func value<Value>(of event: Event, among choices: [WorkflowChoice<Value>]) throws -> Value {
+        let call = WorkflowCall(kind: event.kind, name: event.name)
+        // `nextEvent` returns only the event of one of the choices.
+        return try (choices.first { $0.wait.call == call } ?? choices[0]).value(event, self)
     }
 
     /// Records the wait as pending, unless it already is. Returns the time of its timeout, or nil if it has none.
@@ -121,17 +182,9 @@ extension WorkflowSteps {
         return progress.pending?.until
     }
 
-    /// Commits `change`, and returns the event that ends the wait. If the wait goes on, throws to suspend the run.
-    private func commitWait(
-        in execution: WorkflowExecution, _ change: @escaping @Sendable (WorkflowRow) throws -> WorkflowRow.Transition
-    ) async throws -> Event {
-        guard let event = try await commit(in: execution, change) else { throw interrupt(.parked) }
-        return event
-    }
-
     /// Encodes `value` as JSON, and checks the worker's size limit if `execution` is given. If either fails, the run
     /// becomes stuck, and `role` describes the value in the error message.
-    private func stored(_ value: some Codable & Sendable, as role: String, in execution: WorkflowExecution?) throws
+    func stored(_ value: some Codable & Sendable, as role: String, in execution: WorkflowExecution?) throws
         -> String
     {
         do {

@@ -3,13 +3,13 @@
 /// It is not `Sendable`: a workflow does one thing at a time, and uses children for concurrent work.
 ///
 /// When a workflow has to wait, the waiting method throws an internal error to exit the workflow's code. The run is
-/// replayed later. Let that error pass, by catching only `WorkflowError`. If the code catches the internal error too,
-/// every further method throws it again, and the workflow's result is ignored.
+/// replayed later. Let that error pass, by catching only `WorkflowError` and `WorkflowCancellation`. If the code
+/// catches the internal error too, every further method throws it again, and the workflow's result is ignored.
 public final class WorkflowSteps {
     typealias Event = WorkflowHistory.Event
 
-    /// Workflow code that catches `Interruption`, and then calls this many more methods, is assumed to loop forever.
-    static let maxCallsAfterInterruption = 10_000
+    /// Workflow code that goes on after this many of its calls were interrupted or cancelled is assumed to loop forever.
+    static let maxRejectedCalls: Int = 10_000
 
     private struct Interruption: Error, CustomStringConvertible {
         let description = "the workflow is interrupted, and will be replayed: let this error pass"
@@ -21,16 +21,24 @@ public final class WorkflowSteps {
     let inputType: any Sendable.Type
     let storedInput: String
     var progress: WorkflowProgress
-    private let execution: WorkflowExecution?
-    private let end: (WorkflowDefinition.Pass) -> Void
-    private let isEnded: Bool
+    let execution: WorkflowExecution?
+    let isEnded: Bool
     /// The history events that have not been replayed yet. Events of kind `.change` are kept in `changes` instead.
-    private var recorded: ArraySlice<Event>
-    private var changes: [String: Bool] = [:]
+    var recorded: ArraySlice<Event>
+    var changes: [String: Bool] = [:]
+    /// The changes that the run has taken, and that this code has not asked for yet.
+    var unaskedChanges: [String] = []
+    /// The reason of a requested cancellation, which may not have reached the code yet.
+    let cancelReason: String?
+    /// The cancellation, from the point at which it has reached the code.
+    var cancellation: WorkflowCancellation?
+    var cleanUpDepth: Int = 0
+    var undos: [Undo] = []
+    private(set) var interruption: WorkflowDefinition.Ending?
+    private let end: (WorkflowDefinition.Pass) -> Void
     private var occurrences: [String: Int] = [:]
     private var historyBytes: Int
-    private var interruption: WorkflowDefinition.Ending?
-    private var callsAfterInterruption = 0
+    private var rejectedCalls: Int = 0
 
     init(
         _ history: WorkflowHistory, inputType: any Sendable.Type, execution: WorkflowExecution?,
@@ -44,39 +52,35 @@ public final class WorkflowSteps {
         progress = WorkflowProgress(position: history.events.count, pending: history.status.pending)
         recorded = history.events.filter { $0.kind != .change }[...]
         historyBytes = history.events.reduce(0) { $0 + $1.byteCount }
-        for event in history.events where event.kind == .change { changes[event.name] = true }
+        cancelReason = history.status.cancelReason
+        for event in history.events where event.kind == .change {
+            changes[event.name] = true
+            if event.value == Self.bindingChange { unaskedChanges.append(event.name) }
+        }
     }
 
     /// Whether the body is replaying its history. Use it only to avoid duplicate logs, never for the workflow's logic.
     public var isReplaying: Bool { !recorded.isEmpty || progress.pending != nil || execution == nil }
-
-    /// Returns whether this run takes a newly added code path: `if step.changed("fraud-check") { … } else { … }`.
-    ///
-    /// A replay must repeat the run's earlier steps. So a run that passed this point under the old code gets false, and
-    /// all other runs get true. A run always gets the same result for the same name.
-    ///
-    /// Once all runs that got false have ended, you can remove the call and its `else` branch.
-    public func changed(_ name: String) -> Bool {
-        let name = SagaState.message(name)
-        if let known = changes[name] { return known }
-        let isNew = recorded.isEmpty && progress.pending == nil && !isEnded && interruption == nil
-        changes[name] = isNew
-        if isNew { append(Event(kind: .change, name: name)) }
-        return isNew
-    }
 
     /// Replays the next event of the run's recorded history, which must match `kind` and `name`. If all recorded events
     /// have been replayed, calls `live` to perform the operation and produce a new event.
     func nextEvent(_ kind: Event.Kind, _ name: String, live: (WorkflowExecution) async throws -> Event) async throws
         -> Event
     {
+        try await nextEvent(among: [WorkflowCall(kind: kind, name: name)], live: live)
+    }
+
+    /// Returns the next event like `nextEvent(_:_:live:)`, for a call with one or more alternatives.
+    func nextEvent(among calls: [WorkflowCall], live: (WorkflowExecution) async throws -> Event) async throws -> Event {
         try await checkInterruption()
-        if let next = upcoming, next != (kind, name) { throw interrupt(mismatch("asks for \(kind.named(name))", next)) }
+        try await checkCancellation(before: calls)
+        try checkHistory(fits: calls)
         if let event = recorded.popFirst() { return event }
         guard let execution else { throw interrupt(.parked) }
         let settings = execution.worker.settings
-        if let problem = WorkflowStore.violation(ofName: name) {
-            throw interrupt(.stuck("the name of a \(kind) \(problem)"))
+        for call in calls {
+            guard let problem = WorkflowStore.violation(ofName: call.name) else { continue }
+            throw interrupt(.stuck("the name of a \(call.kind) \(problem)"))
         }
         guard progress.position + progress.events.count < settings.maxHistoryEvents,
             historyBytes < settings.maxHistoryBytes
@@ -88,10 +92,26 @@ public final class WorkflowSteps {
         return try await live(execution)
     }
 
+    /// Makes the run stuck unless one of `calls` is next in its history, or the code may continue the history with them.
+    func checkHistory(fits calls: [WorkflowCall]) throws {
+        if let next = upcoming, !calls.contains(next) {
+            throw interrupt(mismatch(calls.first.map { "asks for \($0)" } ?? "starts over", next))
+        }
+        if recorded.isEmpty { try checkChanges() }
+    }
+
+    /// Makes the run stuck if it has taken a branch that this code does not know. Call it at the end of the history.
+    func checkChanges() throws {
+        if let unknownChange { throw interrupt(unknownChange) }
+    }
+
     /// Returns `<name>/<n>` for the nth call with this kind and name.
-    func label(_ kind: Event.Kind, _ name: String) -> String {
-        occurrences[kind.named(name), default: 0] += 1
-        return "\(name)/\(occurrences[kind.named(name), default: 0])"
+    func label(_ kind: Event.Kind, _ name: String) -> String { label(kind.named(name), name) }
+
+    /// Returns `<name>/<n>` for the nth use of `counter`.
+    func label(_ counter: String, _ name: String) -> String {
+        occurrences[counter, default: 0] += 1
+        return "\(name)/\(occurrences[counter, default: 0])"
     }
 
     @discardableResult func append(_ event: Event) -> Event {
@@ -113,6 +133,11 @@ public final class WorkflowSteps {
         } catch {
             throw interrupt(.abandoned(error))
         }
+        return try didCommit(transition)
+    }
+
+    /// Notes that `progress` is saved, and returns the event that the transaction has added, if any.
+    func didCommit(_ transition: WorkflowRow.Transition) throws -> Event? {
         guard case .continues(let event) = transition else { throw interrupt(.parked) }
         if let event { append(event) }
         progress.position += progress.events.count
@@ -135,12 +160,16 @@ public final class WorkflowSteps {
 
     func checkInterruption() async throws {
         guard interruption != nil else { return }
-        callsAfterInterruption += 1
-        if callsAfterInterruption == Self.maxCallsAfterInterruption {
-            end(WorkflowDefinition.Pass(ending: .runaway, unsaved: progress))
-            await withUnsafeContinuation { (_: UnsafeContinuation<Void, Never>) in }
-        }
+        await countRejectedCall()
         throw Interruption()
+    }
+
+    /// Never returns if the code seems to catch every error in an endless loop.
+    func countRejectedCall() async {
+        rejectedCalls += 1
+        guard rejectedCalls == Self.maxRejectedCalls else { return }
+        end(WorkflowDefinition.Pass(ending: .runaway, unsaved: progress))
+        await withUnsafeContinuation { (_: UnsafeContinuation<Void, Never>) in }
     }
 
     func interrupt(_ ending: WorkflowDefinition.Ending) -> any Error {
@@ -151,7 +180,7 @@ public final class WorkflowSteps {
     /// Returns `ending` if the replay has consumed the whole history. If events are left, the workflow's code no longer
     /// matches its history, and the run gets stuck.
     func verified(_ ending: WorkflowDefinition.Ending) -> WorkflowDefinition.Ending {
-        guard let next = upcoming else { return ending }
+        guard let next = upcoming else { return unknownChange ?? ending }
         return switch ending {
         case .failed(let error): mismatch("throws \"\(error)\"", next)
         case .startsOver: mismatch("starts over", next)
@@ -160,21 +189,36 @@ public final class WorkflowSteps {
     }
 
     /// Reports the outcome of this execution, once the workflow's body has returned or thrown.
-    func finish(_ ending: WorkflowDefinition.Ending) {
-        var ending = interruption ?? verified(ending)
+    func finish(_ result: Result<String, any Error>) {
+        var ending: WorkflowDefinition.Ending
+        switch (result, cancellation) {
+        case (.success, let cancellation?), (.failure(is WorkflowCancellation), let cancellation?):
+            ending = .cancelled(reason: cancellation.reason)
+        case (.success(let output), nil): ending = .completed(output: output)
+        case (.failure(let error), _): ending = .failed(SagaState.message(of: error))
+        }
+        ending = interruption ?? verified(ending)
         // If this task was cancelled, the body's error may be just a result of that. So do not record the run as
         // failed. `.abandoned` leaves it unfinished, and it is replayed later.
         if case .failed = ending, Task.isCancelled { ending = .abandoned(CancellationError()) }
         end(WorkflowDefinition.Pass(ending: ending, unsaved: progress))
     }
 
-    private var upcoming: (kind: Event.Kind, name: String)? {
-        recorded.first.map { ($0.kind, $0.name) } ?? progress.pending.map { ($0.kind, $0.name) }
+    private var upcoming: WorkflowCall? {
+        recorded.first.map { WorkflowCall(kind: $0.kind, name: $0.name) }
+            ?? progress.pending.map { WorkflowCall(kind: $0.kind, name: $0.name) }
     }
 
-    private func mismatch(_ action: String, _ next: (kind: Event.Kind, name: String)) -> WorkflowDefinition.Ending {
-        let location = "call \(recorded.startIndex + 1)"
-        return .mismatch(
-            "not deterministic: at \(location) the history has \(next.kind.named(next.name)), but the code \(action)")
+    private var unknownChange: WorkflowDefinition.Ending? {
+        unaskedChanges.first.map {
+            .mismatch(
+                "not deterministic: the history has \(Event.Kind.change.named($0)), but the code calls neither "
+                    + "`changed` nor `retireChange` with that name")
+        }
+    }
+
+    private func mismatch(_ action: String, _ next: WorkflowCall) -> WorkflowDefinition.Ending {
+        .mismatch(
+            "not deterministic: at call \(recorded.startIndex + 1) the history has \(next), but the code \(action)")
     }
 }

@@ -29,8 +29,9 @@ extension WorkflowWorker {
 
     /// Sends a signal to a run. The signal is stored until the run consumes it, and is dropped if the run ends first.
     ///
-    /// - Parameter key: makes the call idempotent: of the signals to one run with the same key, only the first counts.
-    /// - Returns: false if a signal with this `key` was already sent to the run.
+    /// - Parameter key: makes the call idempotent: of the signals to one run with the same name and key, only the first
+    ///   counts. With it, `delivery` tells whether the run has taken the signal.
+    /// - Returns: false if this signal was already sent to the run with this `key`.
     /// - Throws: `WorkflowError` (`notFound`, `ended`, `overloaded`, `invalid`), `SQLError`, or what encoding throws.
     @discardableResult
     public func send<Payload>(_ signal: WorkflowSignal<Payload>, _ payload: Payload, to id: String, key: String? = nil)
@@ -52,22 +53,46 @@ extension WorkflowWorker {
             signal.name, payload: json, key: key, sender: sender, maxWaiting: settings.maxWaitingSignals)
     }
 
-    /// Ends a run immediately, even a stuck one. The workflow gets no chance to undo anything, and its children keep
-    /// running. A step in progress is cancelled within a third of `claimTTL`.
+    /// Returns the state of the signal that was sent to a run with `key`; nil if there is no such signal or run.
     ///
+    /// - Throws: `WorkflowError.Code.invalid`, `SQLError`.
+    public func delivery<Payload>(of signal: WorkflowSignal<Payload>, key: String, to id: String) async throws
+        -> WorkflowSignalDelivery?
+    {
+        try await store.database.read { try self.delivery(of: signal, key: key, sender: nil, to: id, in: $0) }
+    }
+
+    /// Returns the latest value that a run has passed to `WorkflowSteps.report`; nil if there is none, or no such run.
+    ///
+    /// - Throws: `SQLError`, or what decoding throws.
+    public func progress<Value: Decodable & Sendable>(of id: String, as type: Value.Type) async throws -> Value? {
+        try await store.database.read { try self.progress(of: id, as: type, in: $0) }
+    }
+
+    /// Cancels a run and its children. Their calls then throw `WorkflowCancellation`, so that their code can clean up, and
+    /// a step in progress is interrupted within a few seconds. A run that reaches its end before that still completes.
+    ///
+    /// A run ends without its code if it has not begun, if it cannot be replayed, or if it is parked in its clean-up.
+    ///
+    /// - Parameter immediately: whether to end the run without its code in any case. Its children still clean up.
     /// - Returns: false if the run had already ended.
     /// - Throws: `WorkflowError.Code.notFound`, `SQLError`.
-    @discardableResult public func cancel(_ id: String, reason: String) async throws -> Bool {
-        defer { wake() }
-        let end: (workflow: String, transition: WorkflowRow.Transition)? = try await store.database.transaction {
+    @discardableResult public func cancel(_ id: String, reason: String, immediately: Bool = false) async throws -> Bool
+    {
+        defer { queue.checkStops() }
+        let result: (workflow: String, transition: WorkflowRow.Transition)? = try await store.database.transaction {
             connection in
             let row = self.row(id, connection)
             let status = try row.existingStatus()
             guard !status.phase.isFinal else { return nil }
-            return (status.workflow, try row.end(as: .cancelled, error: SagaState.message(reason)))
+            return (
+                status.workflow, try row.cancel(status, reason: SagaState.message(reason), immediately: immediately)
+            )
         }
-        if let end { ended(id, of: end.workflow, as: .cancelled, in: end.transition) }
-        return end != nil
+        if let result, case .ended = result.transition {
+            ended(id, of: result.workflow, as: .cancelled, in: result.transition)
+        }
+        return result != nil
     }
 
     /// Continues a failed run from one of its steps. That step and the later ones run again, with the same idempotency keys.

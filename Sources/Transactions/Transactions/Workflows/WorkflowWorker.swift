@@ -75,7 +75,7 @@ public final class WorkflowWorker: Service {
     }
 
     /// The migrations that create the workflow tables. Pass them to `SQLDatabase.migrate` before running a worker.
-    public static let migrations: [SQLMigration] = WorkflowStore.migrations
+    public static let migrations: [SQLMigration] = WorkflowStore.migrations + [WorkflowRow.reportsMigration]
 
     package let monitor: PartMonitor
     let settings: Settings
