@@ -3,7 +3,8 @@ import ApusSecurity
 /// The tables in which a component keeps its jobs, the runs of its schedules, and its workflows.
 public enum BackgroundTables {
     /// Add these to the `migrations` of a component that uses `job`, `schedule` or `workflow`.
-    public static let migrations: [SQLMigration] = WorkflowWorker.migrations + [keys, RunCaller.migration]
+    public static let migrations: [SQLMigration] =
+        WorkflowWorker.migrations + [keys, RunCaller.migration, RunID.workflowMigration]
 
     /// Only a run with a row here moves between partitions.
     static let keys: SQLMigration = SQLMigration(

@@ -1,4 +1,4 @@
-/// Records who has started a workflow's run or enqueued a job with a key, as a `CallerTag`.
+/// Records who has enqueued a job with a key, as a `CallerTag`.
 ///
 /// The column is NULL for other runs and for those from before its migration, which belong to every caller.
 enum RunCaller {

@@ -7,44 +7,50 @@ import ApusPrimitives
 public struct WorkflowHandle<Input: Codable & Sendable, Output: Sendable>: Sendable {
     /// The definition, with which another workflow of the component starts a child.
     public let workflow: Workflow<Input, Output>
-    fileprivate let app: ComponentContext
+    let app: ComponentContext
 
-    /// Creates a run if the transaction commits.
+    /// Sends a signal if the transaction commits. It is kept until the run waits for it, and dropped if the run ends first.
     ///
-    /// - Returns: false if the ID has a run, which is left as it is. An ID is forgotten seven days after its run has ended.
-    /// - Throws: `Problem` 409 if another `Caller` has started that run.
-    @discardableResult
-    public func start(id: String, _ input: Input, in sql: any SQLConnection) throws -> Bool {
-        defer { app.worker?.wake() }
-        return try find(id, in: sql) { worker, id in
-            guard try worker.enqueue(workflow, id: id, input: input, in: sql) else {
-                try RunCaller.check([id], in: sql)
-                return false
-            }
-            try RunCaller.record(for: id, in: sql)
-            return true
-        }
-    }
-
-    /// Sends a signal if the transaction commits. It is kept until the run waits for it.
-    ///
-    /// - Returns: false if the run has had a signal with this `key` from the current `Caller`.
+    /// - Parameter key: makes the call idempotent, and lets `delivery` tell whether the run has taken the signal.
+    /// - Returns: false if the run has had this signal with this `key` from the current `Caller`.
     /// - Throws: `Problem` 404 if there is no such run, 409 if it has ended, and 429 if 1,000 signals wait for it.
     @discardableResult
     public func send<Payload>(
         _ signal: WorkflowSignal<Payload>, _ payload: Payload, to id: String, key: String? = nil,
         in sql: any SQLConnection
     ) throws -> Bool {
-        defer { app.worker?.wake() }
-        return try find(id, in: sql) {
-            try $0.send(signal, payload, to: $1, key: key, sender: CallerTag.current, in: sql)
+        try find(id, in: sql) { worker, id in
+            defer { TransactionEnd.perform { worker.wake() } }
+            return try worker.send(signal, payload, to: id, key: key, sender: CallerTag.current, in: sql)
         }
     }
 
-    /// Ends a run without undoing its steps, and returns false if there is no such run or it has ended.
+    /// Returns the state of the signal that the current `Caller` has sent with `key`; nil if there is no such signal or run.
+    public func delivery<Payload>(of signal: WorkflowSignal<Payload>, key: String, to id: String) async throws
+        -> WorkflowSignalDelivery?
+    {
+        let sender: String = CallerTag.current
+        return try await app.database.read { sql in
+            try find(id, in: sql) { try $0.delivery(of: signal, key: key, sender: sender, to: $1, in: sql) }
+        }
+    }
+
+    /// Cancels a run and its children if the transaction commits. Their calls then throw `WorkflowCancellation`, so that
+    /// their code can clean up.
+    ///
+    /// - Parameter immediately: whether to end the run without its code. Its children still clean up.
+    /// - Returns: false if there is no such run, or it has ended.
     @discardableResult
-    public func cancel(id: String, reason: String, in sql: any SQLConnection) throws -> Bool {
-        try find(id, in: sql) { try $0.cancel($1, reason: reason, in: sql) }
+    public func cancel(id: String, reason: String, immediately: Bool = false, in sql: any SQLConnection) throws -> Bool
+    {
+        try find(id, in: sql) { try $0.cancelRun($1, reason: reason, immediately: immediately, in: sql) }
+    }
+
+    /// Returns the latest value that a run has passed to `WorkflowSteps.report`; nil if there is none, or no such run.
+    ///
+    /// - Throws: also what decoding throws.
+    public func progress<Value: Decodable & Sendable>(of id: String, as type: Value.Type) async throws -> Value? {
+        try await app.database.read { sql in try find(id, in: sql) { try $0.progress(of: $1, as: type, in: sql) } }
     }
 
     /// Returns nil if there is no such run.
@@ -61,8 +67,11 @@ public struct WorkflowHandle<Input: Codable & Sendable, Output: Sendable>: Senda
         throws -> Value
     {
         try app.withRun(id, of: workflow.name) { worker, id, keylessID in
-            // A run may be older than the declaration of the partition key.
-            try body(worker, id != keylessID && worker.status(of: keylessID, in: sql) != nil ? keylessID : id)
+            // A run may be older than the declaration of the partition key, unless it was restarted since.
+            let isKeyless: Bool =
+                try id != keylessID && worker.status(of: keylessID, in: sql) != nil
+                && worker.status(of: id, in: sql) == nil
+            return try body(worker, isKeyless ? keylessID : id)
         }
     }
 }
@@ -86,6 +95,7 @@ extension ComponentContext {
         register(workflow.name, limits: limits, hasTenant: tenant != nil) {
             $0.register(workflow, limits: limits, tenant: tenant)
         }
+        declare { $0.hasWorkflows = true }
         (Simulation.world as? any PartSimulator)?.declare(workflow.partName)
         return WorkflowHandle(workflow: workflow, app: self)
     }

@@ -30,6 +30,7 @@ public final class ComponentContext: @unchecked Sendable {
         var streamHub: StreamHub?
         var jobs: [String] = []
         var hasBarrierSteps: Bool = false
+        var hasWorkflows: Bool = false
         var sagaIDRetention: Duration? = .seconds(365 * 86_400)
         var internalRoutes: [(Router<ServiceContext>) throws -> Void] = []
         var internalMiddleware: [any MiddlewareProtocol<Request, Response, ServiceContext>] = []

@@ -50,20 +50,13 @@ public final class SagaHandle<State: Codable & Sendable>: Sendable {
         let scope = try app.currentKey()
         let key = try newID(of: id)
         if !former.isKnownEmpty, try await repeatsFormerSaga(id, storedID: key) { return false }
-        let suffix: String = Fingerprint.separator + CallerTag.current
+        let suffix: String = RunID.callerSuffix
         let fingerprint: String = try Fingerprint.of(state) + suffix
         // The ID outlives the saga's row, because the peers' barriers would skip the steps of a second saga with it.
-        let own = Marker(lookUp: .fingerprint(ofSaga: key)) {
-            // A statement that is put together with `SQLQuery.trailing` would cost each start further allocations.
-            guard let scope else {
-                return "INSERT INTO apus_saga_ids (id, fingerprint) VALUES (\(key), \(fingerprint))"
-            }
-            return
-                "INSERT INTO apus_saga_ids (id, fingerprint, partition_key) VALUES (\(key), \(fingerprint), \(scope))"
-        }
+        let own = Marker(lookUp: RunID.lookUp(key)) { RunID.insertion(key, fingerprint: fingerprint, key: scope) }
         let markers: [Marker] =
             try scope == nil
-            ? [own] : [Marker(lookUp: .fingerprint(ofSaga: KeyedSagaID.plain(id, of: saga.name))), own]
+            ? [own] : [Marker(lookUp: RunID.lookUp(KeyedSagaID.plain(id, of: saga.name))), own]
         let earlier: String? = try await coordinator.start(
             saga, id: key, state: state,
             committing: { insertion in
@@ -138,7 +131,7 @@ public final class SagaHandle<State: Codable & Sendable>: Sendable {
     /// - Throws: as `outcome(of:)`.
     public func storedID(of id: String) async throws -> String {
         let plainID: String = try KeyedSagaID.plain(id, of: saga.name)
-        if app.partitionKey != nil, try await !app.database.query(.fingerprint(ofSaga: plainID)).isEmpty {
+        if app.partitionKey != nil, try await !app.database.query(RunID.lookUp(plainID)).isEmpty {
             return plainID
         }
         let stored: String = try newID(of: id)
@@ -164,12 +157,6 @@ public final class SagaHandle<State: Codable & Sendable>: Sendable {
             throw Problem.badRequest("The partition key is invalid, or too long for this ID.")
         }
         return stored
-    }
-}
-
-extension SQLQuery {
-    fileprivate static func fingerprint(ofSaga id: String) -> SQLQuery {
-        "SELECT fingerprint FROM apus_saga_ids WHERE id = \(id)"
     }
 }
 

@@ -1,10 +1,10 @@
 import ApusPrimitives
 import ApusRuntime
 
-/// Forgets the IDs of sagas that ended long ago.
+/// Forgets the IDs of sagas and workflows that ended long ago.
 ///
 /// The table `apus_saga_ids` has no time. Instead, a walk along its primary key
-/// dates each ID whose saga is gone. That costs the start of a saga nothing, and no ID counts as older than it is.
+/// dates each ID whose run is gone. That costs the start of a run nothing, and no ID counts as older than it is.
 enum SagaIDPurge {
     static let migration: SQLMigration = SQLMigration(
         "1 dates", group: "apus.app.saga-ids",
@@ -18,14 +18,22 @@ enum SagaIDPurge {
     private static let interval: Duration = .seconds(7 * 86_400)
 
     static func schedule(in app: ComponentContext) {
-        guard app.parts.coordinator != nil, let retention = app.sagaIDRetention else { return }
+        guard app.parts.coordinator != nil || app.parts.hasWorkflows, let retention = app.sagaIDRetention else {
+            return
+        }
+        let saga: SQLQuery = "(SELECT 1 FROM apus_sagas s WHERE s.id = i.id)"
+        let workflow: SQLQuery = """
+            (SELECT 1 FROM apus_workflows w WHERE w.id = substr(i.id, \(raw: String(RunID.workflowPrefix.count + 1))))
+            """
+        let run: SQLQuery =
+            app.parts.hasWorkflows
+            ? "CASE WHEN i.id LIKE \(RunID.workflowPrefix + "%") THEN \(workflow) ELSE \(saga) END" : saga
         app.every(interval, "apus.purge.saga-ids") { [database = app.database, clock = app.clock] in
             let oldest: Int64 = clock.milliseconds - retention.milliseconds
             try await database.changeInBatches { last in
                 // Unlike a join or EXISTS, a scalar subquery always looks its row up by the index.
                 """
-                SELECT id, (SELECT at_ms FROM apus_saga_id_dates d WHERE d.id = i.id),
-                    (SELECT 1 FROM apus_sagas s WHERE s.id = i.id)
+                SELECT id, (SELECT at_ms FROM apus_saga_id_dates d WHERE d.id = i.id), \(run)
                 FROM apus_saga_ids i WHERE id > \(last?.values[0] ?? .text("")) ORDER BY id
                 """
             } change: { row -> SQLQuery? in
@@ -43,7 +51,7 @@ enum SagaIDPurge {
 }
 
 extension ComponentContext {
-    /// The minimum time for which the ID of an ended saga cannot start another one; nil keeps IDs for ever. Set it in `build`.
+    /// The minimum time for which the ID of an ended saga or workflow cannot start another one; nil keeps IDs for ever. Set it in `build`.
     ///
     /// The default is 365 days. Less than 90 days fails the start, because peers would still skip the steps of the second saga.
     public var sagaIDRetention: Duration? {

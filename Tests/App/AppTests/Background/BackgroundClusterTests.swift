@@ -76,6 +76,10 @@ struct BackgroundClusterTests {
         try await Campus.layout.withStoredDatabases(settings.data) { databases, map in
             for stored in databases where stored.schema.name == "courses" {
                 let own = keys.filter { map.partition(of: $0) == stored.schema.partition }
+                let records = try await stored.database.read {
+                    try $0.strings("SELECT partition_key FROM apus_saga_ids ORDER BY 1")
+                }
+                #expect(records == own)
                 let ids = try await stored.database.read { try $0.strings("SELECT id FROM apus_workflows") }
                 #expect(!own.isEmpty && ids.compactMap(KeyedSagaID.key).sorted() == own.flatMap { [$0, $0, $0, $0] })
             }
