@@ -336,8 +336,8 @@ public struct AppRuntime: Sendable {
 
     private func services(of context: ComponentContext) throws -> [any Service] {
         // An overdue step of a saga gets only one attempt, and periodic work none before its next time.
-        var services: [any Service] = BackgroundWork.combining(context.parts).map { service in
-            service is BackgroundWork || service is SagaCoordinator || service is PeriodicWork
+        var services: [any Service] = ComponentRunner.combining(context.parts).map { service in
+            service is ComponentRunner || service is SagaCoordinator || service is PeriodicWork
                 ? context.afterPeers(service) : service
         }
         // Only its owner can do the work of a partition.

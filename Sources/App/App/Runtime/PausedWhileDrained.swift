@@ -15,7 +15,7 @@ struct PausedWhileDrained: Service {
     /// Returns whether a service takes its work from the component's database, and can run again after a cancellation.
     static func applies(to service: any Service) -> Bool {
         service is SagaCoordinator || service is OutboxRelay || (service as? PeriodicWork)?.isJob == true
-            || service is BackgroundWork
+            || service is ComponentRunner
             || (service as? AfterPeers).map { applies(to: $0.work) } == true
     }
 
@@ -28,7 +28,7 @@ struct PausedWhileDrained: Service {
             if Task.isShuttingDownGracefully {
                 // The other instances may be of a version that cannot finish the sagas of this one.
                 let paused: any Service = (work as? AfterPeers)?.work ?? work
-                if paused is BackgroundWork || paused is SagaCoordinator { try await work.run() }
+                if paused is ComponentRunner || paused is SagaCoordinator { try await work.run() }
                 return
             }
             logger.info("resuming background work", metadata: metadata)

@@ -24,7 +24,7 @@ struct JobExecution: Sendable {
     let definition: JobDefinition
 
     private var worker: WorkflowWorker { run.worker }
-    /// Version 0.3.0 and earlier counted the attempts only in `pending`.
+    /// The number of this attempt. A migrated job has the count of its earlier ones only in `pending`.
     private var number: Int { max(run.claimCount, (run.status.pending?.attempts ?? 0) + 1) }
 
     func attempt() async -> RunWork.Ending {

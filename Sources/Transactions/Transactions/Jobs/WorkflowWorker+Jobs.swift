@@ -40,12 +40,12 @@ extension WorkflowWorker {
         }
     }
 
-    /// Creates a job with an ID that no other has. That costs the transaction no round trip.
+    /// Creates a run with an ID that no other has. That costs the transaction no round trip.
     package func add(
         _ id: String, as name: String, input: some Codable & Sendable, delay: Duration, priority: Int,
         in connection: any SQLConnection
     ) throws {
-        try insertJob(id, as: name, input: input, delay: delay, priority: priority, in: connection) {
+        try insertRun(id, as: name, input: input, delay: delay, priority: priority, in: connection) {
             try connection.execute($0)
         }
     }
@@ -58,7 +58,7 @@ extension WorkflowWorker {
         in connection: any SQLConnection
     ) throws {
         try row(id, connection).deleteFailedAttempts()
-        try insertJob(id, as: name, input: input, delay: delay, priority: priority, in: connection) { insertion in
+        try insertRun(id, as: name, input: input, delay: delay, priority: priority, in: connection) { insertion in
             try connection.execute(each: [
                 """
                 \(insertion) ON CONFLICT (id) DO UPDATE SET generation = apus_workflows.generation + 1,
@@ -72,7 +72,7 @@ extension WorkflowWorker {
         }
     }
 
-    private func insertJob(
+    private func insertRun(
         _ id: String, as name: String, input: some Codable & Sendable, delay: Duration, priority: Int,
         in connection: any SQLConnection, execute: (SQLQuery) throws -> Void
     ) throws {
