@@ -105,6 +105,8 @@ enum PlatformMetrics {
         "apus_raft_term": "The current term.",
         "apus_registry_preserved_instances": "Instances without heartbeats that self-preservation keeps registered.",
         "apus_rule_failures_total": "Failed rule evaluations.",
+        "apus_run_lost_claims_total":
+            "Attempts of sagas, workflows and jobs that lost their claims, and were repeated.",
         "apus_saga_active": "Sagas that this process runs.",
         "apus_saga_alerts_total": "Steps that became overdue.",
         "apus_saga_compensations_total": "Attempts to compensate or cancel a step.",

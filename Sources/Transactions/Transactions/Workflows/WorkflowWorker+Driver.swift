@@ -36,13 +36,25 @@ extension WorkflowWorker {
         timer.recordNanoseconds(took.nanoseconds)
     }
 
-    /// Sets this worker's share of a gauge, which all workers of the process add to.
-    private func set(_ label: String, to value: Int) {
+    /// The gauges that all workers of a process add to.
+    enum Gauge: CaseIterable {
+        case active, stuck, overdue
+
+        var meter: Meter {
+            switch self {
+            case .active: Meter(label: "apus_workflow_active")
+            case .stuck: Meter(label: "apus_workflow_stuck")
+            case .overdue: Meter(label: "apus_workflow_overdue")
+            }
+        }
+    }
+
+    private func set(_ gauge: Gauge, to value: Int) {
         state.withLock { state in
-            guard state.gauges[label]?.value != value else { return }
-            let (meter, earlier): (Meter, Int) = state.gauges[label] ?? (Meter(label: label), 0)
+            guard state.gauges[gauge]?.value != value else { return }
+            let (meter, earlier): (Meter, Int) = state.gauges[gauge] ?? (gauge.meter, 0)
             meter.add(value - earlier)
-            state.gauges[label] = (meter, value)
+            state.gauges[gauge] = (meter, value)
         }
     }
 
@@ -83,10 +95,10 @@ extension WorkflowWorker: RunDriver {
 
     package func runnerChanged(isRunning: Bool) {
         guard !isRunning else { return monitor.markStarted() }
-        for label in state.withLock({ $0.gauges.keys.sorted() }) { set(label, to: 0) }
+        for gauge in Gauge.allCases { set(gauge, to: 0) }
     }
 
-    package func slotsChanged(active: Int) { set("apus_workflow_active", to: active) }
+    package func slotsChanged(active: Int) { set(.active, to: active) }
 
     package func periodicWrites() -> [@Sendable () async -> Void] { [] }
 
@@ -103,8 +115,8 @@ extension WorkflowWorker: RunDriver {
             }
             return (stuck ?? 0, overdue)
         }
-        set("apus_workflow_stuck", to: stuck)
-        set("apus_workflow_overdue", to: overdue)
+        set(.stuck, to: stuck)
+        set(.overdue, to: overdue)
         try await store.purgeSignalKeys(before: clock.now() - settings.retention.milliseconds)
         return stuck == 0 && overdue == 0
     }

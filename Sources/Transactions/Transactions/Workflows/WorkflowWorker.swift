@@ -71,7 +71,7 @@ public final class WorkflowWorker: Service {
         var tenants: [String: @Sendable (any Sendable) -> String] = [:]
         var gate: (any WorkflowGate)?
         /// This worker's share of the gauges of active, stuck and overdue runs.
-        var gauges: [String: (meter: Meter, value: Int)] = [:]
+        var gauges: [Gauge: (meter: Meter, value: Int)] = [:]
     }
 
     /// The migrations that create the workflow tables. Pass them to `SQLDatabase.migrate` before running a worker.

@@ -140,8 +140,10 @@ struct JobLimitTests {
     }
 
     @Test func `limits that make no sense fail the start`() async throws {
-        struct Faulty: App, Component {
-            static let components: [any Component.Type] = [Self.self]
+        struct Faulty: App {
+            static let components: [any Component.Type] = [Part.self]
+        }
+        struct Part: Component {
             static let migrations = BackgroundTables.migrations
 
             static func build(_ app: ComponentContext) {
