@@ -49,7 +49,7 @@ extension Cluster {
                 routes: routes, directory: runtime.directory, settings: settings, health: Self.health(of: runtime),
                 logger: runtime.logger)
         } else {
-            let upstreams = try await process.plan.app.describe().components.map {
+            let upstreams = try await process.plan.app.describe(secrets: .current).components.map {
                 let name: String = RunPlan.publicName(of: $0.name)
                 return ($0.routes, UpstreamCluster(name: name, source: .registry(service: name, labels: [:])))
             }
@@ -70,7 +70,7 @@ extension Cluster {
     /// Gives the public routes of each component a host on the private port, so that the gateway finds it by its name.
     private func addPublicHosts(to process: inout RunningProcess) async throws -> [ServiceHost] {
         let runtime: AppRuntime = process.assembly.runtime
-        let document: [UInt8] = try await process.plan.app.openAPIDocument()
+        let document: [UInt8] = try await process.plan.app.openAPIDocument(secrets: .current)
         var hosts: [ServiceHost] = []
         for context in process.assembly.contexts {
             let (instance, name) = (context.instance, RunPlan.publicName(of: context.instance.component))

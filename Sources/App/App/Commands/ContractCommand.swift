@@ -17,7 +17,7 @@ struct ContractCommand<A: App>: AsyncParsableCommand {
     func run() async throws {
         guard !file.isEmpty else { throw AppError.invalid("the name of the file is empty") }
         let old: AppContract? = try AppContract.read(from: file)
-        let contract: AppContract = try await AppContract.of(A.self)
+        let contract: AppContract = try await AppContract.of(A.self, secrets: .current)
         if let old {
             let changes: [ContractChange] = contract.changes(since: old)
             guard !changes.isEmpty else { return StandardStream.output.print("\(file) is up to date.") }

@@ -81,7 +81,9 @@ private struct DescribeCommand<A: App>: AsyncParsableCommand {
             commandName: "describe", abstract: "Print the components, routes and secret names as JSON.")
     }
 
-    func run() async throws { print(String(decoding: try JSONCoding.encode(await A.describe()), as: UTF8.self)) }
+    func run() async throws {
+        print(String(decoding: try JSONCoding.encode(await A.describe(secrets: .current)), as: UTF8.self))
+    }
 }
 
 extension HostSettings {

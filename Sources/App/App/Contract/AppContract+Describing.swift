@@ -2,8 +2,8 @@ extension AppContract {
     /// Returns the contract of an application. Its components are built on a temporary database, and nothing runs.
     ///
     /// - Throws: the error of a `build`; `AppError` for invalid declarations.
-    package static func of(_ app: any App.Type) async throws -> AppContract {
-        try await app.withBuiltComponents { contexts in
+    package static func of(_ app: any App.Type, secrets: SecretSource = .placeholders) async throws -> AppContract {
+        try await app.withBuiltComponents(secrets: secrets) { contexts in
             let catalog = TypeCatalog()
             let components: [ComponentEntry] = zip(app.components, contexts)
                 .sorted { $0.0.name < $1.0.name }

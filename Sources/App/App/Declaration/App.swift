@@ -89,8 +89,8 @@ extension App {
         try DeclaredName.checkDistinct(commandNames) { "two commands are named '\($0)'; rename yours" }
     }
 
-    package static func describe() async throws -> AppDescription {
-        try await withBuiltComponents { built in
+    package static func describe(secrets: SecretSource = .placeholders) async throws -> AppDescription {
+        try await withBuiltComponents(secrets: secrets) { built in
             AppDescription(
                 name: name,
                 components: zip(built, components).map {
@@ -103,19 +103,35 @@ extension App {
     }
 
     /// Builds every component on a temporary database, without running it, and passes what it declares to `body`.
-    static func withBuiltComponents<Value>(_ body: ([ComponentContext]) -> Value) async throws -> Value {
+    ///
+    /// - Parameters:
+    ///   - only: the name of the one component to build.
+    ///   - secrets: a program passes its own, since a placeholder may not be a value that `build` can parse.
+    static func withBuiltComponents<Value>(
+        only: String? = nil, secrets: SecretSource = .placeholders, _ body: ([ComponentContext]) -> Value
+    ) async throws -> Value {
         try validate()
         let database = try SQLiteDatabase.inMemory()
         defer { database.close() }
         var built: [ComponentContext] = []
         let dependencies = DependencyValues()
-        for component in components {
+        for component in components where only == nil || only == component.name {
             var environment = ComponentEnvironment(
                 instance: ComponentInstance(component.name), components: components.map { $0.name }, database: database,
                 store: EmbeddedStore(), logger: Logger(label: name))
             environment.dependencies = dependencies
+            environment.secrets = secrets.forDescribing
             let context = ComponentContext(environment)
-            try await component.install(in: context)
+            do {
+                try await component.install(in: context)
+            } catch let error where !(error is AppError) {
+                let missing: [String] = environment.secrets.missing(component.secrets)
+                if missing.isEmpty { throw error }
+                throw AppError(
+                    "\(component.name) cannot be built with placeholders for its secrets (\(error)); "
+                        + "set \(missing.joined(separator: ", ")), or declare a `placeholder` that it accepts",
+                    cause: error)
+            }
             built.append(context)
         }
         try PublicPort.checkDistinctRoutes(of: built)

@@ -9,7 +9,7 @@ struct ManifestCommand<A: App>: AsyncParsableCommand {
     @OptionGroup var settings: ManifestSettings
 
     func run() async throws {
-        let files = try settings.files(for: await A.describe())
+        let files = try settings.files(for: await A.describe(secrets: .current))
         guard let output = settings.output else {
             for file in files { print(file.text) }
             return

@@ -42,7 +42,9 @@ extension ComponentContext {
 
 extension App {
     /// Returns the document of all components, wherever they run.
-    package static func openAPIDocument() async throws -> [UInt8] { try await withBuiltComponents(openAPIDocument) }
+    package static func openAPIDocument(secrets: SecretSource) async throws -> [UInt8] {
+        try await withBuiltComponents(secrets: secrets, openAPIDocument)
+    }
 
     /// Returns the JSON that `openapi` writes, and that the public port serves.
     static func openAPIDocument(of built: [ComponentContext]) -> [UInt8] {

@@ -7,7 +7,7 @@ struct OpenAPICommand<A: App>: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let document: [UInt8] = try await A.withBuiltComponents { A.openAPIDocument(of: $0) }
+        let document: [UInt8] = try await A.openAPIDocument(secrets: .current)
         StandardStream.output.print(String(decoding: document, as: UTF8.self), terminator: "")
     }
 }

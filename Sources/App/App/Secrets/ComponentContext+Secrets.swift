@@ -14,7 +14,8 @@ public struct Secret: Sendable, Hashable, Codable {
     ///
     /// - Parameters:
     ///   - name: up to 100 capitals, digits and underscores, other than `APUS_…`, `…_FILE`, `DATABASE_URL` and `BROKER_URL`.
-    ///   - placeholder: the value of a required secret in tests and in `describe`. Set it if `build` parses the value.
+    ///   - placeholder: the value of a required secret in tests, and in commands such as `describe` if it is not set. Choose
+    ///     one if `build` parses the value.
     public init(_ name: String, isOptional: Bool = false, placeholder: String = "placeholder") {
         self.name = name
         self.isOptional = isOptional

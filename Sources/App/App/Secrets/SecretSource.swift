@@ -10,14 +10,34 @@ package struct SecretSource: Sendable, Equatable {
     /// Nil stands for the environment of this process.
     private var variables: [String: SecretValue]?
     private var usesPlaceholders: Bool = false
+    /// Whether a program builds its components only to learn what they declare.
+    private var isDescribing: Bool = false
 
     package init(_ variables: [String: String]? = nil) { self.variables = variables?.mapValues(SecretValue.init) }
 
-    /// The source of tests and descriptions, which ignores the environment.
+    /// The secrets in the variables that commands read.
+    package static var current: SecretSource { SecretSource(AppVariables.current.values) }
+
+    /// The source of tests, which ignores the environment.
     package static var placeholders: SecretSource {
         var source: SecretSource = SecretSource(Dictionary(testValues.map { ($0.name, $1) }, uniquingKeysWith: min))
         source.usesPlaceholders = true
         return source
+    }
+
+    /// The source with which a program builds its components without running them.
+    ///
+    /// A required secret has its value, which `build` may parse, or else its placeholder. An optional one is never set,
+    /// so that the declarations do not vary with the environment.
+    package var forDescribing: SecretSource {
+        var source: SecretSource = self
+        source.isDescribing = !usesPlaceholders
+        return source
+    }
+
+    /// Returns the names of the secrets for which `forDescribing` has found no value.
+    func missing(_ secrets: [Secret]) -> [String] {
+        secrets.filter { isDescribing && !$0.isOptional && (try? text($0.name)) == nil }.map(\.name)
     }
 
     /// Returns a value without its final line breaks, or nil if both variables are unset or empty.
@@ -44,6 +64,7 @@ package struct SecretSource: Sendable, Equatable {
     }
 
     func value(of secret: Secret) throws(AppError) -> SecretValue? {
+        if isDescribing { return secret.isOptional ? nil : SecretValue((try? text(secret.name)) ?? secret.placeholder) }
         let placeholder: String? = usesPlaceholders && !secret.isOptional ? secret.placeholder : nil
         return (try text(secret.name) ?? placeholder).map(SecretValue.init)
     }
