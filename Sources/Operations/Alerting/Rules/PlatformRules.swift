@@ -87,24 +87,32 @@ enum PlatformRules {
               summary: "{{ $labels.job }} drops {{ $labels.signal }}: {{ $labels.reason }}."
         - name: apus-transactions
           rules:
-          - alert: SagaStuck
+          - alert: SagaParked
             expr: max by (job) (apus_saga_stuck) > 0
             for: 1m
             labels: {severity: critical}
             annotations:
-              summary: "Sagas that this version of {{ $labels.job }} cannot continue: {{ $value }}."
+              summary: "Parked sagas of {{ $labels.job }}, which need an operator: {{ $value }}."
           - alert: SagaOverdue
             expr: max by (job) (apus_saga_overdue) > 0
             for: 1m
             labels: {severity: critical}
             annotations:
               summary: "Sagas of {{ $labels.job }} whose compensation or confirmation keeps failing: {{ $value }}."
-          - alert: WorkflowStuck
+          - alert: WorkflowParked
             expr: max by (job) (apus_workflow_stuck) > 0
             for: 1m
             labels: {severity: critical}
             annotations:
-              summary: "Workflows that {{ $labels.job }} cannot continue: {{ $value }}."
+              summary: "Parked jobs and workflows of {{ $labels.job }}, which need an operator: {{ $value }}."
+          # The counter first appears at 1, which `increase` alone does not see.
+          - alert: WorkflowFailed
+            expr: >-
+              max by (job, workflow) ((apus_workflow_total{outcome="failed"} unless apus_workflow_total offset 10m)
+              or increase(apus_workflow_total{outcome="failed"}[10m])) > 0
+            labels: {severity: warning}
+            annotations:
+              summary: "A run of {{ $labels.workflow }} in {{ $labels.job }} has failed."
           - alert: TransactionInDoubt
             expr: max by (job, database) (apus_two_phase_oldest_waiting_seconds) > 300
             labels: {severity: critical}

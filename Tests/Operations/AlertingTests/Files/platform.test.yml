@@ -149,6 +149,24 @@ tests:
     exp_alerts:
     - exp_labels: {job: order, signal: traces, reason: full, severity: warning}
       exp_annotations: {summary: "order drops traces: full."}
+- name: the first failed run raises an alert, and so does a later one
+  interval: 1m
+  input_series:
+  - {series: 'apus_workflow_total{job="order", workflow="ship", outcome="completed"}', values: 1+1x30}
+  - {series: 'apus_workflow_total{job="order", workflow="ship", outcome="failed"}', values: _ _ 1x17 2x10}
+  alert_rule_test:
+  - {eval_time: 1m, alertname: WorkflowFailed}
+  - eval_time: 2m
+    alertname: WorkflowFailed
+    exp_alerts:
+    - exp_labels: {job: order, workflow: ship, severity: warning}
+      exp_annotations: {summary: "A run of ship in order has failed."}
+  - {eval_time: 15m, alertname: WorkflowFailed}
+  - eval_time: 21m
+    alertname: WorkflowFailed
+    exp_alerts:
+    - exp_labels: {job: order, workflow: ship, severity: warning}
+      exp_annotations: {summary: "A run of ship in order has failed."}
 - name: instances that share a database give one alert
   interval: 1m
   input_series:
@@ -158,12 +176,12 @@ tests:
   - {series: 'apus_workflow_stuck{job="order"}', values: 0 3 3}
   - {series: 'apus_two_phase_oldest_waiting_seconds{job="order", database="stock"}', values: 200+60x3}
   alert_rule_test:
-  - {eval_time: 1m, alertname: SagaStuck}
+  - {eval_time: 1m, alertname: SagaParked}
   - eval_time: 2m
-    alertname: SagaStuck
+    alertname: SagaParked
     exp_alerts:
     - exp_labels: {job: order, severity: critical}
-      exp_annotations: {summary: "Sagas that this version of order cannot continue: 2."}
+      exp_annotations: {summary: "Parked sagas of order, which need an operator: 2."}
   - eval_time: 2m
     alertname: SagaOverdue
     exp_alerts:
@@ -171,10 +189,10 @@ tests:
       exp_annotations: {summary: "Sagas of order whose compensation or confirmation keeps failing: 1."}
   - {eval_time: 3m, alertname: SagaOverdue}
   - eval_time: 2m
-    alertname: WorkflowStuck
+    alertname: WorkflowParked
     exp_alerts:
     - exp_labels: {job: order, severity: critical}
-      exp_annotations: {summary: "Workflows that order cannot continue: 3."}
+      exp_annotations: {summary: "Parked jobs and workflows of order, which need an operator: 3."}
   - {eval_time: 1m, alertname: TransactionInDoubt}
   - eval_time: 2m
     alertname: TransactionInDoubt
