@@ -14,7 +14,7 @@ struct FailedRuns: Sendable {
             """)
         return try rows.map { row in
             let id: String = try row.decode("id")
-            let state: String = try row.decode("phase", as: String.self) == "failed" ? "has failed" : "is stuck"
+            let state: String = try row.decode("phase", as: String.self) == "failed" ? "has failed" : "is parked"
             return "the run '\(id)' of \(component) \(state) (\(try row.decode("error", as: String?.self) ?? ""))"
         }
     }

@@ -28,10 +28,10 @@ struct ConsolePages {
                 events = EventClient(store: store, directory: directory, client: client)
             }
             sections += [
-                OverviewSection(telemetry: telemetry, alerts: sources.alerts),
+                OverviewSection(telemetry: telemetry, alerts: sources.alerts, listsRuns: runs != nil),
                 RoutesSection(telemetry: telemetry, timeline: timeline),
                 TracesSection(telemetry: telemetry, timeline: timeline), LogsSection(telemetry: telemetry),
-                MetricsSection(telemetry: telemetry), SagasSection(telemetry: telemetry, client: runs),
+                MetricsSection(telemetry: telemetry), RunsSection(telemetry: telemetry, client: runs),
                 QueuesSection(telemetry: telemetry, events: events),
             ]
             if let alerts = sources.alerts {

@@ -326,7 +326,7 @@ final class SagaExecution {
                 level: level, record.phase == .compensated ? "the saga was compensated" : "the saga ended",
                 metadata: ["phase": "\(record.phase)", "error": "\(record.error ?? "none")"])
         case .stuck:
-            logger.error("the saga is stuck", metadata: ["error": "\(record.error ?? "unknown")"])
+            logger.error("the saga is parked", metadata: ["error": "\(record.error ?? "unknown")"])
         case .claimLost:
             logger.warning("another coordinator has taken over the saga")
         case .waiting, .stopped:

@@ -80,7 +80,7 @@ extension SagaRecord {
     }
 
     private func requireNotStuck() throws(SagaError) {
-        guard phase != .stuck else { throw SagaError(.wrongPhase, "the saga \(id) is stuck: \(error ?? "unknown")") }
+        guard phase != .stuck else { throw SagaError(.wrongPhase, "the saga \(id) is parked: \(error ?? "unknown")") }
     }
 }
 

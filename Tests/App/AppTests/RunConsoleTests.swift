@@ -68,14 +68,14 @@ struct RunConsoleTests {
         }
 
         func runs(_ query: String) async throws -> [String] {
-            try await links(on: "/sagas/runs?\(query)", to: "/sagas/run?")
+            try await links(on: "/runs/list?\(query)", to: "/runs/run?")
         }
 
         /// Waits until the run's page offers the action.
         func action(_ name: String, on run: String) async throws -> String {
             var found: String?
             try await eventually {
-                found = try await links(on: run, to: "/sagas/run/action").first { $0.contains("action=\(name)") }
+                found = try await links(on: run, to: "/runs/run/action").first { $0.contains("action=\(name)") }
                 return found != nil
             }
             return found ?? ""
@@ -110,7 +110,7 @@ struct RunConsoleTests {
 
         try await checkList(browser)
         try await checkActions(browser)
-        try await checkStuckRuns(browser, data: settings.data)
+        try await checkParkedRuns(browser, data: settings.data)
         try await checkToken(of: app.runtime)
         try await checkGaps(browser, store: app.runtime.store)
 
@@ -121,17 +121,17 @@ struct RunConsoleTests {
     }
 
     private func checkList(_ browser: Browser) async throws {
-        try await eventually { try await browser.runs("kind=workflow&status=waiting").count == 1 }
-        let first: [String] = try await browser.runs("name=leave")
-        let older: [String] = try await browser.links(on: "/sagas/runs?name=leave", to: "/sagas/runs?")
-        let second: [String] = try await browser.links(on: try #require(older.first), to: "/sagas/run?")
+        try await eventually { try await browser.runs("type=workflow&status=waiting").count == 1 }
+        let first: [String] = try await browser.runs("kind=leave")
+        let older: [String] = try await browser.links(on: "/runs/list?kind=leave", to: "/runs/list?")
+        let second: [String] = try await browser.links(on: try #require(older.first), to: "/runs/run?")
         #expect(first.count == 50 && Set(first + second).count == 55 && second.count == 5)
         for number in 1...2 { #expect(first.contains { $0.contains("partition=\(number)") }) }
-        #expect(try await browser.links(on: "/sagas", to: "/sagas/run?").count == 10)
-        for query in ["status=fine", "kind=x", "q=%00", "before=x"] {
-            #expect(try await browser.send("/sagas/runs?\(query)").status == 400, "\(query)")
+        #expect(try await browser.links(on: "/runs", to: "/runs/run?").count == 10)
+        for query in ["status=fine", "type=x", "q=%00", "before=x"] {
+            #expect(try await browser.send("/runs/list?\(query)").status == 400, "\(query)")
         }
-        #expect(try await browser.send("/sagas/run?service=parcels&kind=workflow&id=p2").status == 404)
+        #expect(try await browser.send("/runs/run?service=parcels&type=workflow&id=p2").status == 404)
     }
 
     private func checkActions(_ browser: Browser) async throws {
@@ -146,20 +146,22 @@ struct RunConsoleTests {
         for _ in 1...2 { #expect(try await browser.send(signal, form: form).status == 303) }
         try await eventually { try await browser.text(saga).contains("Status succeeded") }
         #expect(try await browser.text(saga).contains("signalled approval by somebody (console at 127.0.0.1)"))
+        #expect(try await browser.text(saga).contains("Values State 3"))
+        #expect(try await browser.text(saga).contains("Signal Sent Payload approval 3"))
         #expect(try await browser.send(signal, form: "nonce=2&reason=x&payload=3").status == 409)
 
         let workflow: String = try #require(try await browser.runs("q=p1").first)
         let cancel: String = try await browser.action("cancel", on: workflow)
         #expect(try await browser.send(cancel, form: "reason=lost").status == 303)
         #expect(try await browser.runs("status=cancelled") == [workflow])
-        #expect(try await browser.links(on: "/changes", to: "/sagas/run?") == [workflow, saga])
+        #expect(try await browser.links(on: "/changes", to: "/runs/run?") == [workflow, saga])
         #expect(
             try await browser.text("/changes").contains(
                 "cancel parcels workflow p1 somebody (console at 127.0.0.1) lost"))
     }
 
     /// The sagas of both partitions are parked: the command retries them, and the console cancels them.
-    private func checkStuckRuns(_ browser: Browser, data: DataSettings) async throws {
+    private func checkParkedRuns(_ browser: Browser, data: DataSettings) async throws {
         func waitForRuns(_ count: Int) async throws {
             try await eventually { try await browser.runs("q=user1&status=waiting").count == count }
         }
@@ -176,20 +178,21 @@ struct RunConsoleTests {
                 }
             }
             try await park()
-            try await RunSelection.parse(["--all"]).perform(.retry, in: databases)
+            try await RunSelection.parse(["--all"]).perform(RunAction(.retry), in: databases)
             try await park()
-            try await RunSelection.parse(["/user10/leave/user10 <xss>'&"]).perform(.cancel, in: databases)
+            try await RunSelection.parse(["/user10/leave/user10 <xss>'&"]).perform(RunAction(.cancel), in: databases)
         }
-        let actions: [String] = try await browser.links(on: "/sagas/runs?status=stuck", to: "/sagas/runs/action")
+        let actions: [String] = try await browser.links(on: "/runs/list?status=parked", to: "/runs/list/action")
         let cancel: String = try #require(actions.last)
         #expect(try await browser.send(cancel, form: "reason=+").status == 422)
         #expect(try await browser.send(cancel, form: "nonce=1&reason=x").bodyText.contains("Runs cancelled: 10."))
         try await eventually { try await browser.runs("status=compensated").count == 11 }
+        #expect(try await browser.text("/changes").contains("cancel all parked runs"))
     }
 
     private func checkToken(of runtime: AppRuntime) async throws {
         for token in ["", "guess"] {
-            for path in [RunAPI.listPath, RunAPI.detailPath, RunAPI.actionPath] {
+            for path in [RunAPI.listPath, RunAPI.detailPath, RunAPI.actionPath, RunAPI.batchPath, RunAPI.pausePath] {
                 let request = ServiceRequest("POST", path, headers: [(RunAPI.tokenHeader, token)])
                 #expect(try await runtime.client.send(request, to: "parcels").status == 403)
             }
@@ -201,8 +204,8 @@ struct RunConsoleTests {
         // The console has no route for runs, like an instance of an earlier release.
         let dead = ServiceInstance(service: "dead", id: "dead-1", host: "127.0.0.1", port: browser.port)
         _ = try await store.put(dead.key, Bytes(try JSONEncoder().encode(dead)))
-        try await eventually { try await !browser.text("/sagas/runs").contains("dead are missing. It has no") }
-        let text: String = try await browser.text("/sagas/runs?q=p1")
+        try await eventually { try await !browser.text("/runs/list").contains("dead are missing. It has no") }
+        let text: String = try await browser.text("/runs/list?q=p1")
         #expect(text.contains("Runs of gone are missing. It has no available instance."))
         #expect(text.contains("Runs of dead are missing.") && text.contains("p1 parcel"))
     }

@@ -12,7 +12,7 @@ struct AccessTests {
     private static let pages = [
         "/", "/overview", "/routes", "/traces", "/traces/\(String(repeating: "a", count: 32))", "/logs",
         "/query?query=up",
-        "/sagas", "/queues", "/changes", "/instances", "/partitions", "/settings", "/locks", "/unknown",
+        "/runs", "/queues", "/changes", "/instances", "/partitions", "/settings", "/locks", "/unknown",
     ]
 
     private func withTelemetry(
@@ -92,14 +92,14 @@ struct AccessTests {
         try await withTelemetry(ConsoleSettings(hostNames: ["console.test"])) { bench in
             #expect(try await bench.post("publish", ["version": "1", "text": "a: 1"]).status == 401)
             try await bench.signIn("billing", [.read], in: "finance")
-            for page in ["/logs", "/sagas/runs"] { #expect(try await bench.get(page).status == 401) }
+            for page in ["/logs", "/runs/list"] { #expect(try await bench.get(page).status == 401) }
             #expect(
                 try await bench.post(to: "/sign-in", ["token": bench.token]).bodyText.contains("billing has no grant"))
 
             try await bench.signIn("ada", [.read], in: "console")
             #expect(try await bench.get("/logs").status == 200)
             #expect(try await bench.post("publish", ["version": "1", "text": "a: 1"]).status == 403)
-            let cancel: String = "/sagas/run/action?service=order&kind=saga&id=1&action=cancel"
+            let cancel: String = "/runs/run/action?service=order&type=saga&id=1&action=cancel"
             #expect(try await bench.get(cancel).status == 403)
             #expect(try await bench.post(to: cancel, ["reason": "none"]).status == 403)
             try await bench.admin.revoke("ada", in: "console")

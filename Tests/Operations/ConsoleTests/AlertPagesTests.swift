@@ -84,7 +84,7 @@ struct AlertPagesTests {
               interval: 100ms
               rules:
               - {alert: Overdue, expr: apus_saga_overdue or vector(1)}
-              - {alert: Failing, expr: apus_workflow_total or vector(1), labels: {workflow: refund}}
+              - {alert: Failing, expr: 'apus_workflow_total{outcome="failed"} or vector(1)', labels: {workflow: refund}}
             """
         try await withAlerts(ConsoleBench.settings, rules: rules) { bench in
             var links: Set<String> = []
@@ -93,7 +93,7 @@ struct AlertPagesTests {
                 #expect(try await bench.get(link).status == 200)
                 links.insert(link)
             }
-            #expect(links == ["/sagas/runs?kind=saga&status=overdue", "/sagas/runs?kind=workflow&name=refund"])
+            #expect(links == ["/runs/list?type=saga&status=overdue", "/runs/list?status=failed&kind=refund"])
         }
     }
 }

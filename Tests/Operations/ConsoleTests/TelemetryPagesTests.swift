@@ -159,12 +159,14 @@ struct TelemetryPagesTests {
             + series("apus_messages_lag", ["group": "mail", "topic": "orders"], perSecond: 7)
             + series("apus_messages_dead_letters", ["group": "mail", "topic": "orders"], perSecond: 2)
         try await with(TelemetryBatch(metrics: metrics)) { bench in
-            let sagas = try await bench.text("/sagas?last=5m")
+            let sagas = try await bench.text("/runs?last=5m")
             for text in [
-                "3 stuck", "order completed", "order charge 300 failed 199 ms", "Workflows No service reports any.",
+                "3 parked", "order completed", "order charge 300 failed 199 ms",
+                "Jobs and workflows No service reports any.",
             ] {
                 #expect(sagas.contains(text))
             }
+            #expect(try await bench.text("/overview").contains("Work that needs an operator 3 parked sagas"))
             #expect(try await bench.text("/queues").contains("orders → mail 7 2 shop"))
             #expect(
                 try await bench.text("/query".with(["query": "sum(rate(apus_saga_total[1m]))"])).contains(
@@ -207,7 +209,7 @@ struct TelemetryPagesTests {
         try await with(TelemetryBatch(spans: [span], logs: [line], metrics: metrics)) { bench in
             for target in [
                 "/overview", "/routes", "/routes/one".with(["service": text, "route": "GET " + text]), "/traces",
-                "/traces".with(["q": text, "name": text, "show": text]), "/traces/\(span.traceID)", "/logs", "/sagas",
+                "/traces".with(["q": text, "name": text, "show": text]), "/traces/\(span.traceID)", "/logs", "/runs",
                 "/queues",
                 "/query?query=apus_messages_lag",
             ] {

@@ -43,7 +43,7 @@ import Testing
                 within: .seconds(120))
         }
         try await eventually { try await page("/settings").bodyText.contains("application.properties") }
-        for path in ["/queues", "/sagas"] { #expect(try await page(path).status == 200) }
+        for path in ["/queues", "/runs"] { #expect(try await page(path).status == 200) }
         #expect(try await console.end() == 0)
         withExtendedLifetime(directory) {}
 

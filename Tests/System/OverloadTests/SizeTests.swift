@@ -44,7 +44,7 @@ import Testing
             }
             let small = try await process.client("bob").send("PUT /sagas/small", body: #"{"bytes":9,"waits":false}"#)
             #expect(small.bodyText.contains("succeeded"))
-            #expect(try await process.command("sagas", "list", "--unfinished").run().contains("file/\(count)"))
+            #expect(try await process.command("runs", "list", "--unfinished").run().contains("file/\(count)"))
 
             let tooLarge = try await ada.send("PUT /sagas/large", body: #"{"bytes":5000000,"waits":true}"#)
             #expect(tooLarge.status == 413)

@@ -54,7 +54,7 @@ import Testing
         try await system.running {
             let users: [DepotClient] = try await DepotClient.logIn(port: port)
             try await journals.check(for: users)
-            #expect(try await unfinishedRuns().count { $0.contains("stuck") } == 3)
+            #expect(try await unfinishedRuns().count { $0.contains(" parked ") } == 3)
             try await checkSessions(received.sessions, areValid: name != "depot-backup")
             #expect(try await users[0].call("GET /desk/limit") == 4321)
             #expect(try await users[0].call("GET /lockers/limit") == 1234)
@@ -64,7 +64,7 @@ import Testing
                 try await checkStream(of: user, after: #require(received.streams[user.name]))
                 try await continueWork(of: user)
             }
-            try await system.command("sagas", "retry", "--all").run()
+            try await system.command("runs", "retry", "--all").run()
             try await system.command("events", "replay", "--all").run()
             journals.own["waiting"] = ["opened", "closed with 500"]
             journals.own["parked"] = ["job done"]
@@ -100,9 +100,9 @@ import Testing
         }
     }
 
-    /// Returns the rows of `sagas list --unfinished`.
+    /// Returns the rows of `runs list --unfinished`.
     private func unfinishedRuns() async throws -> [Substring] {
-        let table: String = try await system.command("sagas", "list", "--unfinished", "--limit", "100").run()
+        let table: String = try await system.command("runs", "list", "--unfinished", "--limit", "100").run()
         return table.split(separator: "\n").filter { !$0.hasPrefix("COMPONENT") }
     }
 

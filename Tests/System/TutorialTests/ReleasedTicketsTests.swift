@@ -44,7 +44,7 @@ import Testing
         try await ada.expectBookings(["A1", "A2"])
         // The event of Ü7 was still in the outbox.
         try await system.client("zoë").expectBookings(["B1", "Ü7"])
-        let list: String = try await system.command("sagas", "list").run()
+        let list: String = try await system.command("runs", "list").run()
         let sagas: [String] = list.matches(of: /(book\/\d+) +(\w+)/).map { "\($0.1) \($0.2)" }
         #expect(sagas.sorted() == (1...5).map { "book/\($0) \($0 == 4 ? "compensated" : "succeeded")" }, "\(list)")
 

@@ -12,18 +12,18 @@ struct TicketsCommandTests {
             defer { seats.close() }
             try await seats.database.execute("ALTER TABLE holds RENAME TO unavailable")
             async let outcome = ada.book(1, "A1")
-            let show = try system.command("sagas", "show", "book/1")
-            let retry = try system.command("sagas", "retry", "book/1")
+            let show = try system.command("runs", "show", "book/1")
+            let retry = try system.command("runs", "retry", "book/1")
             // The command succeeds only between two attempts.
             try await eventually { try await retry.outcome().output == "The next attempt is due now.\n" }
-            #expect(try await show.run().contains(/Seats\.Hold +running/))
+            #expect(try await show.run().contains(/Seats\.Hold +(running|retrying)/))
 
             try await seats.database.execute("ALTER TABLE unavailable RENAME TO holds")
             let phase = try await outcome.phase
             #expect(phase == .succeeded)
             #expect(try await show.run().contains(/confirm +succeeded/))
             try await expectError(retry, 1, "has ended: it is succeeded")
-            try await expectError(system.command("sagas", "show", "book/2"), 1, "no saga 'book/2'")
+            try await expectError(system.command("runs", "show", "book/2"), 1, "no run 'book/2'")
 
             // The process has locked the mailer's log.
             #expect(try await system.command("events", "list").run().contains(/mailer +booked +\d +0 +mailer-1/))

@@ -70,7 +70,7 @@ final class TicketsSystem {
     }
 
     func unfinishedSagas() async throws -> [String] {
-        try await command("sagas", "list", "--unfinished").run().matches(of: /book\/\w+/).map { String($0.output) }
+        try await command("runs", "list", "--unfinished").run().matches(of: /book\/\w+/).map { String($0.output) }
     }
 
     /// Opens the database of a component, on either engine. The caller closes it.

@@ -70,7 +70,7 @@ struct WorkflowRunsTests {
         }
     }
 
-    @Test func `a stuck run is retried without waiting for its interval`() async throws {
+    @Test func `a parked run is retried without waiting for its interval`() async throws {
         let bench = try await WorkflowBench()
         let workflow = Workflow("parcel") { (number: Int, _) -> Int in number }
         let worker: WorkflowWorker = try bench.worker().with(workflow)
@@ -78,7 +78,7 @@ struct WorkflowRunsTests {
         _ = try await bench.database.execute("UPDATE apus_workflows SET input = 'x'")
         try await worker.running { worker in
             try await bench.waitUntilStuck("w", at: worker)
-            #expect(try await ids(.stuck, of: worker) == ["w"])
+            #expect(try await ids(.parked, of: worker) == ["w"])
             _ = try await bench.database.execute("UPDATE apus_workflows SET input = '7'")
             try await worker.perform(request("retry", .retry))
             #expect(try await worker.result(of: workflow, id: "w") == 7)

@@ -99,6 +99,7 @@ extension ComponentContext {
         let created = try WorkflowWorker(on: runner, settings: settings)
         created.use(KeyedRuns())
         partition?.admit(runsOf: created)
+        inheritPauses()
         run([created])
         worker = created
         return created

@@ -18,8 +18,15 @@ struct OperatorToken: Sendable {
     /// It has no lease, so that the console misses a component whose instances are all gone.
     func announcement(of subject: String) -> any Service {
         PeriodicWork(name: "announcing \(subject) to the console", pause: { .seconds(60) }, logger: logger) {
-            if try await store.get(key) == nil { _ = try await store.putIfAbsent(key, Bytes(Secrets.newToken())) }
+            _ = try await value()
         }
+    }
+
+    /// Returns the token, which it creates if there is none.
+    func value() async throws -> String {
+        if let stored = try await store.get(key) { return stored.value.text }
+        _ = try await store.putIfAbsent(key, Bytes(Secrets.newToken()))
+        return try await store.get(key)?.value.text ?? ""
     }
 
     /// Decodes the body of a request that has the token.

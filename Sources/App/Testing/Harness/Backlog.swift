@@ -35,14 +35,17 @@ struct Backlog: Sendable {
             }
             if let reason = try row.decode("skip_reason", as: String?.self) {
                 // A test has no other version that could run it.
-                let name: String = "the saga '\(saga.id)' of \(process.name) is stuck (\(reason))"
+                let name: String = "the saga '\(saga.id)' of \(process.name) is parked (\(reason))"
                 hasSagas = true
                 items.append(Item(name: name, due: clock.moment(atUnixMilliseconds: .max)))
                 continue
             }
             let steps = saga.steps.filter { $0.phase == .running || $0.phase == .compensating }
             let details = steps.map { step in "at \(step.name)" + (step.error.map { " (\($0))" } ?? "") }
-            let name = (["the saga '\(saga.id)' of \(process.name) is \(saga.phase)"] + details).joined(separator: " ")
+            let name =
+                ([
+                    "the saga '\(saga.id)' of \(process.name) is \(saga.phase == .stuck ? "parked" : saga.phase.rawValue)"
+                ] + details).joined(separator: " ")
             let due = clock.moment(atUnixMilliseconds: try row.decode("due_at_ms"))
             let isClaimed = try row.decode("owner", as: String?.self) != nil
             let isWaiting = !isClaimed && due > clock.time.now()
@@ -85,7 +88,7 @@ struct Backlog: Sendable {
             let due: Int64 = try phase == "stuck" ? .max : row.decode("due_at_ms", as: Int64.self)
             items.append(
                 Item(
-                    name: "the run '\(id)' of \(process.name) is \(phase)\(error)",
+                    name: "the run '\(id)' of \(process.name) is \(phase == "stuck" ? "parked" : phase)\(error)",
                     due: phase != "running" && due > now ? clock.moment(atUnixMilliseconds: due) : nil,
                     isTimer: phase == "waiting" && pending?.kind != .step))
         }

@@ -46,13 +46,18 @@ struct AlertPage: Sendable {
     /// The link to the runs that the rule counts; nil unless it reads a metric of sagas or workflows. It names no service,
     /// because the alert's job can be a process with several components.
     private var runsLink: String? {
-        guard let kind = RunKind.allCases.first(where: { alert.expression.contains("apus_\($0.rawValue)_") })?.rawValue
+        guard
+            let name = RunType.allCases.map(\.telemetryName).first(where: { alert.expression.contains("apus_\($0)_") })
         else { return nil }
-        guard listsRuns else { return SagasSection.path }
-        // The list of runs does not mark a workflow as overdue.
-        let statuses: [RunStatus] = kind == RunKind.saga.rawValue ? [.stuck, .overdue] : [.stuck]
-        let status: RunStatus? = statuses.first { alert.expression.contains("apus_\(kind)_\($0.rawValue)") }
-        return RunListPage.path.with(["kind": kind, "status": status?.rawValue ?? "", "name": alert.labels[kind]])
+        guard listsRuns else { return RunsSection.path }
+        // The list of runs marks only a saga as overdue.
+        let marks: [(text: String, status: RunStatus)] = [
+            ("apus_\(name)_stuck", .parked), ("apus_saga_overdue", .overdue), (#"outcome="failed""#, .failed),
+        ]
+        let status: RunStatus? = marks.first { alert.expression.contains($0.text) }?.status
+        // The metrics of workflows count jobs too.
+        let type: String = name == RunType.saga.telemetryName ? RunType.saga.rawValue : ""
+        return RunListPage.path.with(["type": type, "status": status?.rawValue ?? "", "kind": alert.labels[name]])
     }
 
     private func traces(of service: String?, in period: Period) async throws -> HTML {

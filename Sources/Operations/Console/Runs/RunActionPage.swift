@@ -36,51 +36,63 @@ struct RunActionPage: Sendable {
         return location.link().with(["done": action.kind.rawValue])
     }
 
-    static func request(_ action: RunAction, at location: RunLocation, from visit: Visit) -> RunRequest {
-        let reason: String = visit.trimmed("reason")
-        // Resubmitting the same form gives the same ID, and an edited form gives a new one.
-        let fields: [String] = [visit["nonce"], link(to: action, at: location), visit["payload"], reason, visit.author]
-        let digest = Gate.digest(fields.map(\.percentEncoded).joined(separator: " "))
-        return RunRequest(
-            requestID: digest.prefix(16).map { String(format: "%02x", $0) }.joined(), run: location.run, action: action,
-            payload: visit["payload"], by: visit.author, reason: reason)
+    private static func request(_ action: RunAction, at location: RunLocation, from visit: Visit) -> RunRequest {
+        RunRequest(
+            requestID: visit.requestID(for: link(to: action, at: location)), run: location.run, action: action,
+            payload: visit["payload"], by: visit.author, reason: visit.trimmed("reason"))
     }
 
     private static func action(of visit: Visit) throws -> RunAction {
         guard let kind: RunAction.Kind = try visit.choice("action") else {
             throw Problem.badRequest("The action is missing.")
         }
-        return RunAction(kind, step: kind == .resolve || kind == .signal ? try visit.identifier("step") : nil)
+        return RunAction(kind, step: kind == .retry || kind == .cancel ? nil : try visit.identifier("step"))
     }
 
     private func form(_ visit: Visit, nonce: String) throws -> ConsolePage {
         let location = try RunLocation(visit)
         let action: RunAction = try Self.action(of: visit)
+        let isResume: Bool = action.kind == .resume
         let payload: HTML = .input("Payload, as JSON", name: "payload", value: visit["payload"], "required")
         return ConsolePage(
             title: action.label, subtitle: "The \(location.title) in the service \(location.source.name).",
             tools: .button("Back to the run", to: location.link()),
             content: """
-                <section class='card'>\(HTML.remark(Self.effect(of: action.kind, on: location.run.kind), .plain))
-                <form class='row' method='post' action='\(Self.link(to: action, at: location))'>\
+                <section class='card'>\(HTML.remark(Self.effect(of: action.kind, on: location.run.type), .plain))
+                <form class='row' method='post' action='\(Self.link(to: isResume ? RunAction(.resume) : action, at: location))'>\
                 \(HTML.hidden("nonce", nonce))
-                \(if: action.kind == .signal, payload)
+                \(if: action.kind == .signal, payload)\(if: isResume, Self.stepInput(visit))
                 \(HTML.input("Reason", name: "reason", value: visit["reason"], "required maxlength='500'"))
                 <button class='primary'>\(action.label)</button></form>
                 \(HTML.remark("It is recorded with your name: \(visit.author).", .plain))</section>
                 """)
     }
 
-    static func effect(of action: RunAction.Kind, on kind: RunKind) -> String {
-        switch (action, kind) {
-        case (.retry, _): "The next attempt starts now instead of after its backoff. A stuck run is resumed."
+    static func stepInput(_ visit: Visit) -> HTML {
+        .input("From the step, if not the one that failed", name: "step", value: visit["step"])
+    }
+
+    static func effect(of action: RunAction.Kind, on type: RunType) -> String {
+        switch (action, type) {
+        case (.retry, _): "The next attempt starts now instead of after its backoff. A parked run gets new attempts."
+        case (.resume, _): "The step that failed runs again. If you name an earlier one, all steps from there on do."
         case (.resolve, _):
             "The step counts as done and is not attempted again. Do its work by hand first: this cannot be undone."
         case (.signal, _): "The run receives the signal as if the application had sent it."
         case (.cancel, .saga): "The saga stops, and every step that may have taken effect is compensated."
+        case (.cancel, .job): "The job ends, and an attempt that is running is cancelled."
         case (.cancel, .workflow):
-            "The run ends immediately. None of its code runs, so nothing is undone, and its children continue."
+            "The run and its children clean up and end. A run that cannot be replayed ends without its code."
         }
+    }
+}
+
+extension Visit {
+    /// Returns the idempotency key of a form. Resubmitting the same form gives the same one, and an edited form a new one.
+    func requestID(for target: String) -> String {
+        let fields: [String] = [self["nonce"], target, self["payload"], trimmed("reason"), author]
+        let digest = Gate.digest(fields.map(\.percentEncoded).joined(separator: " "))
+        return digest.prefix(16).map { String(format: "%02x", $0) }.joined()
     }
 }
 
@@ -111,6 +123,7 @@ extension RunAction {
     var label: String {
         switch kind {
         case .retry: "Retry now"
+        case .resume: "Resume the run"
         case .resolve: "Resolve \(step ?? "")"
         case .signal: "Send \(step ?? "")"
         case .cancel: "Cancel the run"

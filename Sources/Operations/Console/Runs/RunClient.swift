@@ -7,14 +7,21 @@ import ApusRPC
 import ApusResilience
 import ApusTransactions
 
-/// Reads and operates the sagas and workflows of all components, through their private ports.
+/// Reads and operates the runs of all components, through their private ports.
 struct RunClient: Sendable {
     /// The database of a component or of one of its partitions. All instances of it give the same responses.
-    struct Source: Sendable {
+    struct Source: Comparable, Sendable {
         let service: String
         let partition: Int?
 
         var name: String { service + (partition.map { ", partition \($0)" } ?? "") }
+
+        /// Orders services by their bytes, as the control plane lists them.
+        static func < (left: Source, right: Source) -> Bool {
+            left.service == right.service
+                ? left.partition ?? 0 < right.partition ?? 0
+                : left.service.utf8.lexicographicallyPrecedes(right.service.utf8)
+        }
 
         /// The call is not sampled, because a self-refreshing page would flood the application's traces.
         func send(_ request: ServiceRequest, with client: ServiceClient) async throws -> ServiceResponse {
@@ -36,6 +43,16 @@ struct RunClient: Sendable {
         var gaps: [String] = []
     }
 
+    /// The databases that can be reached.
+    struct Reach: Sendable {
+        /// Sorted by service and partition.
+        var sources: [(source: Source, token: String)] = []
+        /// The components that have runs, sorted.
+        var services: [String] = []
+        /// One sentence for each source whose runs are missing.
+        var gaps: [String] = []
+    }
+
     /// Two consecutive calls must fit into a page's timeout.
     private static let timeout: Duration = .seconds(3)
 
@@ -43,9 +60,9 @@ struct RunClient: Sendable {
     let directory: ServiceDirectory
     let client: ServiceClient
 
-    /// Queries all sources concurrently, or those of one component.
-    func list(_ query: RunQuery, of service: String?) async throws -> Findings {
-        var result = Findings(listing: RunListing(merging: [], for: query))
+    /// Returns all sources, or those of one component.
+    func reach(_ service: String?) async throws -> Reach {
+        var reach = Reach()
         let tokens: [(service: String, token: String)]
         do {
             tokens = try await Deadline.within(Self.timeout) {
@@ -56,21 +73,30 @@ struct RunClient: Sendable {
             }
         } catch {
             try Task.checkCancellation()
-            result.gaps = ["The control plane is unavailable, so no runs can be listed."]
-            return result
+            reach.gaps = ["The control plane is unavailable, so no runs can be listed."]
+            return reach
         }
-        result.services = tokens.map(\.service)
+        reach.services = tokens.map(\.service)
+        for (name, token) in tokens where service == nil || service == name {
+            let found: [Source] = sources(of: name, gaps: &reach.gaps)
+            reach.sources += found.map { ($0, token) }
+        }
+        return reach
+    }
+
+    /// Queries all sources concurrently, or those of one component.
+    func list(_ query: RunQuery, of service: String?) async throws -> Findings {
+        let reach: Reach = try await reach(service)
+        var result = Findings(listing: RunListing(merging: [], for: query), services: reach.services, gaps: reach.gaps)
         var pages: [(name: String, listing: RunListing)] = []
         await withTaskGroup(of: (Source, Result<RunListing, any Error>).self) { group in
-            for (name, token) in tokens where service == nil || service == name {
-                for source in sources(of: name, gaps: &result.gaps) {
-                    group.addTask {
-                        do {
-                            let response = try await post(query, to: RunAPI.listPath, of: source, token: token)
-                            return (source, .success(try response.decode(RunListing.self)))
-                        } catch {
-                            return (source, .failure(error))
-                        }
+            for (source, token) in reach.sources {
+                group.addTask {
+                    do {
+                        let response = try await post(query, to: RunAPI.listPath, of: source, token: token)
+                        return (source, .success(try response.decode(RunListing.self)))
+                    } catch {
+                        return (source, .failure(error))
                     }
                 }
             }
@@ -86,10 +112,11 @@ struct RunClient: Sendable {
         return result
     }
 
-    func detail(at location: RunLocation) async throws -> RunDetail? {
+    func detail(at location: RunLocation, includesValues: Bool) async throws -> RunDetail? {
         let token: String = try await token(of: location.source)
         do {
-            return try await post(location.run, to: RunAPI.detailPath, of: location.source, token: token)
+            let lookup = RunLookup(id: location.run.id, type: location.run.type, includesValues: includesValues)
+            return try await post(lookup, to: RunAPI.detailPath, of: location.source, token: token)
                 .decode([RunDetail].self).first
         } catch {
             throw Problem.badGateway("The run cannot be read from \(location.source.name): \(Self.reason(for: error))")
@@ -98,9 +125,37 @@ struct RunClient: Sendable {
 
     /// - Throws: `Problem`: 404, 409 or 422 if the action was rejected, and 502 if its outcome is unknown.
     func perform(_ request: RunRequest, at source: Source) async throws {
-        let token: String = try await token(of: source)
+        _ = try await change(request, at: RunAPI.actionPath, of: source, token: token(of: source))
+    }
+
+    /// - Throws: as for a single request.
+    func perform(_ batch: RunBatch, at source: Source, token: String) async throws -> RunBatch.Outcome {
+        try await change(batch, at: RunAPI.batchPath, of: source, token: token).decode(RunBatch.Outcome.self)
+    }
+
+    /// Pauses or unpauses a kind in all sources, or in those of one component.
+    ///
+    /// - Throws: `Problem` 404 if none has the kind, and 502 unless all have confirmed it.
+    func perform(_ request: RunPauseRequest, in service: String?) async throws {
+        let reach: Reach = try await reach(service)
+        var isKnown: Bool = false
+        for (source, token) in reach.sources
+        where try await change(request, at: RunAPI.pausePath, of: source, token: token).decode(Bool.self) {
+            isKnown = true
+        }
+        guard reach.gaps.isEmpty else {
+            throw Problem.badGateway(
+                "It applies only where it could be delivered. \(reach.gaps.joined(separator: " ")) Submit this form again."
+            )
+        }
+        guard isKnown else { throw Problem.notFound("There is no job or workflow \(request.kind).") }
+    }
+
+    private func change(_ body: some Encodable, at path: String, of source: Source, token: String) async throws
+        -> ServiceResponse
+    {
         do {
-            _ = try await post(request, to: RunAPI.actionPath, of: source, token: token)
+            return try await post(body, to: path, of: source, token: token)
         } catch let problem as Problem where [404, 409, 422].contains(problem.status) {
             throw problem
         } catch {
@@ -112,7 +167,7 @@ struct RunClient: Sendable {
 
     private func token(of source: Source) async throws -> String {
         guard let entry = try await store.get(Bytes(RunAPI.componentPrefix + source.service)) else {
-            throw Problem.notFound("No component \(source.service) has sagas or workflows.")
+            throw Problem.notFound("No component \(source.service) has runs.")
         }
         return entry.value.text
     }

@@ -27,7 +27,7 @@ struct RunHistory {
         if let end = run.summary.endedAt {
             events.append(
                 Event(
-                    time: end, badge: run.summary.status.badge, subject: "the \(run.summary.reference.kind.rawValue)",
+                    time: end, badge: run.summary.status.badge, subject: "the \(run.summary.reference.type.rawValue)",
                     detail: "\(run.summary.error ?? "")"))
         }
         events.sort { $0.time < $1.time }

@@ -10,11 +10,11 @@ struct RunLocation: Sendable {
     let source: RunClient.Source
     let run: RunReference
 
-    var title: String { "\(run.kind.rawValue) \(run.id)" }
+    var title: String { "\(run.type.rawValue) \(run.id)" }
 
     func link(_ path: String = RunPage.path) -> String {
         path.with([
-            "service": source.service, "partition": source.partition.map(String.init) ?? "", "kind": run.kind.rawValue,
+            "service": source.service, "partition": source.partition.map(String.init) ?? "", "type": run.type.rawValue,
             "id": run.id,
         ])
     }
@@ -27,12 +27,12 @@ extension RunLocation {
 
     /// - Throws: `Problem` 400.
     init(_ visit: Visit) throws {
-        guard let service = try visit.identifier("service"), let kind: RunKind = try visit.choice("kind"),
+        guard let service = try visit.identifier("service"), let type: RunType = try visit.choice("type"),
             let id = try visit.identifier("id")
-        else { throw Problem.badRequest("A run is named by service, kind and id.") }
+        else { throw Problem.badRequest("A run is named by service, type and id.") }
         let partition: Int? = try visit.optional("partition").map { _ in try visit.number("partition") }
         self.init(
-            source: RunClient.Source(service: service, partition: partition), run: RunReference(kind: kind, id: id))
+            source: RunClient.Source(service: service, partition: partition), run: RunReference(kind: type, id: id))
     }
 }
 
@@ -72,7 +72,7 @@ extension RunStatus {
         case .running: .accent
         case .waiting, .pending, .skipped: .plain
         case .retrying, .compensating, .compensated, .cancelled: .warning
-        case .overdue, .stuck, .failed: .bad
+        case .overdue, .parked, .failed: .bad
         }
     }
 

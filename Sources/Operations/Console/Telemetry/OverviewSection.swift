@@ -2,11 +2,13 @@ import ApusAlerting
 import ApusTelemetryStore
 import Foundation
 
-/// The observed service graph, firing alerts and lost telemetry.
+/// The observed service graph, firing alerts, parked runs and lost telemetry.
 struct OverviewSection: ConsoleSection {
     let tab = ConsoleTab(title: "Overview", path: "/overview")
     let telemetry: TelemetryStore
     let alerts: AlertService?
+    /// False in a console without a control plane.
+    let listsRuns: Bool
 
     func addRoutes(to routes: PageRoutes) {
         routes.get(tab.path) { visit in
@@ -15,10 +17,14 @@ struct OverviewSection: ConsoleSection {
             graph.edges.removeAll { $0.calls.calls == 0 }
             graph.edges.sort { $0.calls.urgency > $1.calls.urgency }
             graph.nodes.sort { $0.calls.urgency > $1.calls.urgency }
+            let parked: HTML = try await SerialWork.pages.perform {
+                try RunsSection.parkedNotice(from: telemetry, in: period, listsRuns: listsRuns)
+            }
             return ConsolePage(
                 title: tab.title, subtitle: "Services and their dependencies in \(period.text).",
                 tools: period.choices(at: tab.path),
-                refresh: period.refresh, content: "\(alerts?.firingCard())\(content(graph, period))\(losses())")
+                refresh: period.refresh, content: "\(alerts?.firingCard())\(parked)\(content(graph, period))\(losses())"
+            )
         }
     }
 

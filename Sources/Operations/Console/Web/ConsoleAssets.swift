@@ -2,13 +2,18 @@
 enum ConsoleAssets {
     static let all = [
         ("/console.css", "text/css", style), ("/live.js", "text/javascript", live),
-        ("/icon.svg", "image/svg+xml", icon),
+        ("/continue.js", "text/javascript", continuing), ("/icon.svg", "image/svg+xml", icon),
     ]
 
     static let icon: HTML = """
         <svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 32 32" aria-hidden="true">
         <rect width="32" height="32" rx="8" fill="#3558d4"/>
         <path fill="#fff" d="M16 6q2 1 2 4 8 1 11 11-5-6-11-6l-.6 5 2 7-3.4-4-3.4 4 2-7-.6-5q-6 0-11 6 3-10 11-11 0-3 2-4z"/></svg>
+        """
+
+    /// Submits the form of a bulk action that has more to do.
+    static let continuing: HTML = """
+        document.getElementById("bulk").submit();
         """
 
     /// Updates only the nodes that differ, to preserve the focus, scroll positions and expanded sections.

@@ -35,7 +35,7 @@ struct ShopVariables: AppExtension {
                 Self.adding(DataOptions.self, to: command)
             case "events": Self.adding(DataOptions.self, toSubcommandsOf: command)
             case "health": Self.adding(HealthAddress.self, to: command)
-            case "sagas": SagasCommand<DataOptions>.self
+            case "runs": SagasCommand<DataOptions>.self
             case "clients": ClientsCommand<DataOptions>.self
             // The shop accepts no development tokens, and its manifests are in packaging/.
             case "token", "manifest": nil

@@ -150,20 +150,6 @@ package final class RunQueue: Sendable {
         return withExtendedLifetime(result.passes) { result.value }
     }
 
-    /// Returns the pass that an operator's action on a run needs; nil without a gate, or if there is no such run.
-    ///
-    /// - Throws: `SagaError.Code.wrongPhase` if the run is being moved.
-    func pass(for id: String) async throws -> (any RunPass)? {
-        guard let admission else { return nil }
-        return try await runner.database.read { [table] connection in
-            guard try !connection.query("SELECT 1 FROM \(table.name) WHERE id = \(id)").isEmpty else { return nil }
-            guard let pass = try admission.passes(for: [id], in: connection)[id] else {
-                throw SagaError(.wrongPhase, "the \(table.noun) \(id) is moving to another partition")
-            }
-            return pass
-        }
-    }
-
     /// Reads the table without asking the gate.
     func read<Value: Sendable>(_ body: @escaping @Sendable (RunStore) throws -> Value) async throws -> Value {
         try await runner.database.read { [self] in try body(RunStore(table, of: runner, admission: nil, in: $0)) }

@@ -1,6 +1,8 @@
 package struct RunListing: Sendable, Codable {
-    /// The sorted names of the registered sagas and workflows.
-    package var names: [String]
+    /// The sorted names of the registered jobs, workflows and sagas.
+    package var kinds: [String]
+    /// The sorted kinds that are paused, in at least one partition.
+    package var pausedKinds: [String] = []
     /// The runs whose ID equals `RunQuery.text`, however old they are. Only the first page has them.
     package var exactMatches: [RunSummary] = []
     /// The matching runs, newest first.
@@ -12,7 +14,9 @@ package struct RunListing: Sendable, Codable {
 extension RunListing {
     /// Merges one page from each of several databases, newest runs first.
     package init(merging pages: [RunListing], for query: RunQuery) {
-        self.init(names: Set(pages.flatMap(\.names)).sorted(), exactMatches: pages.flatMap(\.exactMatches))
+        self.init(
+            kinds: Set(pages.flatMap(\.kinds)).sorted(), pausedKinds: Set(pages.flatMap(\.pausedKinds)).sorted(),
+            exactMatches: pages.flatMap(\.exactMatches))
         // Each database has been read only as far back as its `next` cursor. Stop at the newest of these cursors.
         // Going further back could skip runs that one of the databases has not returned yet.
         let end: RunPosition? = pages.compactMap(\.next).max()

@@ -1,10 +1,11 @@
 package struct RunAction: Hashable, Sendable, Codable {
     package enum Kind: String, Sendable, Codable {
-        case retry, resolve, signal, cancel
+        case retry, resume, resolve, signal, cancel
 
         package var pastTense: String {
             switch self {
             case .retry: "retried"
+            case .resume: "resumed"
             case .resolve: "resolved"
             case .signal: "signalled"
             case .cancel: "cancelled"
@@ -13,7 +14,8 @@ package struct RunAction: Hashable, Sendable, Codable {
     }
 
     package let kind: Kind
-    /// The name of the step or signal that the request applies to; nil if it applies to the whole run.
+    /// The name of the step or signal that the request applies to, or the step from which a failed run
+    /// resumes; nil if it applies to the whole run.
     package let step: String?
 
     package init(_ kind: Kind, step: String? = nil) {
@@ -33,9 +35,9 @@ package struct RunRequest: Sendable, Codable {
     package let payload: String
     package let by: String
     package let reason: String
-    /// Whether to reject the request if the run is no longer stuck. A bulk action first lists the stuck runs and then
-    /// acts on each. It sets this flag, because a run may have recovered in between.
-    package var requiresStuck: Bool?
+    /// The status without which the run rejects the request. A bulk action first lists the runs and then acts on them.
+    /// It sets this, because a run may have moved on in between.
+    package var requiredStatus: RunStatus?
 
     package init(requestID: String, run: RunReference, action: RunAction, payload: String, by: String, reason: String) {
         self.requestID = requestID
@@ -59,13 +61,26 @@ package struct RunRequest: Sendable, Codable {
         }
     }
 
-    func checkStuck(_ isStuck: @autoclosure () throws -> Bool) throws {
-        guard requiresStuck == true, try !isStuck() else { return }
-        throw SagaError(.wrongPhase, "the \(run.kind.rawValue) \(run.id) is no longer stuck")
+    func check(_ status: @autoclosure () throws -> RunStatus) throws {
+        guard let requiredStatus, try status() != requiredStatus else { return }
+        throw SagaError(.wrongPhase, "the \(run.type.rawValue) \(run.id) is no longer \(requiredStatus.rawValue)")
     }
 
     func intervention(at now: Int64) -> RunIntervention {
         RunIntervention(action: action, by: by, reason: reason, at: now)
+    }
+}
+
+/// A request to pause or unpause a kind of job or workflow. Repeating it has no further effect.
+package struct RunPauseRequest: Sendable, Codable {
+    package let kind: String
+    package let isPaused: Bool
+    package let by: String
+
+    package init(kind: String, isPaused: Bool, by: String) {
+        self.kind = kind
+        self.isPaused = isPaused
+        self.by = by
     }
 }
 

@@ -1,19 +1,23 @@
 import ApusPrimitives
-import ApusSQL
+package import ApusSQL
 
 extension SagaCoordinator: RunEngine {
-    package var runKind: RunKind { .saga }
+    package var runTypes: [RunType] { [.saga] }
+
+    package var runnerMigration: SQLMigration { SagaStore.runnerMigration }
+
+    package func perform(_ request: RunPauseRequest) -> Bool { false }
 
     package func runs(matching query: RunQuery) async throws -> RunListing {
         let names: [String] = names
-        let isUnfinished: SQLQuery = SagaStore.table.isUnfinished()
+        // Collecting all unfinished sagas for each of many pages would take quadratic time.
+        let isUnfinished: SQLQuery = query.readsAllPages ? "ended_at_ms IS NULL" : SagaStore.table.isUnfinished()
         let hasStatus: SQLQuery =
             switch query.status {
             case nil: "1 = 1"
-            case .running, .waiting: "phase = 'running'"
-            case .retrying: "phase = 'running' AND steps LIKE \(#"%"error"%"#)"
+            case .running, .waiting, .retrying: "phase = 'running'"
             case .overdue: "overdue_at_ms IS NOT NULL"
-            case .stuck: "(phase = 'stuck' OR name NOT IN (\(list: names)) OR skipped_by IS NOT NULL)"
+            case .parked: "(phase = 'stuck' OR name NOT IN (\(list: names)) OR skipped_by IS NOT NULL)"
             case let status?: "phase = \(status.rawValue)"
             }
         let condition: SQLQuery = query.wantsUnfinished ? "\(isUnfinished) AND \(hasStatus)" : hasStatus
@@ -21,19 +25,19 @@ extension SagaCoordinator: RunEngine {
             return try query.search(
                 "apus_sagas",
                 columns: SagaStatus.columns,
-                where: condition, names: names, in: connection
+                where: condition, kinds: names, in: connection
             ) { row in
-                try isCopy(row, connection) ? nil : detail(of: row, known: Set(names)).summary
+                try queue.isCopy(row.decode("id"), in: connection) ? nil : detail(of: row).summary
             }
         }
     }
 
-    package func run(withID id: String) async throws -> RunDetail? {
+    package func run(withID id: String, includesValues: Bool) async throws -> RunDetail? {
         try await store.database.read { [self] connection in
             let query: SQLQuery = "SELECT * FROM apus_sagas WHERE id = \(id)"
-            guard let row = try connection.queryOne(query.withoutResultLimit), try !isCopy(row, connection)
+            guard let row = try connection.queryOne(query.withoutResultLimit), try !queue.isCopy(id, in: connection)
             else { return nil }
-            var detail: RunDetail = try detail(of: row, known: Set(names))
+            var detail: RunDetail = try detail(of: row)
             let recorded: [RunIntervention] = try Self.interventions(in: id, connection).map(\.record)
             // An intervention is an operator's action, such as a retry. `recorded` has the actions from the console and
             // the command line. `detail` already has the actions from the Swift API, which are stored in the saga's
@@ -45,34 +49,42 @@ extension SagaCoordinator: RunEngine {
             if let record = try? SagaRecord(row) {
                 detail.actions = record.possibleActions(plans: definitions.withLock { $0[record.name]?.plans } ?? [:])
             }
+            if includesValues { detail.input = try RunValue("state", of: id, from: "apus_sagas", in: connection) }
+            detail.signals = try Self.signals(of: id, includesValues: includesValues, connection)
             return detail
         }
     }
 
-    package func perform(_ request: RunRequest) async throws {
-        try request.validate(maxPayloadBytes: Self.maxSignalBytes)
-        let id: String = request.run.id
-        let pass: (any RunPass)? = try await queue.pass(for: id)
-        defer { pass?.end() }
-        let name: String? = try await store.database.transaction { [self] in try commit(request, in: $0) }
-        guard let name else { return }
-        intervened(request.intervention(at: clock.now()), in: id, of: name)
+    package func perform(each requests: [RunRequest]) async throws -> [SagaError] {
+        let admission = try await AdmittedRequests(requests, maxPayloadBytes: Self.maxSignalBytes, in: queue)
+        defer { admission.end() }
+        let (done, rejections) = try await store.database.transaction { [self] connection in
+            try clock.follow(SagaStore.table.clockTable, in: connection)
+            return try admission.commit { try commit($0, in: connection) }
+        }
+        for (request, name) in done {
+            intervened(request.intervention(at: clock.now()), in: request.run.id, of: name)
+        }
+        return rejections
     }
 
     /// Applies and records an operator's action. Returns the name of the saga, or nil for a duplicate request.
     private func commit(_ request: RunRequest, in connection: any SQLConnection) throws -> String? {
         let id: String = request.run.id
         let step: String = request.action.step ?? ""
-        var record: SagaRecord = try SagaStore.record(id, in: connection)
+        guard let row = try connection.queryOne(SagaStore.row(of: id)) else {
+            throw SagaError(.notFound, "there is no saga \(id)")
+        }
+        guard var record = try? SagaRecord(row) else {
+            throw SagaError(.wrongPhase, "the row of the saga \(id) is damaged")
+        }
         let earlier: [(key: String, record: RunIntervention)] = try Self.interventions(in: id, connection)
         guard !earlier.contains(where: { $0.key == request.key }) else { return nil }
-        try clock.follow(SagaStore.table.clockTable, in: connection)
         let definition: SagaDefinition? = definitions.withLock { [name = record.name] in $0[name] }
         let intervention: RunIntervention = request.intervention(at: clock.now())
-        try request.checkStuck(
-            connection.query("SELECT \(SagaStatus.columns) FROM apus_sagas WHERE id = \(id)").allSatisfy {
-                try SagaStatus($0, known: Set(names), at: intervention.at).phase == .stuck
-            })
+        try request.check(
+            detail(of: connection.query("SELECT \(SagaStatus.columns) FROM apus_sagas WHERE id = \(id)")[0])
+                .summary.status)
         try record.apply(intervention, plans: definition?.plans ?? [:])
         switch request.action.kind {
         case .signal:
@@ -102,7 +114,7 @@ extension SagaCoordinator: RunEngine {
             )
             let expiry: Int64? = try claim.map { try max($0.decode(at: 0, as: Int64.self), $0.decode(at: 1)) }
             try SagaStore.forceSave(record, at: expiry ?? intervention.at, in: connection)
-        case .retry, .resolve:
+        case .retry, .resume, .resolve:
             try SagaStore.forceSave(record, at: intervention.at, in: connection)
             if request.action.kind == .resolve { try resolved(step, of: id, in: connection) }
         }
@@ -130,15 +142,26 @@ extension SagaCoordinator: RunEngine {
         return all.sorted { $0.record.at < $1.record.at }
     }
 
-    /// Returns whether to hide `row` from operators, because a resharding can put a saga in two databases at once. The
-    /// row is hidden if `gate.enter` returns nil: the saga belongs to another partition, or is moving to one.
-    private func isCopy(_ row: SQLRow, _ connection: any SQLConnection) throws -> Bool {
-        guard let admission = queue.admission, admission.gate.isMoving else { return false }
-        return try admission.passes(for: [row.decode("id")], in: connection).isEmpty
+    /// Returns the signals that a saga has received. An empty payload only records that a wait has timed out.
+    private static func signals(of id: String, includesValues: Bool, _ connection: any SQLConnection) throws
+        -> [RunDetail.Signal]
+    {
+        let rows: [SQLRow] = try connection.query(
+            """
+            SELECT name, \(RunValue.columns(of: "payload", maxCharacters: RunValue.maxListedCharacters))
+            FROM apus_saga_signals
+            WHERE saga_id = \(id) AND payload <> '' AND name NOT LIKE \(RunIntervention.keyPrefix + "%")
+            ORDER BY name LIMIT \(RunDetail.maxSignals)
+            """)
+        return try rows.map {
+            try RunDetail.Signal(name: $0.decode("name"), payload: includesValues ? RunValue($0) : nil)
+        }
     }
 
-    private func detail(of row: SQLRow, known: Set<String>) throws -> RunDetail {
-        let saga = try SagaStatus(row, known: known, at: clock.now())
+    private func detail(of row: SQLRow) throws -> RunDetail {
+        // A command that could not build the application knows no saga, and must not take them all for removed ones.
+        let known: Set<String> = Set(names)
+        let saga = try SagaStatus(row, known: known.isEmpty ? nil : known, at: clock.now())
         let records: [SagaStepRecord] = (try? [SagaStepRecord](stored: row.decode("steps"))) ?? []
         let steps: [RunDetail.Step] = records.map(RunDetail.Step.init)
         let urgency: [RunStatus] = [.overdue, .compensating, .retrying, .running, .waiting]
@@ -149,12 +172,16 @@ extension SagaCoordinator: RunEngine {
             case .compensating: current?.status == .overdue ? .overdue : .compensating
             case .succeeded: .succeeded
             case .compensated: .compensated
-            case .stuck: .stuck
+            case .stuck: .parked
             }
+        let due: Int64 = try row.decode("due_at_ms")
+        let isDue: Bool = status.isUnfinished && status != .parked && saga.owner == nil
         let summary = try RunSummary(
-            reference: RunReference(kind: .saga, id: saga.id), name: saga.name, status: status, step: current?.name,
-            error: status == .stuck ? saga.error : current?.error ?? saga.error, startedAt: row.decode("created_at_ms"),
-            endedAt: row.decode("ended_at_ms"))
+            reference: RunReference(kind: .saga, id: saga.id), kind: saga.name, tenant: nil, status: status,
+            step: current?.name,
+            error: status == .parked ? saga.error : current?.error ?? saga.error,
+            startedAt: row.decode("created_at_ms"),
+            endedAt: row.decode("ended_at_ms"), nextAt: isDue && due != RunTable.never ? due : nil)
         let interventions: [RunIntervention] = records.compactMap { step in
             step.intervention.map {
                 RunIntervention(

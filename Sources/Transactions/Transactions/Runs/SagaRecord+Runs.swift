@@ -13,12 +13,15 @@ extension SagaRecord {
         switch request.action.kind {
         case .retry where phase == .stuck:
             try requireResumption()
+            for index in openSteps { steps[index].failures = nil }
         case .retry where isSkipped:
             // A process could not run this saga, and marked it as skipped. The caller clears the mark by saving the
             // record, but only if this method does not throw. So the retry must succeed even if no step is waiting.
             try? retryWaitingSteps(.init(kind: .retried, by: request.by, reason: request.reason, at: request.at))
         case .retry:
             try retryWaitingSteps(.init(kind: .retried, by: request.by, reason: request.reason, at: request.at))
+        case .resume:
+            throw SagaError(.wrongPhase, "the saga \(id) cannot be resumed: only a failed job or workflow can")
         case .resolve:
             try requireResumption()
             try apply(.init(kind: .resolved, by: request.by, reason: request.reason, at: request.at), to: step)

@@ -31,8 +31,8 @@ struct WorkflowDefinition: Sendable {
         var failure: String? {
             switch ending {
             case .failed(let error): "failed: \(error)"
-            case .stuck(let reason), .mismatch(let reason): "stuck: \(SagaState.message(reason))"
-            case .runaway: "stuck: \(WorkflowExecution.runaway)"
+            case .stuck(let reason), .mismatch(let reason): "parked: \(SagaState.message(reason))"
+            case .runaway: "parked: \(WorkflowExecution.runaway)"
             case .completed, .cancelled, .startsOver, .parked, .yields, .abandoned: unsaved.pending?.error
             }
         }

@@ -50,7 +50,7 @@ struct QueuedJobTests {
                 #expect(try await app.studio().count == attempts)
             }
             try await app.crash(Courses.self)
-            await expectAppError("'/ada/fail/f' of courses is stuck (parked after 3 attempts: 502") {
+            await expectAppError("'/ada/fail/f' of courses is parked (parked after 3 attempts: 502") {
                 try await app.settled()
             }
             let operating = try WorkflowWorker(
@@ -83,7 +83,7 @@ struct QueuedJobTests {
             try await database.execute("UPDATE apus_workflows SET input = '1' WHERE id = '/ada/remind/b'")
             try await app.advance(by: .seconds(60))
             #expect(try await app.runs(of: Courses.self).map(\.phase) == [.waiting, .queued])
-            await expectAppError("is stuck (cannot decode") { try await app.settled() }
+            await expectAppError("is parked (cannot decode") { try await app.settled() }
             app.allowFailures(of: "remind")
         }
     }

@@ -120,7 +120,7 @@ def find_a_slow_order(browser):
 
 
 def look_at_the_rest(browser):
-    for tab, phrase in [("Logs", "the bank was slow"), ("Sagas", "order charge"), ("Queues", "→ mail"), ("Instances", "payment-1"),
+    for tab, phrase in [("Logs", "the bank was slow"), ("Runs", "order charge"), ("Queues", "→ mail"), ("Instances", "payment-1"),
                         ("Changes", "try the new bank"), ("Shop", "instances are ready"), ("Sale", "Sky notebook")]:
         browser.click(tab)
         browser.sees(phrase)

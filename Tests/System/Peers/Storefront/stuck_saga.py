@@ -68,11 +68,11 @@ def picture(window: Window, name: str, *phrases: str) -> None:
 
 
 def repair(window: Window, stuck: str) -> None:
-    window.open("/sagas")
+    window.open("/runs")
     window.submit("Search", q=stuck)
     window.check("search", "Runs", "newest first", f"{stuck} order")
     window.browser.click(stuck)
-    window.check("stuck", "Status stuck", "cannot decode the stored state", "failed confirm")
+    window.check("stuck", "Status parked", "cannot decode the stored state", "failed confirm")
     sql("inventory", "DROP TRIGGER broken")
     sql("order", "UPDATE apus_sagas SET state = substr(state, 2) WHERE id = ?", stuck)
     window.browser.click("Retry now")
@@ -94,7 +94,7 @@ def repair(window: Window, stuck: str) -> None:
 
 
 def inspect_declined_order(window: Window, declined: str) -> None:
-    window.open("/sagas/runs?status=compensated")
+    window.open("/runs/list?status=compensated")
     window.browser.click(declined)
     picture(window, "compensated", "Status compensated", "was declined")
     window.browser.click("All traces")
@@ -107,7 +107,7 @@ def inspect_declined_order(window: Window, declined: str) -> None:
     window.browser.click("Back to the run")
     window.browser.click("First trace")
     window.browser.sees("POST /orders")
-    window.open("/sagas?last=1m")
+    window.open("/runs?last=1m")
     picture(window, "totals", "Latest runs", "order compensated")
 
 

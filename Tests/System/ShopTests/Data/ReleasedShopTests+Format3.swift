@@ -59,7 +59,7 @@ extension ReleasedShopTests {
         try await payments.execute("UPDATE charges SET state = 'approved' WHERE order_id = \(id)")
         try await payments.execute("INSERT INTO ledger VALUES (\(id), \(id), 'charge', 5000, 'EUR', 1798805189175)")
         payments.close()
-        let cancel = try await shop.command(["sagas", "cancel", id])
+        let cancel = try await shop.command(["runs", "cancel", id])
         try #require(cancel.status == 0, "\(cancel.output)")
 
         try await shop.start()

@@ -37,10 +37,10 @@ extension LiveTests {
             #expect(
                 try await Customer.call(.shared, .GET, String(query), token: token.trimmingCharacters(in: .newlines))
                     .status == 200)
-            let runs: String = query.replacing("/api/v1/query?query=up", with: "/sagas/runs").description
+            let runs: String = query.replacing("/api/v1/query?query=up", with: "/runs/list").description
             try await eventually {
                 try await Customer.call(.shared, .GET, runs, token: token.trimmingCharacters(in: .newlines)).text
-                    .contains("/sagas/run?service=order")
+                    .contains("/runs/run?service=order")
             }
 
             try await shop.kill()

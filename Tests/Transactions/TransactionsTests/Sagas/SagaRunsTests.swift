@@ -116,7 +116,7 @@ struct SagaRunsTests {
     }
 
     @Test(.tags(.engines), arguments: Engine.inTier)
-    func `a signal is checked, and a stuck saga is resumed`(engine: Engine) async throws {
+    func `a signal is checked, and a parked saga is resumed`(engine: Engine) async throws {
         let database: any SQLDatabase = try await engine.open()
         let coordinator: SagaCoordinator = try await Bench().coordinator(on: database)
         let saga = Saga<Int>("leave", steps: [.wait(for: SagaSignal<Int>("approval"), timeout: nil) { $0 = $1 }])
@@ -129,8 +129,8 @@ struct SagaRunsTests {
             await coordinator.rejects(.signal, step: "other", payload: "7", .wrongPhase)
             try await database.execute("UPDATE apus_sagas SET state = 'x'")
             for _ in 1...2 { try await coordinator.act(.signal, step: "approval", payload: "7", request: "once") }
-            try await coordinator.reach(.stuck)
-            #expect(try await coordinator.ids(status: .stuck) == ["s"])
+            try await coordinator.reach(.parked)
+            #expect(try await coordinator.ids(status: .parked) == ["s"])
             try await database.execute("UPDATE apus_sagas SET state = '0'")
             try await coordinator.act(.retry)
             try await coordinator.reach(.succeeded)

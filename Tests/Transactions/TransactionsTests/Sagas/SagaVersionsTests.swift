@@ -137,7 +137,7 @@ struct SagaVersionsTests {
             var request = RunRequest(
                 requestID: "1", run: RunReference(kind: .saga, id: id), action: RunAction(.cancel), payload: "",
                 by: "Ada", reason: "rollback")
-            request.requiresStuck = true
+            request.requiredStatus = .parked
             try await old.perform(request)
         }
         for (id, done) in [("pending", 1), ("done", 2)] {

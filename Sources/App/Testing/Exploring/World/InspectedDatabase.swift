@@ -62,14 +62,15 @@ struct InspectedDatabase: Sendable {
                     let (id, phase): (String, String) = try (row.decode("id"), row.decode("phase"))
                     if kind == "saga", let reason = try row.decode("skip_reason", as: String?.self) {
                         // An exploration has no other version that could run it.
-                        work.append(Work(name: "the saga '\(id)' of \(component) is stuck (\(reason))", due: .max))
+                        work.append(Work(name: "the saga '\(id)' of \(component) is parked (\(reason))", due: .max))
                         continue
                     }
                     let error: String = try row.decode("error", as: String?.self).map { " (\($0))" } ?? ""
                     let isClaimed: Bool = try row.decode("owner", as: String?.self) != nil
                     work.append(
                         Work(
-                            name: "the \(kind) '\(id)' of \(component) is \(phase)\(error)",
+                            name:
+                                "the \(kind) '\(id)' of \(component) is \(phase == "stuck" ? "parked" : phase)\(error)",
                             due: isClaimed ? nil : try row.decode("due_at_ms"),
                             mayWait: kind == "workflow"))
                 }

@@ -3,14 +3,14 @@ import ApusPromQL
 import ApusTelemetryStore
 import ApusTransactions
 
-/// Sagas and workflows: their runs from the components, and their totals from metrics and spans.
-struct SagasSection: ConsoleSection {
-    static let path: String = "/sagas"
+/// Jobs, workflows and sagas: their runs from the components, and their totals from metrics and spans.
+struct RunsSection: ConsoleSection {
+    static let path: String = "/runs"
     private static let recentRuns = 10
     private static let noRuns: HTML = .notice(
         "To list and operate single runs, start the console with the control plane's --endpoints.", .plain)
 
-    let tab = ConsoleTab(title: "Sagas", path: path)
+    let tab = ConsoleTab(title: "Runs", path: path)
     let telemetry: TelemetryStore
     /// Nil in a console without a control plane.
     let client: RunClient?
@@ -19,10 +19,12 @@ struct SagasSection: ConsoleSection {
         routes.get(tab.path) { visit in
             let period = try Period(visit, in: telemetry)
             async let preview = client.map(RunListPage.init)?.preview(visit)
-            let parts = [try await part("saga", "Sagas", period), try await part("workflow", "Workflows", period)]
+            let parts = [
+                try await part("saga", "Sagas", period), try await part("workflow", "Jobs and workflows", period),
+            ]
             let runs: (form: HTML, card: HTML) = try await preview ?? ("", Self.noRuns)
             return ConsolePage(
-                title: "Sagas and workflows", subtitle: "The latest runs, and the totals of \(period.text).",
+                title: "Runs", subtitle: "The latest runs, and the totals of \(period.text).",
                 tools: period.choices(at: tab.path), controls: runs.form, refresh: period.refresh,
                 content: "\(runs.card)\(parts)")
         }
@@ -30,8 +32,25 @@ struct SagasSection: ConsoleSection {
         RunListPage(client: client).addRoutes(to: routes)
         RunPage(client: client, telemetry: telemetry).addRoutes(to: routes)
         RunActionPage(client: client, log: RunActionLog(store: client.store)).addRoutes(to: routes)
-        StuckRunsPage(client: client, log: RunActionLog(store: client.store)).addRoutes(to: routes)
+        PausePage(client: client, log: RunActionLog(store: client.store)).addRoutes(to: routes)
+        BulkActionPage(client: client, log: RunActionLog(store: client.store)).addRoutes(to: routes)
     }
+
+    /// Returns the notice of the overview about parked runs; nothing if there are none.
+    static func parkedNotice(from telemetry: TelemetryStore, in period: Period, listsRuns: Bool) throws -> HTML {
+        let counts: [(label: String, count: Double)] = try [
+            ("workflow", "parked jobs and workflows"), ("saga", "parked sagas"),
+        ]
+        .map { ($1, try telemetry.instant(parkedCount(of: $0), in: period).first?.value ?? 0) }
+        let figures: [HTML] = counts.filter { $0.count > 0 }.map { .figure(Figures.count($0.count), $0.label, .bad) }
+        guard !figures.isEmpty else { return "" }
+        let link: String = listsRuns ? RunListPage.path.with(["status": RunStatus.parked.rawValue]) : path
+        return .card(
+            "Work that needs an operator",
+            "\(HTML.figures(figures))<div class='row'>\(HTML.button("Parked runs", to: link))</div>")
+    }
+
+    private static func parkedCount(of kind: String) -> String { "sum(max by (job, partition) (apus_\(kind)_stuck))" }
 
     /// - Parameter kind: `saga` or `workflow`, as it appears in metric names, labels and span attributes.
     private func part(_ kind: String, _ heading: String, _ period: Period) async throws -> HTML {
@@ -48,12 +67,12 @@ struct SagasSection: ConsoleSection {
         // The instances of a job count the same database, unless they serve different partitions.
         let gauges = try [
             "sum(apus_\(kind)_active)", "sum(max by (job, partition) (apus_\(kind)_overdue))",
-            "sum(max by (job, partition) (apus_\(kind)_stuck))",
+            Self.parkedCount(of: kind),
         ].map { try telemetry.instant($0, in: period).first?.value }
         guard !ended.isEmpty || gauges.contains(where: { $0 != nil }) else {
             return .card(heading, .empty("No service reports any."))
         }
-        let figures = zip(gauges, [("running", HTML.Tone.plain), ("overdue", .bad), ("stuck", .bad)]).map {
+        let figures = zip(gauges, [("running", HTML.Tone.plain), ("overdue", .bad), ("parked", .bad)]).map {
             value, kind in
             HTML.figure(Figures.count(value ?? 0), kind.0, value ?? 0 > 0 ? kind.1 : .plain)
         }
