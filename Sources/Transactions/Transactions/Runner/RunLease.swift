@@ -9,6 +9,12 @@ import Logging
 /// A claim holds for `ttl` by itself, and after that for as long as the lease does. So a runner without long runs rarely
 /// writes, and a renewal changes one row that no transaction of the application can have locked.
 final class RunLease: Sendable {
+    struct Term: Sendable {
+        /// The time until which the last renewal holds.
+        var validUntil: MonotonicTime
+        var nextCheck: MonotonicTime
+    }
+
     /// Unlike the runner's owner, it changes with each restart.
     let id: String
     private let database: any SQLDatabase
@@ -58,29 +64,36 @@ final class RunLease: Sendable {
         try await database.execute("DELETE FROM apus_leases WHERE \(isOld)")
     }
 
+    var firstTerm: Term { Term(validUntil: time.now(), nextCheck: time.now() + ttl / 3) }
+
     /// Renews the lease while the queues have claims, and stops each run whose claim has ended. It returns when cancelled.
     func keep(claimsOf queues: [RunQueue]) async {
-        var validUntil: MonotonicTime = time.now()
-        var next: MonotonicTime = validUntil + ttl / 3
-        while (try? await time.sleep(until: next)) != nil {
-            let start: MonotonicTime = time.now()
-            next = start + ttl / 3
-            let claims: [[RunClaim]] = queues.map { queue in
-                queue.claims.filter { claim in
-                    if max(claim.validUntil, validUntil) <= start { claim.stop(because: .lost) }
-                    return claim.stop != .lost
-                }
-            }
-            guard let first = claims.joined().map(\.validUntil).min() else { continue }
-            let end: MonotonicTime = max(first, validUntil)
-            do {
-                validUntil = try await renew(Array(zip(queues, claims)), by: end)
-            } catch {
-                guard !Task.isCancelled else { return }
-                logger.warning("cannot renew the lease of the runs", metadata: ["error": "\(error)"])
-                next = min(time.now() + ttl / 10, end)
+        var term: Term = firstTerm
+        while (try? await time.sleep(until: term.nextCheck)) != nil, !Task.isCancelled {
+            term = await check(claimsOf: queues, in: term)
+        }
+    }
+
+    /// Performs one iteration of `keep`, and returns the term for the next.
+    func check(claimsOf queues: [RunQueue], in term: Term) async -> Term {
+        let start: MonotonicTime = time.now()
+        var next = Term(validUntil: term.validUntil, nextCheck: start + ttl / 3)
+        let claims: [[RunClaim]] = queues.map { queue in
+            queue.claims.filter { claim in
+                if max(claim.validUntil, term.validUntil) <= start { claim.stop(because: .lost) }
+                return claim.stop != .lost
             }
         }
+        guard let first = claims.joined().map(\.validUntil).min() else { return next }
+        let end: MonotonicTime = max(first, term.validUntil)
+        do {
+            next.validUntil = try await renew(Array(zip(queues, claims)), by: end)
+        } catch {
+            guard !Task.isCancelled else { return next }
+            logger.warning("cannot renew the lease of the runs", metadata: ["error": "\(error)"])
+            next.nextCheck = min(time.now() + ttl / 10, end)
+        }
+        return next
     }
 
     /// Returns the time until which the lease is valid. That counts from the statement, which may have waited for SQLite's writer.
