@@ -60,6 +60,7 @@ struct WorkflowRunsTests {
             try await worker.reach("w", .waiting, at: "weighed")
             try await worker.perform(signal)
             for _ in 1...2 { try await worker.perform(request("cancel", .cancel)) }
+            try await worker.reach("w", .cancelled)
 
             let run: RunDetail = try #require(try await worker.run(withID: "w"))
             let steps: [String] = run.steps.map { "\($0.name) \($0.status) \($0.attempts)" }
@@ -67,6 +68,40 @@ struct WorkflowRunsTests {
             #expect(run.steps[0].failedAttempts.map(\.last) == [2])
             #expect(run.interventions.map(\.action.kind) == [.retry, .retry, .signal, .cancel])
             #expect(try await ids(.cancelled, of: worker) == ["w"])
+        }
+    }
+
+    @Test func `an operator can send each of the signals that a run waits for`() async throws {
+        let workflow = Workflow("parcel") { (_: Int, step) -> Int in
+            try await step.wait(forFirstOf: [
+                .signal(WorkflowSignal<Int>("weighed")) { $0 }, .signal(WorkflowSignal<Int>("lost")) { -$0 },
+            ])
+        }
+        try await WorkflowBench().worker().with(workflow).running { worker in
+            try await worker.start(workflow, id: "w", input: 0)
+            try await worker.reach("w", .waiting)
+            #expect(try await worker.run(withID: "w")?.actions.compactMap(\.step) == ["weighed", "lost"])
+            try await worker.perform(request("a", .signal, step: "lost", payload: "7"))
+            #expect(try await worker.result(of: workflow, id: "w") == -7)
+        }
+    }
+
+    @Test func `a cancelled workflow cleans up`() async throws {
+        let bench = try await WorkflowBench()
+        let workflow = Workflow("parcel") { (_: Int, step) -> Int in
+            do {
+                return try await step.wait(for: WorkflowSignal<Int>("weighed"))
+            } catch {
+                try await step("unpack") { bench.call("unpack") }
+                throw error
+            }
+        }
+        try await bench.worker().with(workflow).running { worker in
+            try await worker.start(workflow, id: "w", input: 0)
+            try await worker.reach("w", .waiting)
+            try await worker.perform(request("a", .cancel))
+            try await worker.reach("w", .cancelled)
+            #expect(bench.calls == ["unpack"])
         }
     }
 

@@ -259,7 +259,10 @@ extension WorkflowWorker: RunEngine {
         let kind: String = try event.decode("kind")
         var error: String? = try event.decode("error", as: String?.self)
         let value: RunValue? = try RunValue(event)
-        if kind == "signal", value == nil { error = "the wait timed out" }
+        if kind == "cancellation" {
+            return RunDetail.Step(name: try event.decode("name"), role: kind, status: .cancelled, error: value?.json)
+        }
+        if kind == "signal" || kind == "result", value == nil, error == nil { error = "the wait timed out" }
         var step = RunDetail.Step(
             name: try event.decode("name"), role: kind == "step" ? nil : kind,
             status: error == nil ? .succeeded : .failed, error: error, value: includesValue ? value : nil)
@@ -299,8 +302,9 @@ extension WorkflowStatus {
         if owner == nil, phase == .stuck || phase == .waiting && pending?.kind == .step {
             actions.append(.init(.retry))
         }
-        if phase == .waiting, let pending, pending.kind == .signal {
-            actions.append(RunAction(.signal, step: pending.name))
+        if phase == .waiting, let pending {
+            let signals: [String] = pending.alternativeSignals ?? (pending.kind == .signal ? [pending.name] : [])
+            actions += signals.map { RunAction(.signal, step: $0) }
         }
         return actions + [RunAction(.cancel)]
     }

@@ -1,4 +1,6 @@
+import ApusConfig
 import ApusConsole
+import ApusCoordination
 import ApusPlacement
 import ApusPrimitives
 import ApusTelemetryStore
@@ -49,10 +51,10 @@ struct RunOperatingTests {
             }
         }
 
-        func send(_ target: String, form: String? = nil) async throws -> RawResponse {
+        func send(_ target: String, form: String? = nil, token: String = TestSecret.value) async throws -> RawResponse {
             let request: String =
                 "\(form == nil ? "GET" : "POST") \(target) HTTP/1.1\r\nHost: localhost\r\nOrigin: http://localhost\r\n"
-                + "Authorization: Bearer \(TestSecret.value)\r\nContent-Length: \(form?.utf8.count ?? 0)\r\n\r\n\(form ?? "")"
+                + "Authorization: Bearer \(token)\r\nContent-Length: \(form?.utf8.count ?? 0)\r\n\r\n\(form ?? "")"
             return try await RawConnection.exchange(request, port: port, within: .seconds(60))
         }
     }
@@ -70,7 +72,9 @@ struct RunOperatingTests {
         settings.host.port = 0
         let app = try await AppAssembly(Dispatch.self, running: Dispatch.components, settings: settings, logger: logger)
         let telemetry = try TelemetryStore(folder: directory.file("console"), logger: logger)
-        var sources = ConsoleSources(store: app.runtime.store, telemetry: telemetry)
+        let config = ConfigManager(
+            store: app.runtime.store, keyring: try ConfigKeyring(keys: [ConfigKeyring.newKey()]), logger: logger)
+        var sources = ConsoleSources(store: app.runtime.store, config: config, telemetry: telemetry)
         sources.additions.clientSettings.installationSecret = app.runtime.secret
         var access = ConsoleSettings()
         access.token = TestSecret.value
@@ -84,7 +88,10 @@ struct RunOperatingTests {
         try await checkPause(bench)
         try await checkRetries(bench)
         try await checkResumption(bench)
-        try await checkValues(bench)
+        try await config.refresh()
+        let reader: String? = try await config.administrator("grace").grant([.read], in: "console", to: "ada")
+        try await config.refresh()
+        try await checkValues(bench, reader: #require(reader))
 
         await group.triggerGracefulShutdown()
         try await ended
@@ -140,19 +147,21 @@ struct RunOperatingTests {
         try await bench.wait(for: 8, "--kind", "ship", "--status", "succeeded")
     }
 
-    private func checkValues(_ bench: Bench) async throws {
+    private func checkValues(_ bench: Bench, reader: String) async throws {
         try await bench.act("sign", as: "s0", text: "<xss>")
         try await bench.inspect { databases in
             let ship: [[String]] = RunTables.show(try await databases.findRun("/s0/ship/1").detail).flatMap(\.self)
             #expect(ship.contains(["result", #""7 kg""#]))
             #expect(ship.contains { $0.first == "weigh" && $0.last == "7" })
             let partition: Int = try await databases.findRun("/s0/sign/1").database.stored.schema.partition
-            let page: String = try await bench.send(
-                "/runs/run?service=parcels&partition=\(partition)&type=workflow&id=/s0/sign/1"
-            ).bodyText
+            let link: String = "/runs/run?service=parcels&partition=\(partition)&type=workflow&id=/s0/sign/1"
+            let page: String = try await bench.send(link).bodyText
             #expect(page.contains("Signals that it has not taken"))
             #expect(page.contains("&#60;xss&#62;"))
             #expect(!page.contains("<xss"))
+            let restricted: String = try await bench.send(link, token: reader).bodyText
+            #expect(restricted.contains("Signals that it has not taken"))
+            #expect(!restricted.contains("xss"))
         }
     }
 }
