@@ -71,23 +71,34 @@ extension ComponentContext {
     ///
     /// - Parameters:
     ///   - payload: at most 256 KiB as JSON. Add only optional fields in later versions.
-    ///   - key: 1 to 255 bytes without control characters. A kind has at most one unfinished job with each key.
-    ///   - existing: which of the two to keep if the key has such a job.
+    ///   - key: 1 to 255 bytes without control characters. The job replaces an earlier one of this kind with the same key;
+    ///     see `ExistingJob.replace`.
     ///   - delay: the time before the first attempt; a negative one counts as zero.
     ///   - priority: from -9 to 9. Among the due jobs of a kind, those with a higher one start first.
-    /// - Returns: false if the existing job was kept.
     /// - Throws: `Problem` 400 for an invalid key, payload, tenant or priority, and 409 if the key has another user's job
     ///   that has not ended; `AppError` unless this component declares the kind; `SQLError`.
+    public func enqueue<Payload>(
+        _ kind: JobKind<Payload>, _ payload: Payload, key: String? = nil, delay: Duration = .zero, priority: Int = 0,
+        in sql: any SQLConnection
+    ) throws {
+        if let key {
+            try enqueue(kind, payload, key: key, ifExists: .replace, delay: delay, priority: priority, in: sql)
+            return
+        }
+        try withRun(Self.newJobKey(), of: kind.name) { worker, id, _ in
+            try worker.add(id, as: kind.name, input: payload, delay: delay, priority: priority, in: sql)
+        }
+    }
+
+    /// Enqueues a job like `enqueue(_:_:key:delay:priority:in:)`, with a choice for the case that its key is taken.
+    ///
+    /// - Returns: false if the existing job was kept.
     @discardableResult
     public func enqueue<Payload>(
-        _ kind: JobKind<Payload>, _ payload: Payload, key: String? = nil, ifExists existing: ExistingJob = .replace,
+        _ kind: JobKind<Payload>, _ payload: Payload, key: String, ifExists existing: ExistingJob,
         delay: Duration = .zero, priority: Int = 0, in sql: any SQLConnection
     ) throws -> Bool {
-        try withRun(key ?? Self.newJobKey(), of: kind.name) { worker, id, keylessID in
-            guard key != nil else {
-                try worker.add(id, as: kind.name, input: payload, delay: delay, priority: priority, in: sql)
-                return true
-            }
+        try withRun(key, of: kind.name) { worker, id, keylessID in
             // Work without a caller acts for the application, as does a job that enqueues itself again.
             let isUsersKey: Bool = Caller.current.subject != nil
             if isUsersKey { try RunCaller.check([id, keylessID], where: "ended_at_ms IS NULL", in: sql) }

@@ -77,7 +77,8 @@ struct Mill: App {
                             return try milling.start(id: sack.name, sack, priority: delivery.priority, in: sql)
                         }
                         return try app.enqueue(
-                            kind(delivery.kind), sack, key: delivery.key, ifExists: delivery.keeps ? .keep : .replace,
+                            kind(delivery.kind), sack, key: delivery.key ?? sack.name,
+                            ifExists: delivery.keeps ? .keep : .replace,
                             delay: .seconds(delivery.delaySeconds), priority: delivery.priority, in: sql)
                     }
                 }

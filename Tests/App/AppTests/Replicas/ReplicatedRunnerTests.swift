@@ -74,7 +74,7 @@ import Testing
     private func waitForClaim(at replica: Replica) async throws {
         let floor = replica["floor"]
         for _ in 1...2 {
-            _ = try await floor.database.transaction { try floor.enqueue(Floor.nothing, 0, in: $0) }
+            try await floor.database.transaction { try floor.enqueue(Floor.nothing, 0, in: $0) }
             floor.worker?.wake()
             try await waitForEnd(of: "nothing", at: floor)
         }
