@@ -48,10 +48,18 @@ public struct Peer: Sendable {
                 return try await world.calling(with: input) { try await transport.call(method, input, at: name) }
             }
             return try await transport.call(method, input, at: name)
-        } catch let problem as Problem where problem.status == 501 && methods.lacks(method.signature.name, at: name) {
-            // Otherwise, the response may come from an older version, which a rolling deploy will replace.
-            throw problem.classified(as: .programError)
+        } catch {
+            throw classifying(error, of: method.signature)
         }
+    }
+
+    /// Marks the call of a method that the peer lacks in this very program as a programming error. Any other 501 may
+    /// come from an older version, which a rolling deploy will replace.
+    private func classifying(_ error: any Error, of method: RPCSignature) -> any Error {
+        guard let problem = error as? Problem, problem.status == 501, methods.lacks(method.name, at: name) else {
+            return error
+        }
+        return problem.classified(as: .programError)
     }
 
     /// Calls a method that has no input.
@@ -65,7 +73,9 @@ public struct Peer: Sendable {
     {
         guard let routing else { return try await send(method, input) }
         return try await KeyScope.$isNested.withValue(isInPartition) {
-            try await routing.call(method, input, of: name, at: route)
+            do { return try await routing.call(method, input, of: name, at: route) } catch {
+                throw classifying(error, of: method.signature)
+            }
         }
     }
 
@@ -79,7 +89,11 @@ public struct Peer: Sendable {
         let (numbers, isComplete) = partitions
         guard let routing, !numbers.isEmpty else { return ([try await call(method, input)], false) }
         let responses: [Output] = try await KeyScope.$isNested.withValue(isInPartition) {
-            try await routing.callEach(method, input, of: name, partitions: numbers, timeout: timeout)
+            do {
+                return try await routing.callEach(method, input, of: name, partitions: numbers, timeout: timeout)
+            } catch {
+                throw classifying(error, of: method.signature)
+            }
         }
         return (responses, responses.count < numbers.count || !isComplete)
     }
