@@ -4,10 +4,11 @@ import TestSupport
 
 extension App {
     /// Runs `App.test` on "sqlite" or "postgres".
-    static func test(on engine: String, _ body: (TestApp) async throws -> Void) async throws {
+    static func test(on engine: String, faking fakes: [Fake] = [], _ body: (TestApp) async throws -> Void) async throws
+    {
         var url: String = ""
         if engine == "postgres" { url = try await PostgresServer.shared.url() }
-        try await TestDatabases.$url.withValue(url) { try await Self.test(logLevel: .error, body) }
+        try await TestDatabases.$url.withValue(url) { try await Self.test(faking: fakes, logLevel: .error, body) }
     }
 }
 

@@ -2,6 +2,7 @@ import ApusPrimitives
 import ApusTesting
 import Foundation
 import NIOCore
+import TestTiers
 import Testing
 
 /// An error means the same in every kind of background work.
@@ -133,6 +134,21 @@ struct FailureTests {
             #expect(work.attempts == 1, "\(mistake.text)")
             #expect(work.undos == 0, "\(mistake.text)")
         }
+    }
+
+    @Test(.tags(.engines), arguments: Tier.cases(["sqlite"], system: ["postgres"]), runs)
+    func `the errors of both engines have the same classes`(engine: String, place: Place) async throws {
+        let work = Work { attempt, tools in
+            _ = try await tools.store.call(Workshop.Store.add, attempt - 1)
+            try await tools.app.database.execute("DELETE FROM no_such_table")
+        }
+        try await Workshop.test(on: engine, faking: [work.fake]) { app in
+            _ = try await app.call(Bench.begin, place, as: "ada")
+            await expectAppError("no_such_table") { try await app.settled() }
+            for name in ["work", "steps"] { app.allowFailures(of: name) }
+        }
+        #expect(work.attempts == 2)
+        #expect(work.undos == 0)
     }
 
     @Test func `a parked saga continues when an operator retries it`() async throws {
