@@ -104,8 +104,6 @@ public struct Problem: Error, Hashable, Sendable {
     ]
 }
 
-extension Problem: SendingError {}
-
 extension Problem: CustomStringConvertible {
     public var description: String {
         "\(status) \(title)" + (detail.map { ": \($0)" } ?? "")

@@ -288,7 +288,7 @@ struct SagaMachine: Sendable {
         if !record.steps[work.index].mustEnd {
             var failures = record.steps[work.index].failures ?? StepFailures()
             let isCounted = failures.record(
-                wasNotSent: isOutage, hasDeadline: deadline(of: work.index) != nil, at: now)
+                isOutage: isOutage, hasDeadline: deadline(of: work.index) != nil, at: now)
             record.steps[work.index].failures = failures
             if !isCounted, let delay = outageDelay(of: work.index, at: now, using: &random) {
                 // A requested delay must not cost the step its last attempts before the deadline.

@@ -24,7 +24,7 @@ struct StepFailures: Hashable, Sendable, Codable {
         -> StepVerdict
     {
         let failure = FailureClass(of: error)
-        let isCounted: Bool = record(wasNotSent: failure == .outage, hasDeadline: false, at: now)
+        let isCounted: Bool = record(isOutage: failure == .outage, hasDeadline: false, at: now)
         if failure == .permanent { return .failed }
         if failure == .programError { return .parked }
         var random = SystemRandomNumberGenerator()
@@ -38,8 +38,8 @@ struct StepFailures: Hashable, Sendable, Codable {
     }
 
     /// Records a failure, and returns whether it counts against `RetryPolicy.maxAttempts`.
-    mutating func record(wasNotSent: Bool, hasDeadline: Bool, at now: Int64) -> Bool {
-        outageStart = wasNotSent ? outageStart ?? now : nil
+    mutating func record(isOutage: Bool, hasDeadline: Bool, at now: Int64) -> Bool {
+        outageStart = isOutage ? outageStart ?? now : nil
         if let outageStart, hasDeadline || now - outageStart < Self.maxFreeOutage.milliseconds { return false }
         count += 1
         return true

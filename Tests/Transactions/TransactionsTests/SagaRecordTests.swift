@@ -12,7 +12,7 @@ import Testing
         (full.role, full.isParallel, full.mustEndSince, full.overdueAt) = (.try, true, 6, 7)
         full.intervention = .init(kind: .resolved, by: text, reason: text, at: 8)
         full.failures = StepFailures()
-        _ = full.failures?.record(wasNotSent: true, hasDeadline: false, at: 9)
+        _ = full.failures?.record(isOutage: true, hasDeadline: false, at: 9)
         full.failedAttempts = [].adding(1, error: text, at: 10)
         #expect(
             Mirror(reflecting: full).children.count == 17, "a new member belongs into json(), compactText(), and here")
