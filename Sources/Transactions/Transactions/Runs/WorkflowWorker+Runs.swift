@@ -303,8 +303,7 @@ extension WorkflowStatus {
             actions.append(.init(.retry))
         }
         if phase == .waiting, let pending {
-            let signals: [String] = pending.alternativeSignals ?? (pending.kind == .signal ? [pending.name] : [])
-            actions += signals.map { RunAction(.signal, step: $0) }
+            actions += pending.signals.map { RunAction(.signal, step: $0) }
         }
         return actions + [RunAction(.cancel)]
     }

@@ -84,6 +84,24 @@ struct WorkflowCallTests {
         }
     }
 
+    @Test func `a call is undone after the peer has purged its barrier, and a rejected undo parks the run`()
+        async throws
+    {
+        try await Agency.test(logLevel: .critical) { app in
+            app.allowFailures(of: "trip")
+            for (guest, days) in [("recent", 0), ("old", 100)] {
+                try await app.call(Trips.wish, Wish(partitionKey: guest, action: "start", seats: [guest]))
+                try await app.settled().advance(by: .seconds(days * 86_400))
+                try await app.database(of: Seats.self).execute("DELETE FROM apus_barrier")
+                try await app.call(Trips.wish, Wish(partitionKey: guest, action: "cancel"))
+                try await app.settled()
+            }
+            #expect(try await app.takeJournal(of: Seats.self) == ["hold old", "hold recent", "release old"])
+            let parked = try await app.runs(of: Trips.self).filter { $0.phase == .stuck }
+            #expect(parked.map(\.id) == ["/recent/trip/t"] && parked.first?.pending?.name == "undo Seats.Hold")
+        }
+    }
+
     @Test(arguments: [1, 2])
     func `a transaction and a call take effect once, and a cancellation undoes the call, under every fault`(
         partitions: Int

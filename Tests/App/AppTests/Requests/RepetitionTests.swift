@@ -52,6 +52,8 @@ struct RepetitionTests {
             return try await app.database.transaction { sql in
                 switch wish.action {
                 case "workflow": return try poll.start(id: "1", 0, in: sql)
+                case "restart": return try poll.restart(id: "1", 0, in: sql)
+                case "end": return try poll.cancel(id: "1", reason: "closed", immediately: true, in: sql)
                 case "signal": return try poll.send(vote, 1, to: "1", key: "1", in: sql)
                 case "cancel": return try app.cancel(remind, key: "1", in: sql)
                 default:
@@ -115,6 +117,18 @@ struct RepetitionTests {
                 #expect(try await place.request(action, as: "ada") == ["false"])
             }
             #expect(try await place.request("job", as: "ada", "bob") == ["true", "409"])
+        }
+    }
+
+    @Test func `a workflow is restarted by its user or by the application, and stays that user's`() async throws {
+        try await inEachPlace(on: "sqlite") { place throws in
+            try await place.request("workflow", as: "ada")
+            try await place.request("end", as: "ada")
+            #expect(try await place.request("restart", as: "bob", nil, "ada") == ["409", "true", "false"])
+            try await place.request("end", as: "ada")
+            #expect(try await place.request("restart", as: "bob", "ada") == ["409", "true"])
+            #expect(try await place.request("signal", as: "ada") == ["true"])
+            #expect(try await place.effects() == ["vote"])
         }
     }
 
