@@ -96,6 +96,8 @@ extension ComponentContext {
         var settings: WorkflowWorker.Settings = environment.workerSettings
         settings.maxConcurrent = Self.maxRuns
         settings.maxRunningBytes = SizeLimits.current.runningBytes
+        // Any other run then belongs to a worker of the component's own, which has its own retention.
+        if component?.hasBackgroundTables == false { settings.purgedRuns = RecurringRuns.isRecurring }
         let created = try WorkflowWorker(on: runner, settings: settings)
         created.use(KeyedRuns())
         partition?.admit(runsOf: created)

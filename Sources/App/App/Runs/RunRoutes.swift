@@ -76,6 +76,12 @@ extension ComponentContext {
     package var runEngines: [any RunEngine] {
         var seen: Set<ObjectIdentifier> = []
         let all: [any RunEngine] = parts.runEngines + parts.services.compactMap { $0 as? any RunEngine }
+        // A worker of the component's own lists the runs of its recurrences too, since they are in the same table.
+        if let worker, component?.hasBackgroundTables == false,
+            all.contains(where: { $0 is WorkflowWorker && $0 !== worker })
+        {
+            seen.insert(ObjectIdentifier(worker))
+        }
         return all.filter { seen.insert(ObjectIdentifier($0)).inserted }
     }
 

@@ -24,7 +24,8 @@ extension RunQueue {
     func takeOver(in database: (any SQLDatabase)? = nil) async throws {
         let names: [String] = names
         // A partition has one runner at a time, so all claims there are from one that is gone.
-        let isOwn: SQLQuery = admission == nil ? "owner = \(runner.owner)" : "1 = 1"
+        // Elsewhere, another runner of this instance may have the same owner, but not the same kinds.
+        let isOwn: SQLQuery = admission == nil ? "owner = \(runner.owner) AND name IN (\(list: names))" : "1 = 1"
         let (lost, stuck): ([SQLRow], Int) = try await transaction(in: database) { [self] store in
             try runner.clock.follow(table.clockTable, in: store.connection)
             try SteadyClock.markAsUsed(table.clockTable, in: store.connection)

@@ -41,7 +41,8 @@ extension RunQueue {
 
     /// Deletes up to `limit` runs that ended before `time`, and returns how many. It deletes nothing during a resharding.
     func purge(endedBefore time: Int64, limit: Int) async throws -> Int {
-        let isOld: SQLQuery = "ended_at_ms < \(time) AND owner IS NULL AND \(table.isPurgeable)"
+        let isOld: SQLQuery =
+            "ended_at_ms < \(time) AND owner IS NULL AND \(table.isPurgeable) AND \(settings.purgedRuns)"
         let ended: [SQLRow] = try await runner.database.query(
             """
             SELECT id, \(table.storedBytes) AS apus_bytes FROM \(table.name) WHERE \(isOld)

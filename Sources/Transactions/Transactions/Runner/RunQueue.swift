@@ -12,6 +12,8 @@ package final class RunQueue: Sendable {
         var maxStateBytes: Int = .max
         let retention: Duration
         let purgeBatch: Int
+        /// The SQL condition for the runs to which `retention` applies.
+        var purgedRuns: SQLQuery = "1 = 1"
         /// Whether a graceful shutdown first tries to bring the runs to their ends.
         var finishesAtShutdown: Bool = false
     }

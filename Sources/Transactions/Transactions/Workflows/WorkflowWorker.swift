@@ -41,6 +41,8 @@ public final class WorkflowWorker: Service {
         public var maxValueBytes = 256 << 10
         /// The maximum number of unconsumed signals of one run.
         public var maxWaitingSignals = 1_000
+        /// The SQL condition for the runs to which `retention` applies.
+        package var purgedRuns: SQLQuery = "1 = 1"
 
         public init() {}
 
@@ -122,7 +124,8 @@ public final class WorkflowWorker: Service {
         queue = RunQueue(
             WorkflowStore.table, of: runner,
             settings: RunQueue.Settings(
-                capacity: settings.maxConcurrent, retention: settings.retention, purgeBatch: SQLQuery.purgeBatchRows))
+                capacity: settings.maxConcurrent, retention: settings.retention, purgeBatch: SQLQuery.purgeBatchRows,
+                purgedRuns: settings.purgedRuns))
         monitor = WorkerEvidence(runner: runner, table: WorkflowStore.table)
             .monitor(named: "WorkflowWorker", migrations: Self.migrations)
     }
