@@ -18,7 +18,7 @@ struct RecurrenceChangeTests {
     }
 
     struct Reports: Component {
-        static let migrations = BackgroundTables.migrations + Seats.migrations
+        static let migrations = Seats.migrations
         static let expression = Locked("0 2 * * *")
 
         static func build(_ app: ComponentContext) {

@@ -15,7 +15,7 @@ struct ScheduleTests {
                 if isFirst { throw Problem.badGateway("The printer is jammed.") }
             }
         }
-        static let migrations = Seats.migrations
+        static let migrations = BackgroundTables.migrations + Seats.migrations
 
         static func build(_ app: ComponentContext) { declare(app) }
     }

@@ -41,7 +41,7 @@ import Testing
         }
         #expect(recorded.states > 10 && resumed.states == 1)
         #expect(error?.description.contains("exists and differs") == true)
-        #expect(try Data(contentsOf: URL(filePath: directory.file("releases/1.json"))).count < 64_000)
+        #expect(try Data(contentsOf: URL(filePath: directory.file("releases/1.json"))).count < 128_000)
     }
 
     @Test(

@@ -15,7 +15,7 @@ struct RowCopyTests {
     {
         var schema = DatabaseSchema(
             "accounts", migrations: ComponentTables.migrations + [SQLMigration("1", statements: statements)] + more)
-        schema.partitioning = PartitionKey.user(tables: ["notes": "author"], local: local).partitioning
+        schema.partitioning = PartitionKey.user(tables: ["notes": "author"], local: local).partitioningWithRecurrences
         return schema
     }
 
@@ -160,8 +160,16 @@ struct RowCopyTests {
     }
 
     @Test func `reshard rejects a component with workflows, and changes nothing`() async throws {
+        let run = SQLMigration(
+            "2",
+            statements: [
+                """
+                INSERT INTO apus_workflows (id, name, phase, generation, input, token, due_at_ms, created_at_ms)
+                VALUES ('1', 'own', 'queued', 1, '0', 0, 0, 0)
+                """
+            ])
         let bank = PartitionedBank(
-            try await CopyBench.fixture(Self.schema([Self.notes], adding: WorkflowWorker.migrations), onServer: false))
+            try await CopyBench.fixture(Self.schema([Self.notes], adding: [run]), onServer: false))
         try await bank.run { _ in }
         await expectAppError("the runs of a `WorkflowWorker` have no partition key") {
             try await bank.reshard("--to", "2")
