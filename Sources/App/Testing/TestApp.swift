@@ -13,8 +13,9 @@ public struct TestApp: Sendable {
 
     /// Waits until the running components have ended their sagas, workflows and jobs, and handled their events.
     ///
-    /// It skips up to 1,000 timers within 366 days, and an hour of backoffs after each. It does not wait for the next time
-    /// of a schedule, a job of `every`, a delayed job, or a workflow that only a signal can continue.
+    /// It skips up to 1,000 timers and waits for a rate within 366 days, and an hour of backoffs after each. It does not wait
+    /// for the next time of a schedule, a job of `every`, a delayed job, a paused kind, or a workflow that only a signal can
+    /// continue.
     ///
     /// - Throws: `AppError`, which names the unfinished work and its last error, or the runs that have failed or are parked.
     @discardableResult
@@ -59,7 +60,8 @@ public struct TestApp: Sendable {
         var timers: Int = 0
         try await harness.wait(timeout: timeout) { backlog in
             guard !backlog.items.isEmpty else { return nil }
-            if timers < maxTimers, backlog.items.allSatisfy(\.isTimer), let due = backlog.items.compactMap(\.due).min(),
+            if timers < maxTimers, backlog.items.allSatisfy(\.isTimer),
+                let due = (backlog.items.map(\.due) + [backlog.nextStart]).compactMap({ $0 }).min(),
                 due <= horizon, due + limit > end
             {
                 timers += 1

@@ -3,6 +3,9 @@ package protocol PartSimulator: AnyObject, Sendable {
     /// Registers a saga step, handler or job under a descriptive name, such as "the job 'purge'".
     func declare(_ part: String)
 
+    /// Registers the rate of a job or workflow, so that the simulation can skip the waits for it.
+    func declare(_ rate: RunRate, of kind: String, in component: String)
+
     /// Runs `body`, which is the code of the step, handler or job that was declared under the name `part`.
     ///
     /// - Parameters:

@@ -1,3 +1,4 @@
+import ApusPrimitives
 import ApusSecurity
 
 /// The tables in which a component keeps its jobs, the runs of its schedules, and its workflows.
@@ -75,6 +76,9 @@ extension ComponentContext {
                 throw AppError("its name must have 1 to 255 bytes, and no slash")
             }
             try limits.check(hasTenant: hasTenant)
+            if let rate = limits.rate {
+                (Simulation.world as? any PartSimulator)?.declare(rate, of: name, in: instance.component)
+            }
             let worker: WorkflowWorker = try self.worker ?? startWorker()
             declare(subject) { _ in add(worker) }
         } catch {

@@ -2,13 +2,13 @@ import ApusPrimitives
 import ApusRuntime
 import Foundation
 
-/// The unfinished sagas, workflows, jobs and events of the running components.
+/// The unfinished sagas, workflows, jobs and events of the running components, without those that `FailedRuns` reports.
 struct Backlog: Sendable {
     struct Item: Sendable {
         let name: String
         /// The time of the next attempt; nil if it is running or ready to run.
         let due: MonotonicTime?
-        /// Whether it waits for a timer of the application, and not for a retry.
+        /// Whether it waits for a timer or a rate of the application, and not for a retry.
         var isTimer: Bool = false
     }
 
@@ -20,6 +20,8 @@ struct Backlog: Sendable {
     var items: [Item] = []
     /// The next due time of each worker, which may be that of a delayed job. Those are not among `items`.
     private(set) var workerTimes: [MonotonicTime] = []
+    /// The earliest of `workerTimes` at which a run that is held back by its rate may start.
+    private(set) var nextStart: MonotonicTime?
     private(set) var hasSagas: Bool = false
     /// For each coordinator, the name of the saga of each running step.
     private(set) var runningSteps: [(coordinator: Activity, sagas: [String])] = []
@@ -27,17 +29,15 @@ struct Backlog: Sendable {
     /// Adds the sagas of a component, and wakes its coordinators if one is due.
     mutating func addSagas(of process: TestProcess, on clock: TestClock) async throws {
         let rows = try await process.database.query(
-            "SELECT id, owner, skip_reason, due_at_ms FROM apus_sagas WHERE ended_at_ms IS NULL ORDER BY id")
+            """
+            SELECT id, owner, due_at_ms, \(FailedRuns.isParkedSaga) AS is_dead FROM apus_sagas
+            WHERE ended_at_ms IS NULL ORDER BY id
+            """)
         var running: [String] = []
-        for row in rows {
+        // A request may be waiting for a parked saga too.
+        hasSagas = hasSagas || !rows.isEmpty
+        for row in rows where try !row.decode("is_dead", as: Bool.self) {
             guard let saga = try await SagaInspector(database: process.database).status(of: row.decode("id")) else {
-                continue
-            }
-            if let reason = try row.decode("skip_reason", as: String?.self) {
-                // A test has no other version that could run it.
-                let name: String = "the saga '\(saga.id)' of \(process.name) is parked (\(reason))"
-                hasSagas = true
-                items.append(Item(name: name, due: clock.moment(atUnixMilliseconds: .max)))
                 continue
             }
             let steps = saga.steps.filter { $0.phase == .running || $0.phase == .compensating }
@@ -49,7 +49,6 @@ struct Backlog: Sendable {
             let due = clock.moment(atUnixMilliseconds: try row.decode("due_at_ms"))
             let isClaimed = try row.decode("owner", as: String?.self) != nil
             let isWaiting = !isClaimed && due > clock.time.now()
-            hasSagas = true
             let isTimer: Bool = steps.allSatisfy { $0.role == .timer || $0.role == .signal }
             items.append(Item(name: name, due: isWaiting ? due : nil, isTimer: isTimer))
             if isWaiting { continue }
@@ -62,7 +61,7 @@ struct Backlog: Sendable {
 
     /// Starts the due jobs and workflows of a component, and adds those that wait for neither their delay nor a signal alone.
     ///
-    /// It leaves out the runs of `every`, which never run out, and the stuck runs, which `FailedRuns` reports.
+    /// It leaves out the runs of `every`, which never run out, and those of a paused kind.
     mutating func addWorkflows(of process: TestProcess, on clock: TestClock) async throws {
         guard let worker = process.context.worker else { return }
         let next: Int64? = try await worker.startDue(in: process.database) { id, run in
@@ -70,27 +69,26 @@ struct Backlog: Sendable {
         }
         let now: Int64 = clock.wall.milliseconds
         if let next, next > now { workerTimes.append(clock.moment(atUnixMilliseconds: next)) }
+        // A claimed row may already be that of a successor, while the attempt of its predecessor still runs.
         let rows: [SQLRow] = try await process.database.query(
             """
-            SELECT id, phase, error, pending, skip_reason, due_at_ms FROM apus_workflows
-            WHERE ended_at_ms IS NULL AND name IN (\(list: worker.outlines.map(\.name))) AND NOT \(WorkflowWorker.isDelayed)
-                AND NOT \(RecurringRuns.isOfInterval) AND phase <> 'stuck'
-                AND (phase <> 'waiting' OR due_at_ms < \(Int64.max)) ORDER BY due_at_ms, id LIMIT \(Self.maxRuns)
+            SELECT id, phase, error, pending, owner, due_at_ms FROM apus_workflows
+            WHERE ended_at_ms IS NULL AND name IN (\(list: worker.outlines.map(\.name))) AND NOT \(RecurringRuns.isOfInterval)
+                AND (owner IS NOT NULL OR NOT \(WorkflowWorker.isDelayed) AND NOT (\(FailedRuns.isParkedWorkflow))
+                    AND NOT \(RunPause.isPaused) AND due_at_ms < \(Int64.max))
+            ORDER BY owner IS NULL, due_at_ms, id LIMIT \(Self.maxRuns)
             """)
         for row in rows {
-            let pending: WorkflowStatus.Pending? = try row.decode("pending", as: String?.self).flatMap {
-                try? JSONDecoder().decode(WorkflowStatus.Pending.self, from: Data($0.utf8))
+            let run: UnfinishedRun = try UnfinishedRun(row)
+            var item = Item(name: "the run '\(run.id)' of \(process.name) is \(run.state)", due: nil)
+            if let due = run.due, due > now {
+                item = Item(name: item.name, due: clock.moment(atUnixMilliseconds: due), isTimer: !run.isRetry)
+            } else if run.due != nil, let next {
+                // It was not started, so it waits for its rate, or for a running one, which is an item too.
+                item.isTimer = true
+                nextStart = [nextStart, clock.moment(atUnixMilliseconds: next)].compactMap { $0 }.min()
             }
-            // A test has no other version that could continue a run with a mark.
-            let isSkipped: Bool = try row.decode("skip_reason", as: String?.self) != nil
-            let (id, phase): (String, String) = try (row.decode("id"), isSkipped ? "stuck" : row.decode("phase"))
-            let error: String = try (row.decode("error", as: String?.self) ?? pending?.error).map { " (\($0))" } ?? ""
-            let due: Int64 = try phase == "stuck" ? .max : row.decode("due_at_ms", as: Int64.self)
-            items.append(
-                Item(
-                    name: "the run '\(id)' of \(process.name) is \(phase == "stuck" ? "parked" : phase)\(error)",
-                    due: phase != "running" && due > now ? clock.moment(atUnixMilliseconds: due) : nil,
-                    isTimer: phase == "waiting" && pending?.kind != .step))
+            items.append(item)
         }
     }
 }

@@ -10,6 +10,9 @@ package enum RunPause {
         """
     static let pausedKinds: SQLQuery = "SELECT name FROM apus_run_kinds WHERE is_paused = 1 ORDER BY name"
 
+    /// The SQL condition for the rows of `apus_workflows` whose kind is paused.
+    package static var isPaused: SQLQuery { "name IN (\(pausedKinds))" }
+
     package static func set(_ isPaused: Bool, kind: String, in connection: any SQLConnection) throws {
         try connection.execute(
             """

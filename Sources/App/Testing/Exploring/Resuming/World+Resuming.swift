@@ -46,8 +46,9 @@ extension World {
         }.map { DatabaseSchema($0, migrations: []) }
         let layout: DataLayout = DataLayout(application: system.layout.application, schemas: removed)
         for database in try await InspectedDatabase.all(of: layout, in: dataDirectory) {
-            guard let work = try await database.work().first else { continue }
-            RunLog.fail("Work is left to a component that this version does not have: \(work.name).")
+            let parked: [String] = try await database.descriptions(of: FailedRuns(allowed: options.allowedFailures))
+            guard let work = try await database.work().first?.name ?? parked.first else { continue }
+            RunLog.fail("Work is left to a component that this version does not have: \(work).")
         }
         for database in databases {
             guard let work = try await database.work().first(where: \.mayWait) else { continue }

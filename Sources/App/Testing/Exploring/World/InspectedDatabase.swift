@@ -11,18 +11,6 @@ struct InspectedDatabase: Sendable {
         var mayWait: Bool = false
     }
 
-    /// The SQL condition for the jobs and workflows that a scenario does not wait for.
-    ///
-    /// A job of `every` may always be running, so it counts only while it is about to begin.
-    private static var isNotAwaited: SQLQuery {
-        """
-        phase = 'stuck' OR \(WorkflowWorker.isDelayed) AND due_at_ms > \(WallClock.system.milliseconds)
-        OR name LIKE \(RecurringRuns.maintenanceKindPrefix + "%")
-        OR \(RecurringRuns.isOfInterval)
-            AND (phase <> 'queued' OR name IN (SELECT name FROM apus_workflows WHERE owner IS NOT NULL))
-        """
-    }
-
     let component: String
     let partition: Int
     let database: SQLiteDatabase
@@ -47,34 +35,17 @@ struct InspectedDatabase: Sendable {
 
     /// Returns a description of each of its runs that fails the exploration.
     func descriptions(of failed: FailedRuns) async throws -> [String] {
-        guard tables.contains("apus_workflows") else { return [] }
-        return try await database.read { try failed.descriptions(of: component, in: $0) }
+        try await database.read { try failed.descriptions(of: component, in: $0, hasTable: tables.contains) }
     }
 
-    /// Returns its unfinished sagas, workflows and due jobs, and the events in its outbox.
-    func work() async throws -> [Work] {
+    /// Returns its unfinished sagas, workflows and due jobs, and the events in its outbox. Parked runs are left out.
+    ///
+    /// - Parameter rates: those of the component's kinds, by name.
+    func work(rates: [String: RunRate] = [:]) async throws -> [Work] {
         try await database.read { connection in
             var work: [Work] = []
-            for (table, kind) in [("apus_sagas", "saga"), ("apus_workflows", "workflow")] where tables.contains(table) {
-                let isLater: SQLQuery = kind == "saga" ? "1 = 0" : Self.isNotAwaited
-                let open: SQLQuery = "FROM \(raw: table) WHERE ended_at_ms IS NULL AND NOT (\(isLater)) ORDER BY id"
-                for row in try connection.query("SELECT * \(open)") {
-                    let (id, phase): (String, String) = try (row.decode("id"), row.decode("phase"))
-                    if kind == "saga", let reason = try row.decode("skip_reason", as: String?.self) {
-                        // An exploration has no other version that could run it.
-                        work.append(Work(name: "the saga '\(id)' of \(component) is parked (\(reason))", due: .max))
-                        continue
-                    }
-                    let error: String = try row.decode("error", as: String?.self).map { " (\($0))" } ?? ""
-                    let isClaimed: Bool = try row.decode("owner", as: String?.self) != nil
-                    work.append(
-                        Work(
-                            name:
-                                "the \(kind) '\(id)' of \(component) is \(phase == "stuck" ? "parked" : phase)\(error)",
-                            due: isClaimed ? nil : try row.decode("due_at_ms"),
-                            mayWait: kind == "workflow"))
-                }
-            }
+            if tables.contains("apus_sagas") { work += try sagas(in: connection) }
+            if tables.contains("apus_workflows") { work += try workflows(rates: rates, in: connection) }
             for table in ["apus_outbox", "apus_outbox_set_aside"] where tables.contains(table) {
                 for row in try connection.query("SELECT DISTINCT topic FROM \(raw: table) ORDER BY 1") {
                     let topic: String = try row.decode(at: 0)
@@ -82,6 +53,41 @@ struct InspectedDatabase: Sendable {
                 }
             }
             return work
+        }
+    }
+
+    private func sagas(in connection: any SQLConnection) throws -> [Work] {
+        let isOpen: SQLQuery = "ended_at_ms IS NULL AND NOT (\(FailedRuns.isParkedSaga))"
+        return try connection.query("SELECT * FROM apus_sagas WHERE \(isOpen) ORDER BY id").map { row in
+            let id: String = try row.decode("id")
+            let phase: String = try row.decode("phase")
+            let error: String = try row.decode("error", as: String?.self).map { " (\($0))" } ?? ""
+            let isClaimed: Bool = try row.decode("owner", as: String?.self) != nil
+            return Work(
+                name: "the saga '\(id)' of \(component) is \(phase == "stuck" ? "parked" : phase)\(error)",
+                due: isClaimed ? nil : try row.decode("due_at_ms"))
+        }
+    }
+
+    private func workflows(rates: [String: RunRate], in connection: any SQLConnection) throws -> [Work] {
+        // A job of `every` may always be running, so it counts only while it is about to begin.
+        let rows: [SQLRow] = try connection.query(
+            """
+            SELECT *, (SELECT last_start_us FROM apus_run_kinds k WHERE k.name = w.name) AS last_start FROM apus_workflows w
+            WHERE ended_at_ms IS NULL AND name NOT LIKE \(RecurringRuns.maintenanceKindPrefix + "%")
+                AND (owner IS NOT NULL OR NOT (\(FailedRuns.isParkedWorkflow)) AND NOT \(RunPause.isPaused)
+                    AND NOT (\(WorkflowWorker.isDelayed) AND due_at_ms > \(WallClock.system.milliseconds)))
+                AND (NOT \(RecurringRuns.isOfInterval)
+                    OR phase = 'queued' AND name NOT IN (SELECT name FROM apus_workflows WHERE owner IS NOT NULL))
+            ORDER BY id
+            """)
+        return try rows.map { row in
+            let run: UnfinishedRun = try UnfinishedRun(row)
+            var due: Int64? = run.due
+            if let rate = rates[try row.decode("name")], let last = try row.decode("last_start", as: Int64?.self) {
+                due = due.map { max($0, rate.nextStart(after: last) / 1_000) }
+            }
+            return Work(name: "the workflow '\(run.id)' of \(component) is \(run.state)", due: due, mayWait: true)
         }
     }
 }

@@ -59,12 +59,12 @@ final class RecordingConnection: SQLConnection, MigratingConnection {
         return count
     }
 
-    /// Returns `changes` without the worker's bookkeeping if that concerns only the runs of `every`.
+    /// Returns `changes` without those of leases, and without the worker's if they concern only the runs of `every`.
     ///
     /// Those come with time, and would shift the numbers by which seeds name the commits of other jobs and workflows.
     func changesOfScenario() throws -> [String] {
-        guard let earlierRuns, try earlierRuns == runsOfScenario() else { return changes }
-        return changes.filter { !$0.contains(" apus_workflow") }
+        let isUnchanged: Bool = try earlierRuns != nil && earlierRuns == runsOfScenario()
+        return changes.filter { !$0.hasSuffix(" apus_leases") && !(isUnchanged && $0.contains(" apus_workflow")) }
     }
 
     private func prepare(for sql: String) throws {

@@ -59,6 +59,8 @@ extension World: PartSimulator {
 
     func declare(_ part: String) { parts[part] = parts[part] ?? false }
 
+    func declare(_ rate: RunRate, of kind: String, in component: String) { rates[component, default: [:]][kind] = rate }
+
     func run<Value>(_ part: String, as role: PartRole, for subject: String?, _ body: () async throws -> Value)
         async throws -> Value
     {

@@ -95,7 +95,7 @@ extension World {
         let never: Int64 = WallClock.system.milliseconds + Self.maxTimer.milliseconds
         var all: [InspectedDatabase.Work] = []
         for database in databases {
-            for work in try await database.work() {
+            for work in try await database.work(rates: rates[database.component] ?? [:]) {
                 if work.due ?? 0 < never {
                     all.append(work)
                 } else if mustEnd, !work.mayWait {

@@ -67,6 +67,8 @@ final class World: @unchecked Sendable {
     var requests: [String: CInt] = [:]
     /// The steps, handlers and jobs of the application, and whether each has run.
     var parts: [String: Bool] = [:]
+    /// The rates of the jobs and workflows, by component and kind.
+    var rates: [String: [String: RunRate]] = [:]
     /// The partition keys of the calls so far.
     var keys: Set<String> = []
     /// The `strayRows` before the scenario, which migrations have put into every partition.

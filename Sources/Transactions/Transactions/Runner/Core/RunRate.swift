@@ -36,7 +36,7 @@ public struct RunRate: Hashable, Sendable {
     }
 
     /// Returns when to claim again once the allowance is used up. That is halfway into a burst, so that it finds a group.
-    func nextStart(after last: Int64) -> Int64 { last + spacing - burst / 2 }
+    package func nextStart(after last: Int64) -> Int64 { last + spacing - burst / 2 }
 
     private var burst: Int64 {
         period / count < Self.maxBurst ? min(period / 20, Self.maxBurst).nanoseconds / 1_000 : 0
