@@ -40,7 +40,7 @@ extension RunStore {
         let paused: [String] = try (table.hasKindSettings ? results[results.count - 1] : []).map {
             try $0.decode(at: 0)
         }
-        scheduler { $0.beginSurvey(pausedKinds: Set(paused)) }
+        scheduler { $0.beginSurvey(pausedKinds: Set(paused), at: now) }
         try findTenants(of: results[3], scheduler: scheduler)
 
         var due: [SQLRow] = results[1]

@@ -40,6 +40,10 @@ struct ClaimPlan: Sendable {
         var pausedKinds: Set<String> = []
         /// The latest start of each kind that has a rate; see `RunRate.allowance`.
         var lastStarts: [String: Int64] = [:]
+
+        func foreignCount(ofKind name: String) -> Int { foreignClaims[name]?.values.reduce(0, +) ?? 0 }
+
+        func foreignCount(ofTenant lane: RunLane) -> Int { foreignClaims[lane.name]?[lane.tenant] ?? 0 }
     }
 
     struct Choice: Sendable {
@@ -85,21 +89,12 @@ struct ClaimPlan: Sendable {
         return choice
     }
 
-    /// Returns the number of runs that the limit of a kind allows beside those of the other runners.
-    func sharedRoom(of kind: Kind, _ seen: Observation) -> Int {
-        kind.sharedRoom - (seen.foreignClaims[kind.name]?.values.reduce(0, +) ?? 0)
-    }
-
-    /// Returns the number of runs that the limit of a tenant allows beside those of the other runners.
-    func tenantRoom(of read: Read, _ seen: Observation) -> Int {
-        read.tenantRoom - (seen.foreignClaims[read.lane.name]?[read.lane.tenant] ?? 0)
-    }
-
     /// Returns the runs of a kind that its limits allow, in the order in which they should start.
     private func offer(of kind: Kind, _ seen: Observation) -> [RunCandidate] {
         guard !seen.pausedKinds.contains(kind.name) else { return [] }
         let allowance: Int? = kind.limits.rate?.allowance(after: seen.lastStarts[kind.name] ?? 0, at: now * 1_000)
-        let room: Int = min(kind.localRoom, sharedRoom(of: kind, seen), allowance ?? .max)
+        let sharedRoom: Int = kind.sharedRoom - seen.foreignCount(ofKind: kind.name)
+        let room: Int = min(kind.localRoom, sharedRoom, allowance ?? .max)
         var offer: [RunCandidate] = []
         var offered: [String: Int] = [:]
         var rest: ArraySlice<Read> = kind.reads[...]
@@ -109,7 +104,8 @@ struct ClaimPlan: Sendable {
             var hasMore: Bool = false
             let lanes: [[RunCandidate]] = level.map { read in
                 let found: [RunCandidate] = seen.found[read.lane]?.candidates ?? []
-                let free: Int = tenantRoom(of: read, seen) - offered[read.lane.tenant, default: 0]
+                let free: Int =
+                    read.tenantRoom - seen.foreignCount(ofTenant: read.lane) - offered[read.lane.tenant, default: 0]
                 let taken: [RunCandidate] = Array(found.prefix(max(0, min(read.count, free))))
                 offered[read.lane.tenant, default: 0] += taken.count
                 hasMore = hasMore || taken.count < min(found.count, free)

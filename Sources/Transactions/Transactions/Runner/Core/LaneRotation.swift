@@ -26,15 +26,20 @@ struct LaneRotation: Sendable {
     /// How long a backlog can hide a run whose transaction was slow to commit in another process. A search from the start
     /// of a lane is slow while an old snapshot keeps the index entries of all runs that have left it.
     static let resetMilliseconds: Int64 = 30_000
+    /// How long a busy runner waits before it repeats a pass over the pages that has started nothing.
+    private static let restMilliseconds: Int64 = 1_000
 
     var lanes: [String: Lane] = [:]
     /// Nil while all waiting tenants fit into `lanes`.
     private(set) var nextPage: Page?
-    /// Whether a run has started since the first page. Without one, reading the pages again would be a busy loop.
-    private var hasServed: Bool = false
+    /// Whether a run has started, ended or arrived since the first page. Otherwise another pass would be a busy loop.
+    private var needsPass: Bool = false
+    private var pagedAt: Int64 = 0
 
     /// Whether the next page should be read as soon as no lane of this one can start a run.
-    var wantsNextPage: Bool { nextPage != nil && (nextPage != .first || hasServed) }
+    var wantsNextPage: Bool { nextPage != nil && (nextPage != .first || needsPass) }
+
+    var hasDueRuns: Bool { !lanes.isEmpty || nextPage != nil }
 
     /// Notes a due run of a tenant.
     ///
@@ -47,14 +52,15 @@ struct LaneRotation: Sendable {
             lanes[tenant] = Lane(turn: turn, from: dueAt, announced: dueAt)
         } else {
             nextPage = nextPage ?? .first
-            hasServed = true
+            needsPass = true
         }
     }
 
     /// Adds the result of the search for `nextPage`, or for the first page if there is none.
     mutating func add(page tenants: [String], turn: Int, at now: Int64) {
         let isFirst: Bool = nextPage ?? .first == .first
-        if isFirst { hasServed = false }
+        if isFirst { needsPass = false }
+        pagedAt = now
         if nextPage != nil { lanes = [:] }
         if tenants.count >= Self.maxLanes, let last = tenants.last {
             nextPage = .below(tenant: last)
@@ -72,11 +78,30 @@ struct LaneRotation: Sendable {
     }
 
     mutating func served(_ tenant: String, turn: Int) {
-        hasServed = true
+        needsPass = true
         if nextPage == nil { lanes[tenant]?.turn = turn } else { lanes[tenant] = nil }
     }
 
+    /// Leaves out a lane whose runs cannot start now. That uses up its turn on a page, so that the next page can be read.
+    mutating func block(_ tenant: String) {
+        if nextPage == nil { lanes[tenant]?.isBlocked = true } else { lanes[tenant] = nil }
+    }
+
+    /// Tries all lanes again, because a run has ended.
     mutating func unblock() {
+        needsPass = true
+        unblockLanes()
+    }
+
+    /// Tries the lanes again for a survey, and also the other pages unless they have just been tried in vain.
+    ///
+    /// - Parameter isIdle: whether the runner has nothing else to do.
+    mutating func beginSurvey(isIdle: Bool, at now: Int64) {
+        if nextPage == .first, isIdle || !(0..<Self.restMilliseconds).contains(now - pagedAt) { needsPass = true }
+        unblockLanes()
+    }
+
+    private mutating func unblockLanes() {
         for index in lanes.indices { lanes.values[index].isBlocked = false }
     }
 }

@@ -30,6 +30,9 @@ struct RunScheduler: Sendable {
     /// The place of the latest start in all rotations. It rises by two, so a new lane fits in before the one that was served
     /// last. A new tenant then need not wait for two runs of a busy one, and new tenants cannot starve that one either.
     private var turn: Int = 0
+    /// The number of kinds, and of lanes in each, that a claim reads beyond those that it has slots for. It is twice the
+    /// number of lanes that the last claim found closed. A survey opens those again, and they would hide all others.
+    private var lookahead: Int = 0
 
     init(capacity: Int, maxStateBytes: Int = .max) {
         self.capacity = capacity
@@ -51,10 +54,11 @@ struct RunScheduler: Sendable {
     }
 
     /// Begins a survey of the table, after which everything that was blocked is tried again.
-    mutating func beginSurvey(pausedKinds: Set<String>) {
+    mutating func beginSurvey(pausedKinds: Set<String>, at now: Int64) {
+        let isIdle: Bool = !hasBacklog(at: now) && !wantsSurvey
         for index in kinds.indices {
             kinds.values[index].isPaused = pausedKinds.contains(kinds.keys[index])
-            kinds.values[index].unblock()
+            kinds.values[index].unblock { $0.beginSurvey(isIdle: isIdle, at: now) }
         }
     }
 
@@ -62,7 +66,7 @@ struct RunScheduler: Sendable {
     func page(of name: String, priority: Int) -> LaneRotation.Page? {
         guard let kind = kinds[name], !kind.isPaused else { return nil }
         guard let rotation = kind.rotations[priority], let page = rotation.nextPage else { return .first }
-        return hasOpenLane(in: rotation, of: kind) ? nil : page
+        return rotation.wantsNextPage && !hasOpenLane(in: rotation, of: kind) ? page : nil
     }
 
     mutating func found(_ tenants: [String], of name: String, priority: Int, at now: Int64) {
@@ -89,7 +93,7 @@ struct RunScheduler: Sendable {
     }
 
     /// Whether any due run is known, even one that cannot start now.
-    var hasDueRuns: Bool { kinds.values.contains { $0.rotations.values.contains { !$0.lanes.isEmpty } } }
+    var hasDueRuns: Bool { kinds.values.contains { $0.rotations.values.contains(where: \.hasDueRuns) } }
 
     /// Whether a due run waits only for a slot or a claim, so that a new run must queue behind it.
     func hasBacklog(at now: Int64) -> Bool { kinds.values.contains { isOpen($0, at: now) } }
@@ -109,8 +113,9 @@ struct RunScheduler: Sendable {
     /// - Parameter limit: a further bound on the number of runs.
     mutating func plan(limit: Int = .max, at now: Int64) -> ClaimPlan? {
         let room: Int = min(room, limit, Self.maxClaimed)
+        guard room > 0 else { return nil }
         let open: [String] = kinds.filter { isOpen($0.value, at: now) }
-            .sorted { ($0.value.turn, $0.key) < ($1.value.turn, $1.key) }.prefix(max(0, room)).map(\.key)
+            .sorted { ($0.value.turn, $0.key) < ($1.value.turn, $1.key) }.prefix(room + lookahead).map(\.key)
         guard !open.isEmpty else { return nil }
         let share: Int = (room - 1) / open.count + 1
         return ClaimPlan(now: now, room: room, states: states, kinds: open.compactMap { plan($0, share: share) })
@@ -124,7 +129,7 @@ struct RunScheduler: Sendable {
             let open: [(key: String, value: LaneRotation.Lane)] = rotation.lanes
                 .filter { isOpen($0.value, tenant: $0.key, of: kind) }
                 .sorted { ($0.value.turn, $0.key) < ($1.value.turn, $1.key) }
-            for (tenant, var lane) in open.prefix(quota) {
+            for (tenant, var lane) in open.prefix(quota + lookahead) {
                 lane.from = min(lane.from, lane.announced.take() ?? .max)
                 kinds[name]?.rotations[priority]?.lanes[tenant] = lane
                 let room: Int = kind.room(of: tenant)
@@ -134,7 +139,7 @@ struct RunScheduler: Sendable {
                         count: min(room, (quota - 1) / open.count + 1), tenantRoom: room))
             }
             // A lower priority must not get ahead of lanes that this claim does not read.
-            if open.count > quota || rotation.wantsNextPage { break }
+            if open.count > quota + lookahead || rotation.wantsNextPage { break }
         }
         return ClaimPlan.Kind(
             name: name, limits: kind.limits, localRoom: kind.localRoom, sharedRoom: kind.sharedRoom,
@@ -145,24 +150,6 @@ struct RunScheduler: Sendable {
     mutating func claimed(_ choice: ClaimPlan.Choice, by plan: ClaimPlan, _ seen: ClaimPlan.Observation) {
         var taken: [RunLane: Int] = [:]
         for run in choice.runs + choice.deferred { taken[run.lane, default: 0] += 1 }
-        for kind in plan.kinds {
-            guard !seen.pausedKinds.contains(kind.name) else {
-                kinds[kind.name]?.isPaused = true
-                kinds[kind.name]?.rotations = [:]
-                continue
-            }
-            for read in kind.reads {
-                let count: Int = taken[read.lane] ?? 0
-                let isFull: Bool = count == 0 && plan.tenantRoom(of: read, seen) <= 0
-                advance(read.lane, past: count, of: seen.found[read.lane] ?? ClaimPlan.Found(), isFull: isFull)
-            }
-            kinds[kind.name]?.isBlocked = plan.sharedRoom(of: kind, seen) <= 0
-            guard let rate = kind.limits.rate else { continue }
-            let last: Int64 = choice.lastStarts.first { $0.kind == kind.name }?.time ?? seen.lastStarts[kind.name] ?? 0
-            if rate.allowance(after: last, at: plan.now * 1_000) == 0 {
-                kinds[kind.name]?.notBefore = (rate.nextStart(after: last) + 999) / 1_000
-            }
-        }
         for run in choice.runs {
             let turn: Int = turn + 2
             self.turn = turn
@@ -170,20 +157,38 @@ struct RunScheduler: Sendable {
             kinds[run.lane.name]?.rotations[run.lane.priority]?.served(run.lane.tenant, turn: turn)
             start(run)
         }
+        lookahead = 0
+        for kind in plan.kinds {
+            let last: Int64? = choice.lastStarts.first { $0.kind == kind.name }?.time
+            kinds[kind.name]?.applyLimits(
+                foreign: seen.foreignCount(ofKind: kind.name), isPaused: seen.pausedKinds.contains(kind.name),
+                lastStart: last ?? seen.lastStarts[kind.name] ?? 0, at: plan.now)
+            for read in kind.reads {
+                let count: Int = taken[read.lane] ?? 0
+                let isOpen: Bool = advance(read.lane, past: count, seen)
+                if count == 0, !isOpen || kinds[kind.name]?.isBlocked == true { lookahead += 2 }
+            }
+        }
         for run in choice.deferred {
             announce(RunLane(name: run.lane.name, tenant: RunLane.largeStates), dueAt: .min)
         }
     }
 
-    private mutating func advance(_ lane: RunLane, past count: Int, of found: ClaimPlan.Found, isFull: Bool) {
-        guard var known = kinds[lane.name]?.rotations[lane.priority]?.lanes[lane.tenant] else { return }
+    /// Moves the beginning of a lane past the runs that have left it, and returns whether it may have more to start.
+    private mutating func advance(_ lane: RunLane, past count: Int, _ seen: ClaimPlan.Observation) -> Bool {
+        guard var known = kinds[lane.name]?.rotations[lane.priority]?.lanes[lane.tenant] else { return false }
+        let found: ClaimPlan.Found = seen.found[lane] ?? ClaimPlan.Found()
         let isEmpty: Bool = count == found.candidates.count && known.announced == nil
         // A lane of large states may have had a run passed over for a small one behind it.
         if count > 0, !found.hasHeldBack, lane.tenant != RunLane.largeStates {
             known.from = found.candidates[count - 1].dueAt
         }
-        known.isBlocked = isFull || isEmpty
         kinds[lane.name]?.rotations[lane.priority]?.lanes[lane.tenant] = isEmpty && !found.hasHeldBack ? nil : known
+        // The room is not that of the plan, since runs may have ended during the claim.
+        let foreign: Int = seen.foreignCount(ofTenant: lane)
+        guard isEmpty || foreign > 0 && foreign >= kinds[lane.name]?.room(of: lane.tenant) ?? 0 else { return true }
+        kinds[lane.name]?.rotations[lane.priority]?.block(lane.tenant)
+        return false
     }
 
     /// Gives a slot to a run. Call it directly for a run that is claimed by the transaction that creates it.
@@ -199,7 +204,7 @@ struct RunScheduler: Sendable {
         states.remove(id)
         kinds[lane.name]?.count(lane.tenant, by: -1)
         guard kinds[lane.name]?.limits.countsOtherRunners == true else { return }
-        kinds[lane.name]?.unblock()
+        kinds[lane.name]?.unblock { $0.unblock() }
     }
 
     private func isOpen(_ kind: Kind, at now: Int64) -> Bool {
@@ -232,8 +237,19 @@ extension RunScheduler.Kind {
         runningByTenant[tenant] = count == 0 ? nil : count
     }
 
-    fileprivate mutating func unblock() {
+    /// Notes what a claim has learned about the limits that all runners share.
+    ///
+    /// - Parameter foreign: the number of claims of other runners.
+    fileprivate mutating func applyLimits(foreign: Int, isPaused: Bool, lastStart: Int64, at now: Int64) {
+        self.isPaused = isPaused
+        if isPaused { rotations = [:] }
+        isBlocked = foreign > 0 && foreign >= sharedRoom
+        guard let rate = limits.rate, rate.allowance(after: lastStart, at: now * 1_000) == 0 else { return }
+        notBefore = (rate.nextStart(after: lastStart) + 999) / 1_000
+    }
+
+    fileprivate mutating func unblock(_ unblockRotation: (inout LaneRotation) -> Void) {
         isBlocked = false
-        for index in rotations.indices { rotations.values[index].unblock() }
+        for index in rotations.indices { unblockRotation(&rotations.values[index]) }
     }
 }
