@@ -80,8 +80,10 @@ final class RunLease: Sendable {
         var next = Term(validUntil: term.validUntil, nextCheck: start + ttl / 3)
         let claims: [[RunClaim]] = queues.map { queue in
             queue.claims.filter { claim in
-                if max(claim.validUntil, term.validUntil) <= start { claim.stop(because: .lost) }
-                return claim.stop != .lost
+                guard max(claim.validUntil, term.validUntil) <= start else { return claim.stop != .lost }
+                // A run that was cancelled before keeps that reason, so its `stop` does not show the expiry.
+                claim.stop(because: .lost)
+                return false
             }
         }
         guard let first = claims.joined().map(\.validUntil).min() else { return next }
