@@ -13,6 +13,8 @@ extension RunQueue {
         var starts: [Start] = []
         /// The chosen runs that the driver has released again.
         var declined: [String] = []
+        /// The IDs and names of the runs among `State.uncounted` that this runner still had.
+        var counted: [SQLRow] = []
     }
 
     /// During a backlog, a survey searches everything only after this time, and otherwise only recent timers. While another
@@ -57,12 +59,18 @@ extension RunQueue {
             let since: Int64? = state.hasSurveyedPartly ? state.surveyedAt - Self.fullSurveyMilliseconds : nil
             return (since, hasDoubt, exchange(&state.needsStopCheck, with: false))
         }
+        let uncounted: Set<String> =
+            hasDoubt ? state.withLock { state in state.uncounted.filter { state.active[$0] == nil } } : []
         let round: Round
         do {
             round = try await transaction(in: database) { [self] store in
                 var round = Round()
                 if checksStops { round.stops = try stops(among: claims, in: store.connection) }
-                if hasDoubt { try store.takeOver(where: "run = \(runner.lease.id)", isLost: false, except: isActive) }
+                let isOwn: SQLQuery = "run = \(runner.lease.id)"
+                if !uncounted.isEmpty {
+                    round.counted = try store.takeOver(where: isOwn, isLost: true) { !uncounted.contains($0) }
+                }
+                if hasDoubt { try store.takeOver(where: isOwn, isLost: false, except: isActive) }
                 if surveys {
                     round.survey = try store.survey(since: since) { change in state.withLock { change(&$0.scheduler) } }
                 }
@@ -73,9 +81,10 @@ extension RunQueue {
             doubt()
             throw error
         }
+        if !uncounted.isEmpty { state.withLock { $0.uncounted.subtract(uncounted) } }
         apply(round)
         for (claim, reason) in round.stops { claim.stop(because: reason) }
-        try? reportLost(round.survey?.takenOver ?? [])
+        try? reportLost(round.counted + (round.survey?.takenOver ?? []))
         return round.starts
     }
 
@@ -204,6 +213,7 @@ extension RunQueue {
                 """)
             if isLost, count == 1 { reportLost(claim.id, of: claim.run.lane.name) }
         } catch {
+            if isLost { state.withLock { _ = $0.uncounted.insert(claim.id) } }
             doubt()
         }
     }

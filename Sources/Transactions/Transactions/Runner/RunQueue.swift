@@ -47,6 +47,8 @@ package final class RunQueue: Sendable {
         var hasSurveyedPartly: Bool = false
         /// Until this time, the table may have claims of this runner that it does not know, since a response was lost.
         var doubtUntil: MonotonicTime?
+        /// The runs that have lost their claims here while the table could not be written, so that it is not counted yet.
+        var uncounted: Set<String> = []
 
         var isRunning: Bool { session % 2 == 1 }
         /// The number of runs that may be claimed. As many as execute may wait for their outcomes to be saved.
