@@ -48,7 +48,9 @@ final class RunStore {
         let settings: [SQLQuery] =
             table.hasKindSettings ? ["SELECT name, is_paused, last_start_us FROM apus_run_kinds"] : []
         let claims: [SQLQuery] =
-            limited.isEmpty ? [] : [foreignClaims("name, tenant", where: "name IN (\(list: limited))")]
+            limited.isEmpty
+            ? []
+            : [foreignClaims("name, COALESCE(claimed_tenant, tenant) AS tenant", where: "name IN (\(list: limited))")]
         let head: SQLQuery = laneHead
         let results: [[SQLRow]] = try connection.query(
             each: reads.map { query(of: $0, head: head, limit: $0.count + 1) } + settings + claims)
@@ -62,6 +64,7 @@ final class RunStore {
         }
         // The gate gets all lanes together, because it may have to read the runs.
         _ = try admitted(Array(results.prefix(reads.count).joined()))
+        var ids: Set<String> = []
         for (read, first) in zip(reads, results) {
             var rows: [SQLRow] = first
             var limit: Int = read.count + 1
@@ -71,7 +74,10 @@ final class RunStore {
                 rows = try connection.query(query(of: read, head: head, limit: limit))
                 found = try candidates(among: rows, of: read.lane, isActive: isActive)
             }
-            seen.found[read.lane] = found
+            // Two IDs that differ only in their Unicode form are one key of a Swift dictionary, so they take turns.
+            let distinct: [RunCandidate] = found.candidates.filter { ids.insert($0.id).inserted }
+            seen.found[read.lane] = ClaimPlan.Found(
+                candidates: distinct, hasHeldBack: found.hasHeldBack || distinct.count < found.candidates.count)
         }
         return seen
     }
@@ -124,7 +130,8 @@ final class RunStore {
         }
         let head: SQLQuery = """
             UPDATE \(table.name) SET owner = \(runner.owner), run = \(runner.lease.id), token = token + 1, is_ready = 0,
-                must_stop = 0, is_parked = 0, due_at_ms = \(runner.lease.expiry)\(table.onClaim) WHERE id =
+                must_stop = 0, is_parked = 0, claimed_tenant = tenant, due_at_ms = \(runner.lease.expiry)\(table.onClaim)
+            WHERE id =
             """
         let tail: SQLQuery = "RETURNING token, lost_claims, skipped_by, \(table.claimedColumns)"
         let claims: [SQLQuery] = choice.runs.map { ("\(head) \($0.id) \(tail)" as SQLQuery).withoutResultLimit }

@@ -53,7 +53,8 @@ struct RunTable: Sendable {
         let numbers: [String] = ["is_ready", "priority", "lost_claims", "must_stop", "is_parked"]
         let columns: [String] =
             numbers.map { "\($0) BIGINT NOT NULL DEFAULT 0" } + [
-                "tenant TEXT NOT NULL DEFAULT ''", "next_due_at_ms BIGINT", "skipped_by TEXT", "skip_reason TEXT",
+                "tenant TEXT NOT NULL DEFAULT ''", "claimed_tenant TEXT", "next_due_at_ms BIGINT", "skipped_by TEXT",
+                "skip_reason TEXT",
             ]
         let others: [String] = [
             "DROP INDEX \(table)_due",
