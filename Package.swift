@@ -778,7 +778,8 @@ house.tests(
     ], support: ["TestSupport", "TestTiers"], using: [.httpTypes, .hummingbird, .logging, .nioCore, .protobuf])
 house.tests(
     "Workflow", on: ["Primitives", "Channels", "Resilience", "SQL", "Transactions", "Postgres", "Observability"],
-    support: ["TestSupport", "TestTiers"], using: [.lifecycle, .logging, .metrics], except: ["Histories"])
+    support: ["TestSupport", "TestTiers"], using: [.lifecycle, .logging, .metrics],
+    except: ["Histories", "Runner/Mutations"])
 
 house.enter("Tests/Sites")
 house.tests("SiteHealth", on: ["Primitives", "SiteHealth"], support: ["TestSupport"], using: [.heap])

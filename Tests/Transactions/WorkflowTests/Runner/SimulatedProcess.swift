@@ -93,7 +93,7 @@ final class SimulatedProcess: Sendable {
         }
         var attempts: [Attempt] = []
         for run in runs {
-            let (calls, sink) = AsyncStream.makeStream(of: Call.self)
+            let (calls, sink) = AsyncStream.makeStream(of: Call.self, bufferingPolicy: .bufferingOldest(1))
             let task = Task {
                 await Self.$calls.withValue(sink) { await run() }
                 sink.finish()
