@@ -13,12 +13,19 @@ import Testing
         let flow = Workflow("flow") { (_: Int, step) in
             try await step("ship") { () -> Void in throw Unavailable() }
         }
-        try await bench.worker { $0.pollInterval = .milliseconds(1) }.with(flow).running { worker in
-            try await worker.start(flow, id: "r", input: 0)
-            let status = try await bench.skipBackoffs(of: "r", at: worker)
-            #expect(status?.phase == .stuck && status?.pending?.error == "Unavailable()")
-            #expect(bench.clock.withLock { $0 } > 2 * 86_400_000)
-        }
+        let worker = try bench.worker().with(flow)
+        try await worker.start(flow, id: "r", input: 0)
+        var status: WorkflowStatus?
+        repeat {
+            if let due = status?.pending?.until { bench.clock.withLock { $0 = due } }
+            var runs: [@Sendable () async -> Void] = []
+            _ = try await worker.startDue(in: bench.database) { runs.append($1) }
+            try #require(runs.count == 1)
+            await runs[0]()
+            status = try await worker.status(of: "r")
+        } while status?.phase == .waiting
+        #expect(status?.phase == .stuck && status?.pending?.error == "Unavailable()")
+        #expect(bench.clock.withLock { $0 } > 3 * 86_400_000)
     }
 
     @Test(.tags(.engines), arguments: Engine.inTier)
@@ -72,23 +79,6 @@ import Testing
             try await worker.reach("r", .failed)
             #expect(try await code { try await worker.resume("r") } == .invalid)
             try await worker.resume("r", fromStep: "ship")
-        }
-    }
-}
-
-extension WorkflowBench {
-    /// Moves the clock to each next attempt, until the run has ended or is stuck.
-    func skipBackoffs(of id: String, at worker: WorkflowWorker) async throws -> WorkflowStatus? {
-        while true {
-            var status: WorkflowStatus?
-            try await eventually {
-                status = try await worker.status(of: id)
-                guard let status, status.phase != .queued, status.phase != .running else { return false }
-                return status.phase != .waiting || status.pending?.until ?? 0 > clock.withLock { $0 }
-            }
-            guard status?.phase == .waiting, let due = status?.pending?.until else { return status }
-            clock.withLock { $0 = due }
-            worker.wake()
         }
     }
 }

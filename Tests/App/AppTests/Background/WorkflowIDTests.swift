@@ -82,8 +82,9 @@ struct WorkflowIDTests {
             func startsAfter(days: Int64) async throws -> Bool {
                 try await app.database(of: Trials.self).execute(
                     "UPDATE apus_saga_id_dates SET at_ms = at_ms - \(days * 86_400_000)")
-                try await app.advance(by: .seconds(7 * 86_400 + 3_600))
-                return try await app.call(Trials.start, "basic", as: "ada")
+                // The purge is weekly, and in a test it can be a day late.
+                try await app.advance(by: .seconds(9 * 86_400))
+                return try await app.settled().call(Trials.start, "basic", as: "ada")
             }
             #expect(try await app.call(Trials.start, "basic", as: "ada"))
             for _ in 1...2 { #expect(try await !startsAfter(days: 400)) }
