@@ -179,9 +179,12 @@ public final class ComponentDatabase: SQLDatabase {
     ) -> @Sendable (any SQLConnection) throws -> T {
         let caller = Caller.current
         let key: String? = KeyScope.key
-        guard caller != .anonymous || key != nil else { return body }
+        let job: RunningJob? = RunningJob.current
+        guard caller != .anonymous || key != nil || job != nil else { return body }
         return { connection in
-            try Caller.$current.withValue(caller) { try KeyScope.$key.withValue(key) { try body(connection) } }
+            try Caller.$current.withValue(caller) {
+                try KeyScope.$key.withValue(key) { try RunningJob.$current.withValue(job) { try body(connection) } }
+            }
         }
     }
 

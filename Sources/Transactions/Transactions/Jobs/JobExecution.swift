@@ -14,11 +14,16 @@ struct JobDefinition: Sendable {
     let prepare: @Sendable (String) throws -> Attempt
 }
 
+/// Identifies the job whose attempt is running.
+package struct RunningJob: Equatable, Sendable {
+    @TaskLocal package static var current: RunningJob?
+
+    let id: String
+    let generation: Int
+}
+
 /// Makes one attempt of a claimed job, and stores its outcome. The claim itself is the record that the attempt has begun.
 struct JobExecution: Sendable {
-    /// The job and generation whose attempt is the current task.
-    @TaskLocal static var current: (id: String, generation: Int)?
-
     let run: ClaimedRun
     let crashes: CrashGuard
     let definition: JobDefinition
@@ -60,7 +65,7 @@ struct JobExecution: Sendable {
         let start: MonotonicTime = worker.time.now()
         var failure: (any Error)?
         do {
-            try await Self.$current.withValue((run.claim.id, run.status.generation)) {
+            try await RunningJob.$current.withValue(RunningJob(id: run.claim.id, generation: run.status.generation)) {
                 try await run.attempt(definition.name, number: number, timeout: definition.timeout, crashes: crashes) {
                     try await handler(context)
                 }

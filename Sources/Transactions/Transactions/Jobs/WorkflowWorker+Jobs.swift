@@ -88,8 +88,7 @@ extension WorkflowWorker {
     /// its successor.
     package func hasUnfinishedJob(_ id: String, in connection: any SQLConnection) throws -> Bool {
         guard let status = try status(of: id, in: connection), !status.phase.isFinal else { return false }
-        guard let own = JobExecution.current else { return true }
-        return own != (id, status.generation)
+        return RunningJob.current != RunningJob(id: id, generation: status.generation)
     }
 
     /// Cancels a run in the caller's transaction, and returns false if the run has ended or does not exist.

@@ -61,6 +61,8 @@ extension RunQueue {
         }
         let uncounted: Set<String> =
             hasDoubt ? state.withLock { state in state.uncounted.filter { state.active[$0] == nil } } : []
+        state.withLock { $0.isClaiming = true }
+        defer { state.withLock { $0.endClaim() } }
         let round: Round
         do {
             round = try await transaction(in: database) { [self] store in

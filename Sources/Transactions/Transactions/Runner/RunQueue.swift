@@ -50,6 +50,10 @@ package final class RunQueue: Sendable {
         /// The runs that have lost their claims here while the table could not be written, so that it is not counted yet.
         var uncounted: Set<String> = []
 
+        var isClaiming: Bool = false
+        /// The earliest due time of each lane that was announced during the current claim, whose snapshot may be older.
+        var announced: [RunLane: Int64] = [:]
+
         var isRunning: Bool { session % 2 == 1 }
         /// The number of runs that may be claimed. As many as execute may wait for their outcomes to be saved.
         var room: Int { min(scheduler.room, scheduler.capacity - (active.count - scheduler.running.count) / 2) }
@@ -102,7 +106,10 @@ package final class RunQueue: Sendable {
 
     /// Claims a run that a transaction has made ready, without a search.
     func announce(_ lane: RunLane, dueAt: Int64) {
-        state.withLock { $0.scheduler.announce(lane, dueAt: dueAt) }
+        state.withLock { state in
+            state.scheduler.announce(lane, dueAt: dueAt)
+            if state.isClaiming { state.announced[lane] = min(state.announced[lane] ?? .max, dueAt) }
+        }
         wakeLoop()
     }
 
@@ -246,6 +253,12 @@ extension RunQueue {
 }
 
 extension RunQueue.State {
+    /// Announces the runs again that a claim may have missed, and whose lanes it has therefore taken for empty.
+    mutating func endClaim() {
+        isClaiming = false
+        for (lane, dueAt) in exchange(&announced, with: [:]) { scheduler.announce(lane, dueAt: dueAt) }
+    }
+
     mutating func remove(_ claim: RunClaim) {
         active[claim.id] = nil
         scheduler.finish(claim.id)

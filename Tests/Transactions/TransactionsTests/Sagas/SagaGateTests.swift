@@ -45,7 +45,7 @@ struct SagaGateTests {
         if fails { bench.world.fail("c", with: SagaWait("later", pause: .seconds(1))) }
         try await whileRunning(coordinator) {
             try await eventually { !coordinator.isSaturated }
-            for id in ["copy", "own"] { try await coordinator.start(saga, id: id, state: Trip()) }
+            for id in ["own", "copy"] { try await coordinator.start(saga, id: id, state: Trip()) }
             try await eventually { gate.counts.withLock { $0.ended == 1 } }
             #expect(try await coordinator.status(of: "own")?.phase == (fails ? .running : .succeeded))
         }
