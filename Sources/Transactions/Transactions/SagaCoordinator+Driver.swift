@@ -56,7 +56,8 @@ extension SagaCoordinator: RunDriver {
             let obstacle = try SagaStore.obstacle(for: record, of: definition, in: connection)
         {
             let skip: SQLQuery = SkipMark.assignments(for: claim, of: queue.runner, reason: obstacle)
-            try connection.execute(each: ["UPDATE apus_sagas SET \(skip) WHERE id = \(claim.id)"])
+            // Nothing has used the token.
+            try connection.execute(each: ["UPDATE apus_sagas SET \(skip), token = token - 1 WHERE id = \(claim.id)"])
             return nil
         }
         return work(for: ClaimedSaga(record: record, fencingToken: claim.token))
