@@ -92,7 +92,7 @@ struct WorkflowRunsTests {
             do {
                 return try await step.wait(for: WorkflowSignal<Int>("weighed"))
             } catch {
-                try await step("unpack") { bench.call("unpack") }
+                try await step.cleanUp { try await step("unpack") { bench.call("unpack") } }
                 throw error
             }
         }
