@@ -75,11 +75,21 @@ struct AppSagaTests {
         }
     }
 
-    @Test func `a failed statement compensates, and is hidden from the client`() async throws {
+    @Test func `a wrong statement parks the saga, and undoes nothing`() async throws {
+        try await Theater.test(logLevel: .critical) { app in
+            app.allowFailures(of: "book")
+            let outcome: SagaOutcome = try await app.book("typo")
+            #expect(outcome.phase == .running)
+            #expect(try await app.sagas(of: Bookings.self).map(\.phase) == [.stuck])
+            #expect(try await app.journal(of: Seats.self) == ["hold typo"])
+        }
+    }
+
+    @Test func `a rejected value compensates, and is hidden from the client`() async throws {
         try await Theater.test { app in
             let outcome = try await app.book("broken")
             #expect(outcome.reason == "The step confirm failed.")
-            #expect(try await app.sagas(of: Bookings.self).first?.error?.contains("secret_table") == true)
+            #expect(try await app.sagas(of: Bookings.self).first?.error?.contains("secret_value") == true)
             #expect(try await app.journal(of: Seats.self) == ["hold broken", "release broken"])
             #expect(try await app.settled().events(Bookings.booked) == [])
         }

@@ -93,7 +93,8 @@ struct Bookings: Journaling {
         }
         let confirm = SagaStep<Booking>.transaction("confirm") { booking, sql in
             try sql.publish(booked, booking.seat)
-            if booking.seat == "broken" { try sql.execute("INSERT INTO secret_table VALUES (1)") }
+            if booking.seat == "broken" { try sql.execute("INSERT INTO journal SELECT NULL AS secret_value") }
+            if booking.seat == "typo" { try sql.execute("INSERT INTO jornal VALUES ('confirm')") }
         }
         let saga = app.saga("book", of: Booking.self, steps: [open, .call(seats, Seats.hold) { $0.seat }, confirm])
         app.expose(book, to: .users, example: Booking(id: "1", seat: "A1")) { booking in
