@@ -94,6 +94,14 @@ extension RunnerSimulation {
         }
     }
 
+    /// Checks that a node which has just surveyed has no claim of which it missed the response, or failed the release.
+    func checkLeaks(at node: Int) throws {
+        for (id, row) in rows where row.lease == nodes[node].process.lease {
+            try require(
+                running.contains { $0.id == id && $0.node == node }, "node \(node) has leaked the claim of \(id)")
+        }
+    }
+
     func checkEnd() throws {
         try require(isSettled, "not all jobs have ended: \(rows.sorted { $0.key < $1.key })")
         for (id, job) in jobs where job.payload.version > 0 {

@@ -156,6 +156,7 @@ final class RunnerSimulation {
 
     private func claim(at node: Int, surveys: Bool) async throws {
         let process = nodes[node].process
+        let isUndisturbed = nodes[node].isConnected && process.database.fault.withLock { $0 } == nil
         let attempts = await process.claim(surveys: surveys || !nodes[node].hasStarted)
         nodes[node].hasStarted = process.worker.queue.state.withLock { $0.hasSurveyed }
         note("claim at \(node): \(attempts.map(\.context.workflowID))")
@@ -163,6 +164,7 @@ final class RunnerSimulation {
         running += begun
         try require(!process.database.isLooping, "the claims of node \(node) are a busy loop")
         try await checkClaims()
+        if surveys, isUndisturbed { try checkLeaks(at: node) }
         for run in begun { try checkStart(of: run, at: process.worker.clock.now()) }
         if begun.contains(where: { $0.id == Self.poison }) { try await crash(node) }
     }
