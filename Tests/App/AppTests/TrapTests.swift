@@ -284,7 +284,7 @@ private enum Jobs: Component {
             let id = job.partitionKey
             let engine: any RunEngine = id == "workflow" ? worker : saga.coordinator
             let run = RunReference(
-                kind: id == "workflow" ? .workflow : .saga, id: id == "workflow" ? id : try await saga.storedID(of: id))
+                type: id == "workflow" ? .workflow : .saga, id: id == "workflow" ? id : try await saga.storedID(of: id))
             try await engine.perform(
                 RunRequest(requestID: "1", run: run, action: RunAction(.retry), payload: "", by: "ada", reason: "fixed")
             )

@@ -41,7 +41,7 @@ struct AlertPagesTests {
             #expect(try await bench.text("/alerts").contains(/Always firing &#60;xss&#62; is 1.*Later pending/))
             #expect(try await bench.text("/alerts/rules").contains("1 active 1d vector(1)"))
             let alert = try #require(try await bench.targets(on: "/overview", "/alerts/one").first)
-            #expect(try await bench.link("Runs", on: alert) == nil)
+            #expect(try await bench.link("Show runs", on: alert) == nil)
             let form = try #require(try await bench.targets(on: alert, "/alerts/silences?").first)
             for (fields, reason) in [
                 (["length": "soon"], "Enter a duration"),
@@ -89,7 +89,7 @@ struct AlertPagesTests {
         try await withAlerts(ConsoleBench.settings, rules: rules) { bench in
             var links: Set<String> = []
             for alert in try await bench.targets(on: "/alerts", "/alerts/one") {
-                let link = try #require(try await bench.link("Runs", on: alert))
+                let link = try #require(try await bench.link("Show runs", on: alert))
                 #expect(try await bench.get(link).status == 200)
                 links.insert(link)
             }

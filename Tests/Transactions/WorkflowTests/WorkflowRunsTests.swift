@@ -12,7 +12,7 @@ struct WorkflowRunsTests {
     private func request(_ id: String, _ kind: RunAction.Kind, step: String? = nil, payload: String = "") -> RunRequest
     {
         RunRequest(
-            requestID: id, run: RunReference(kind: .workflow, id: "w"), action: RunAction(kind, step: step),
+            requestID: id, run: RunReference(type: .workflow, id: "w"), action: RunAction(kind, step: step),
             payload: payload, by: "Ada", reason: "asked to")
     }
 

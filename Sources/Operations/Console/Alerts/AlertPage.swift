@@ -33,7 +33,7 @@ struct AlertPage: Sendable {
         return ConsolePage(
             title: alert.name, subtitle: "\(alert.badges) \(alert.summary)",
             tools: """
-                \(runsLink.map { HTML.button("Runs", to: $0) })
+                \(runsLink.map { HTML.button("Show runs", to: $0) })
                 \(HTML.button("Search traces", to: TracesSection.path.with(search)))
                 \(HTML.button("Logs", to: LogsSection.path.with(search)))\(if: visit.mayChange, .button("Silence", to: silence))
                 """,

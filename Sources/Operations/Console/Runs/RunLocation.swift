@@ -32,7 +32,7 @@ extension RunLocation {
         else { throw Problem.badRequest("A run is named by service, type and id.") }
         let partition: Int? = try visit.optional("partition").map { _ in try visit.number("partition") }
         self.init(
-            source: RunClient.Source(service: service, partition: partition), run: RunReference(kind: type, id: id))
+            source: RunClient.Source(service: service, partition: partition), run: RunReference(type: type, id: id))
     }
 }
 

@@ -96,7 +96,7 @@ struct RunPage: Sendable {
         if let end = summary.endedAt { pairs.append(("Ended", .instant(end))) }
         if let owner = run.owner { pairs.append(("Instance", "<code>\(owner)</code>")) }
         if let parent = run.parent {
-            let link: String = RunLocation(source: location.source, run: RunReference(kind: .workflow, id: parent))
+            let link: String = RunLocation(source: location.source, run: RunReference(type: .workflow, id: parent))
                 .link()
             pairs.append(("Parent", .link(parent, to: link)))
         }

@@ -75,8 +75,8 @@ package struct RunReference: Hashable, Sendable, Codable {
     package let type: RunType
     package let id: String
 
-    package init(kind: RunType, id: String) {
-        self.type = kind
+    package init(type: RunType, id: String) {
+        self.type = type
         self.id = id
     }
 }

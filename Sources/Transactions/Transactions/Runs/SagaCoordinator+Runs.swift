@@ -177,7 +177,7 @@ extension SagaCoordinator: RunEngine {
         let due: Int64 = try row.decode("due_at_ms")
         let isDue: Bool = status.isUnfinished && status != .parked && saga.owner == nil
         let summary = try RunSummary(
-            reference: RunReference(kind: .saga, id: saga.id), kind: saga.name, tenant: nil, status: status,
+            reference: RunReference(type: .saga, id: saga.id), kind: saga.name, tenant: nil, status: status,
             step: current?.name,
             error: status == .parked ? saga.error : current?.error ?? saga.error,
             startedAt: row.decode("created_at_ms"),

@@ -249,7 +249,7 @@ extension WorkflowWorker: RunEngine {
         let type: RunType = state.withLock { $0.jobs[run.workflow] == nil ? .workflow : .job }
         let tenant: String = try row.decode("tenant")
         return RunSummary(
-            reference: RunReference(kind: type, id: run.id), kind: run.workflow, tenant: tenant.isEmpty ? nil : tenant,
+            reference: RunReference(type: type, id: run.id), kind: run.workflow, tenant: tenant.isEmpty ? nil : tenant,
             status: run.runStatus,
             step: run.phase.isFinal ? nil : run.pending?.name, error: run.error ?? run.pending?.error,
             startedAt: run.createdAt, endedAt: run.endedAt, nextAt: isDue ? due : nil)

@@ -58,7 +58,7 @@ struct QueuedJobTests {
                 logger: .init(label: "test") { _ in SwiftLogNoOpLogHandler() })
             try await operating.perform(
                 RunRequest(
-                    requestID: "1", run: .init(kind: .workflow, id: "/ada/fail/f"), action: .init(.retry), payload: "",
+                    requestID: "1", run: .init(type: .workflow, id: "/ada/fail/f"), action: .init(.retry), payload: "",
                     by: "test", reason: "fixed"))
             #expect(try await app.settled().runs(of: Courses.self).map(\.phase) == [.completed])
         }

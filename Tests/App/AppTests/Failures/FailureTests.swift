@@ -161,7 +161,7 @@ struct FailureTests {
                 logger: .init(label: "test") { _ in SwiftLogNoOpLogHandler() })
             try await operating.perform(
                 RunRequest(
-                    requestID: "1", run: .init(kind: .saga, id: parked.id), action: .init(.retry), payload: "",
+                    requestID: "1", run: .init(type: .saga, id: parked.id), action: .init(.retry), payload: "",
                     by: "test", reason: "fixed"))
             #expect(try await app.settled().sagas(of: Bench.self).map(\.phase) == [.succeeded])
         }

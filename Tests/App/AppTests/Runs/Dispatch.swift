@@ -12,9 +12,10 @@ struct Dispatch: App {
     }
 
     struct Parcels: Component {
-        static let migrations = [
-            SQLMigration("1", statements: ["CREATE TABLE notes (sender TEXT NOT NULL, entry TEXT NOT NULL)"])
-        ]
+        static let migrations =
+            BackgroundTables.migrations + [
+                SQLMigration("1", statements: ["CREATE TABLE notes (sender TEXT NOT NULL, entry TEXT NOT NULL)"])
+            ]
         static let partitionKey: PartitionKey? = .input(tables: ["notes": "sender"])
         static let act = RPCMethod<Order, NoContent>("Parcels.Act", .other)
         static let list = RPCMethod<Order, RunList>("Parcels.List", .safe)

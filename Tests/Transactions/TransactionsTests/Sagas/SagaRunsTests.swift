@@ -219,7 +219,7 @@ extension SagaCoordinator {
     ) async throws {
         try await perform(
             RunRequest(
-                requestID: request, run: RunReference(kind: .saga, id: "s"), action: RunAction(kind, step: step),
+                requestID: request, run: RunReference(type: .saga, id: "s"), action: RunAction(kind, step: step),
                 payload: payload, by: "Ada", reason: "asked to"))
     }
 

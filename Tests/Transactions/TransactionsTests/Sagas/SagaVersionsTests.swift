@@ -95,7 +95,7 @@ struct SagaVersionsTests {
         }
         try await new.perform(
             RunRequest(
-                requestID: "1", run: RunReference(kind: .saga, id: "uncertain"), action: RunAction(.cancel),
+                requestID: "1", run: RunReference(type: .saga, id: "uncertain"), action: RunAction(.cancel),
                 payload: "", by: "Ada", reason: "test"))
         bench.clock.advance(by: .seconds(2))
         let old = bench.coordinator("old")
@@ -135,7 +135,7 @@ struct SagaVersionsTests {
         old.register(bench.world.saga(["a"]))
         func cancel(_ id: String) async throws {
             var request = RunRequest(
-                requestID: "1", run: RunReference(kind: .saga, id: id), action: RunAction(.cancel), payload: "",
+                requestID: "1", run: RunReference(type: .saga, id: id), action: RunAction(.cancel), payload: "",
                 by: "Ada", reason: "rollback")
             request.requiredStatus = .parked
             try await old.perform(request)
