@@ -91,6 +91,13 @@ import Testing
         }
     }
 
+    @Test func `the parked runs of format 4 can be retried before the first start`() async throws {
+        try await open("depot-data")
+        #expect(try await system.command("runs", "list").outcome().status == 1)
+        #expect(try await system.command("runs", "retry", "--all").run() == "Runs retried: 3.\n")
+        #expect(try await unfinishedRuns().count { $0.contains(" parked ") } == 0)
+    }
+
     private func open(_ name: String) async throws {
         try await sample.unpack("format-4/\(name)")
         switch name {

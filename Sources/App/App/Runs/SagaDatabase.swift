@@ -45,7 +45,8 @@ public struct SagaDatabase: Sendable {
             for other in declaringWorkers { worker.register(kindsOf: other) }
             engines.append(worker)
         }
-        for migration in engines.map(\.runnerMigration) where try await !stored.database.read(migration.isApplied) {
+        for migration in engines.flatMap(\.requiredMigrations)
+        where try await !stored.database.read(migration.isApplied) {
             guard mayMigrate, !map.isMoving(stored.schema.partition) else {
                 throw AppError("the data of \(stored.schema.name) is from an earlier version; start this version first")
             }

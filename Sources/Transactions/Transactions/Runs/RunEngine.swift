@@ -3,8 +3,8 @@ package import ApusSQL
 /// Lets an operator inspect and control the runs in one table. A run is one job, workflow execution or saga.
 package protocol RunEngine: AnyObject, Sendable {
     var runTypes: [RunType] { get }
-    /// The migration without which the table lacks columns that these methods use.
-    var runnerMigration: SQLMigration { get }
+    /// The migrations without which the table lacks columns that these methods use.
+    var requiredMigrations: [SQLMigration] { get }
 
     func runs(matching query: RunQuery) async throws -> RunListing
 

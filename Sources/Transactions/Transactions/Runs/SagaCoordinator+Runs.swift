@@ -4,7 +4,7 @@ package import ApusSQL
 extension SagaCoordinator: RunEngine {
     package var runTypes: [RunType] { [.saga] }
 
-    package var runnerMigration: SQLMigration { SagaStore.runnerMigration }
+    package var requiredMigrations: [SQLMigration] { [SagaStore.runnerMigration] }
 
     package func perform(_ request: RunPauseRequest) -> Bool { false }
 

@@ -9,7 +9,7 @@ extension WorkflowWorker: RunEngine {
 
     package var runTypes: [RunType] { [.job, .workflow] }
 
-    package var runnerMigration: SQLMigration { WorkflowStore.runnerMigration }
+    package var requiredMigrations: [SQLMigration] { [WorkflowStore.runnerMigration, WorkflowRow.reportsMigration] }
 
     /// Declares the kinds of another worker, for a command that operates their runs without executing them.
     package func register(kindsOf other: WorkflowWorker) {
