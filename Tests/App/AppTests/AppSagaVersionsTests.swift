@@ -57,6 +57,7 @@ struct AppSagaVersionsTests {
                 "UPDATE apus_sagas SET phase = 'running', ended_at_ms = NULL, due_at_ms = 0, steps = '0;new,0,0,0,,,'")
             let error = await #expect(throws: AppError.self) { try await app.settled() }
             #expect(error?.description.contains("is parked (the saga book no longer has the step new)") == true)
+            app.allowFailures(of: "book")
         }
     }
 }

@@ -63,7 +63,9 @@ struct Backlog: Sendable {
     ///
     /// It leaves out the runs of `every`, which never run out, and those of a paused kind.
     mutating func addWorkflows(of process: TestProcess, on clock: TestClock) async throws {
-        guard let worker = process.context.worker else { return }
+        // Every component has a worker, and its search for due runs would take most of the time of a test without any.
+        let open: SQLQuery = "SELECT 1 FROM apus_workflows WHERE ended_at_ms IS NULL OR owner IS NOT NULL LIMIT 1"
+        guard let worker = process.context.worker, try await !process.database.query(open).isEmpty else { return }
         let next: Int64? = try await worker.startDue(in: process.database) { id, run in
             clock.spawn("the run '\(id)' of \(process.name)") { try? await process.lifetime.run { await run() } }
         }
