@@ -23,7 +23,7 @@ public enum BackgroundTables {
     /// Lets the runs of a component that has these tables follow their keys.
     static func addingRuns(to base: DatabaseSchema.Partitioning) -> DatabaseSchema.Partitioning {
         var partitioning: DatabaseSchema.Partitioning = base
-        partitioning.immovableTables["apus_workflows"] = nil
+        partitioning.immovableRows = nil
         partitioning.tables.append(
             PartitionedTables(
                 "apus_workflow_keys", id: "id", key: .column("partition_key"),

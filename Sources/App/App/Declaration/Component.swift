@@ -93,9 +93,12 @@ extension Component {
 
     private static func partitioning(by key: PartitionKey) -> DatabaseSchema.Partitioning {
         if hasBackgroundTables { return BackgroundTables.addingRuns(to: key.partitioning) }
+        var partitioning: DatabaseSchema.Partitioning = key.partitioning
         // A component lists these standard tables only for a worker of its own, whose runs could never move.
-        let hasOwnWorker: Bool = migrations.contains { $0.label == WorkflowWorker.migrations[0].label }
-        return hasOwnWorker ? key.partitioning : key.partitioningWithRecurrences
+        if migrations.contains(where: { $0.label == WorkflowWorker.migrations[0].label }) {
+            partitioning.immovableTables["apus_workflows"] = PartitionKey.keylessRuns
+        }
+        return partitioning
     }
 
     static var schema: DatabaseSchema {

@@ -24,7 +24,7 @@ extension PartitionKey {
         "apus_two_phase_decisions": "the decisions of a `TwoPhaseCoordinator` have no partition key",
     ]
 
-    private static let keylessRuns: String = "the runs of a `WorkflowWorker` have no partition key; use `app.workflow`"
+    static let keylessRuns: String = "the runs of a `WorkflowWorker` have no partition key; use `app.workflow`"
 
     var partitioning: DatabaseSchema.Partitioning {
         let key: PartitionedTables.Key = .column("partition_key")
@@ -42,21 +42,11 @@ extension PartitionKey {
         partitioning.checkedGroup = tables.first?.name
         partitioning.migrations = Self.migrations
         partitioning.immovableTables = Self.keylessTables.filter { !local.contains($0.key) }
-        partitioning.immovableTables["apus_workflows"] = Self.keylessRuns
+        // The runs of recurrences belong to their partition.
+        partitioning.immovableRows = ("apus_workflows", "NOT \(RecurringRuns.isRecurring)", Self.keylessRuns)
         partitioning.obstacle = { sql in
             try sql.strings("SELECT id FROM apus_sagas WHERE ended_at_ms IS NULL AND id NOT LIKE '/%' LIMIT 1").first
                 .map { "the saga '\($0)' has no partition key, and must end first" }
-        }
-        return partitioning
-    }
-
-    /// Is like `partitioning`, but accepts `apus_workflows` while it has only the runs of recurrences, which never move.
-    var partitioningWithRecurrences: DatabaseSchema.Partitioning {
-        var partitioning: DatabaseSchema.Partitioning = partitioning
-        partitioning.immovableTables["apus_workflows"] = nil
-        partitioning.obstacle = { [obstacle = partitioning.obstacle] sql in
-            let others: SQLQuery = "SELECT 1 FROM apus_workflows WHERE NOT \(RecurringRuns.isRecurring) LIMIT 1"
-            return try sql.query(others).isEmpty ? obstacle?(sql) : Self.keylessRuns
         }
         return partitioning
     }

@@ -60,6 +60,8 @@ extension DatabaseSchema {
         var maxPageBytes: Int = 2 << 20
         /// The reason why a table keeps slots from moving, by the table's name.
         var immovableTables: [String: String] = [:]
+        /// The rows of a table that keep slots from moving, and the reason.
+        var immovableRows: (table: String, condition: SQLQuery, reason: String)?
         /// The group that a `MisplacedWriteCheck` protects. Its ID must be the key.
         var checkedGroup: String?
 

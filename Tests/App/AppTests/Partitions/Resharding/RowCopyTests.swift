@@ -15,7 +15,7 @@ struct RowCopyTests {
     {
         var schema = DatabaseSchema(
             "accounts", migrations: ComponentTables.migrations + [SQLMigration("1", statements: statements)] + more)
-        schema.partitioning = PartitionKey.user(tables: ["notes": "author"], local: local).partitioningWithRecurrences
+        schema.partitioning = PartitionKey.user(tables: ["notes": "author"], local: local).partitioning
         return schema
     }
 

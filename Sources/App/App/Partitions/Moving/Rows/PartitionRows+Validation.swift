@@ -119,7 +119,13 @@ extension PartitionRows.Component {
     /// Returns the reason why the rows cannot move, or nil.
     @Sendable fileprivate func obstacle(_ connection: any SQLConnection) throws -> String? {
         let immovable: [String: String] = stored.schema.partitioning?.immovableTables ?? [:]
-        if let table = try stored.tables(connection).first(where: { immovable[$0] != nil }) { return immovable[table] }
+        let tables: [String] = try stored.tables(connection)
+        if let table = tables.first(where: { immovable[$0] != nil }) { return immovable[table] }
+        if let rows = stored.schema.partitioning?.immovableRows, tables.contains(rows.table),
+            try !connection.query("SELECT 1 FROM \(raw: rows.table) WHERE \(rows.condition) LIMIT 1").isEmpty
+        {
+            return rows.reason
+        }
         let catalog = try MovedTable.Catalog(of: stored, connection)
         let general: [SQLRow] = stored.isOnServer ? try connection.query(Self.postgresObstacles) : []
         for group in groups {
