@@ -23,7 +23,7 @@ enum SagaIDPurge {
         }
         let saga: SQLQuery = "(SELECT 1 FROM apus_sagas s WHERE s.id = i.id)"
         let workflow: SQLQuery = """
-            (SELECT 1 FROM apus_workflows w WHERE w.id = substr(i.id, \(raw: String(RunID.workflowPrefix.count + 1))))
+            (SELECT 1 FROM apus_workflows w WHERE w.id = substr(i.id, length(CAST(\(RunID.workflowPrefix) AS TEXT)) + 1))
             """
         let run: SQLQuery =
             app.parts.hasWorkflows

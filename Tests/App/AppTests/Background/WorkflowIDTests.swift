@@ -77,8 +77,9 @@ struct WorkflowIDTests {
         }
     }
 
-    @Test func `an ID is forgotten a year after its run has gone`() async throws {
-        try await Billing.test { app in
+    @Test(.tags(.engines), arguments: Tier.cases(["sqlite"], system: ["postgres"]))
+    func `an ID is forgotten a year after its run has gone`(engine: String) async throws {
+        try await Billing.test(on: engine) { app in
             func startsAfter(days: Int64) async throws -> Bool {
                 try await app.database(of: Trials.self).execute(
                     "UPDATE apus_saga_id_dates SET at_ms = at_ms - \(days * 86_400_000)")
