@@ -93,7 +93,6 @@ extension ComponentContext {
                 try recurrence.enqueueDueRun(of: runs, owed: owed, isFirstCheck: isFirst, in: sql)
             }
             state.withLock { $0.hasChecked = true }
-            worker.wake()
             return next
         }
         let onArrival: @Sendable ([StoredDatabase]) async throws -> Void = { [component = instance.component] sources in

@@ -112,4 +112,34 @@ struct IntervalTests {
             }
         }
     }
+
+    struct Kitchen: App {
+        static let components: [any Component.Type] = [Oven.self]
+    }
+
+    struct Oven: Component {
+        static let migrations = Seats.migrations
+
+        static func build(_ app: ComponentContext) {
+            app.every(.seconds(2), "bake") {
+                try await app.database.transaction { try $0.note("begin") }
+                try await app.time.sleep(for: .seconds(5))
+                try await app.database.transaction { try $0.note("end") }
+            }
+        }
+    }
+
+    @Test func `a slow job does not overlap with itself in another instance`() async throws {
+        var options = ExplorationOptions(combinations: 0)
+        options.faults = [.twoInstances]
+        options.workers = 1
+        try await Kitchen.explore(options) { app in
+            try await app.advance(by: .seconds(20))
+        } check: { app in
+            let rows: [SQLRow] = try await app.query(Oven.self, "SELECT entry FROM journal ORDER BY rowid")
+            let entries: [String] = try rows.map { try $0.decode(at: 0) }
+            #expect(entries.count >= 6)
+            #expect(entries == entries.indices.map { $0 % 2 == 0 ? "begin" : "end" })
+        }
+    }
 }

@@ -135,7 +135,7 @@ struct JobLimitTests {
             }
             #expect(try await starts(in: app).count == 10)
             await expectAppError("10 attempts that lost their claims") { try await app.settled() }
-            try await app.database(of: Mill.Grinder.self).execute("DELETE FROM apus_workflows WHERE name = 'plain'")
+            app.allowFailures(of: "plain")
         }
     }
 

@@ -49,6 +49,27 @@ struct RecurrenceChangeTests {
         }
     }
 
+    @Test func `two versions side by side each run their own times, and the rollback runs none late`() async throws {
+        let database = try SQLiteDatabase.inMemory()
+        try await Reports.prepare(database)
+        let worker = try WorkflowWorker(database: database, owner: "test")
+        let daily = try CalendarRecurrence("0 2 * * *", timeZone: "UTC")
+        let monthly = try CalendarRecurrence("0 3 2 * *", timeZone: "UTC")
+        // The hours count from 1 January 1970.
+        let checks: [(version: CalendarRecurrence, hour: Int64, isStart: Bool)] = [
+            (daily, 12, true), (monthly, 20, true), (daily, 26, false), (monthly, 27, false), (daily, 50, false),
+            (daily, 130, true), (daily, 146, false),
+        ]
+        for (version, hour, isStart) in checks {
+            let runs = RecurringRuns(kind: "report", partition: nil, worker: worker, now: hour * 3_600_000)
+            _ = try await database.transaction {
+                try version.enqueueDueRun(of: runs, owed: nil, isFirstCheck: isStart, in: $0)
+            }
+        }
+        let hours: SQLQuery = "SELECT CAST(input AS BIGINT) / 3600000 FROM apus_workflows ORDER BY id"
+        #expect(try await database.query(hours, as: Int.self) == [26, 27, 50, 146])
+    }
+
     struct Campus: App {
         static let components: [any Component.Type] = [Fees.self]
     }
