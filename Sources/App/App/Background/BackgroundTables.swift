@@ -1,9 +1,9 @@
 import ApusPrimitives
 import ApusSecurity
 
-/// The tables in which a component keeps its jobs, the runs of its schedules, and its workflows.
+/// The tables in which a component keeps the partition keys, the callers and the IDs of its jobs and workflows.
 public enum BackgroundTables {
-    /// Add these to the `migrations` of a component that uses `job`, `schedule` or `workflow`.
+    /// Add these to the `migrations` of a component that uses `job` or `workflow`. `every` and `schedule` do not need them.
     public static let migrations: [SQLMigration] =
         WorkflowWorker.migrations + [keys, RunCaller.migration, RunID.workflowMigration]
 
