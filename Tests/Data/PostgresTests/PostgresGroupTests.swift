@@ -252,6 +252,27 @@ import Testing
         #expect(cycle == [String](repeating: SQLError.Code.foreignKeyViolation.rawValue, count: 2))
     }
 
+    @Test func `bodies that only insert share a statement, and each fails as a whole`() async throws {
+        let bank = try await Bank(statements: [
+            "CREATE TABLE notes (id BIGINT PRIMARY KEY, body TEXT CHECK (body <> ''))"
+        ])
+        defer { bank.close() }
+        func failures(of ids: Range<Int>, emptyAt bad: Int? = nil) async throws -> [SQLError.Code] {
+            try await SQLConformance.gathered(Array(ids), on: bank.database) { id in
+                try await bank.database.transaction { sql in
+                    for row in [2 * id, 2 * id + 1] {
+                        try sql.execute("INSERT INTO notes VALUES (\(row), \(row == bad ? "" : "a"))")
+                    }
+                }
+            }.compactMap { if case .failure(let error as SQLError) = $0 { error.code } else { nil } }
+        }
+        #expect(try await failures(of: 0..<16).isEmpty)
+        #expect(try await bank.database.number("SELECT COUNT(DISTINCT cmin::text) FROM notes") < 16)
+        #expect(try await failures(of: 15..<31, emptyAt: 41) == [.uniqueViolation, .checkViolation])
+        #expect(try await bank.database.number("SELECT COUNT(*) FROM notes") == 60)
+        #expect(try await bank.database.number("SELECT COUNT(*) FROM notes WHERE id = 40") == 0)
+    }
+
     @Test(arguments: [1, 3, 16], [false, true])
     func `bodies that overwrite what they have read lose no update`(accounts: Int, isShared: Bool) async throws {
         let bank = try await Bank()

@@ -87,7 +87,7 @@ extension BodyGroup {
         else { return false }
         mergesInsertions = false
         // A merged statement has no single owner, who is found once its parts are sent alone.
-        let hasOwner: Bool = if case .write = fault.step { fault.member.statement == nil } else { true }
+        let hasOwner: Bool = !fault.isMerged
         if hasOwner { faults += 1 }
         let isFirst: Bool = segments[index].members.first === fault.member
         let stale: [(member: GroupMember, query: SQLQuery)] = unconfirmed.compactMap { sent in

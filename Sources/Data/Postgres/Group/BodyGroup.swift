@@ -13,6 +13,8 @@ final class BodyGroup: @unchecked Sendable {
         let member: GroupMember
         let step: BodyRecord.Step
         let replies: [PostgresReply]
+        /// Whether it stands for the insertions of several steps, which may be those of later members too.
+        var isMerged: Bool = false
     }
 
     /// The members that one rollback would undo.
@@ -131,8 +133,9 @@ final class BodyGroup: @unchecked Sendable {
 
     private func place(_ member: GroupMember) throws {
         if isKnownToBeSlow(member) { return member.outcome = .slow }
+        if try sendTogether(member) { return }
         guard case .body(let body) = member.work else {
-            guard let (query, keep) = member.statement, try !sendTogether(query, of: member) else { return }
+            guard let (query, keep) = member.statement else { return }
             return try send([.statement(query, keep: keep)], of: member, endingWith: nil)
         }
         if let run = member.run, !run.isRevoked, case .ended(let error) = run.phase {
