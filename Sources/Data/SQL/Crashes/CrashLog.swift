@@ -67,6 +67,9 @@ public struct CrashLog: Sendable {
         Self.history(of: (try? await source?.crashStorage?.records(of: work)) ?? [])
     }
 
+    /// Returns the number of traps of all work in the last seven days, or zero if they cannot be read.
+    package func countOfTraps() async -> Int { (try? await source?.crashStorage?.count()) ?? 0 }
+
     /// Returns the crashes of a message, and records the time if they cause it to be parked. A copy published before
     /// that time is a duplicate, and is parked too. A later copy is a replay, and begins a new count.
     ///

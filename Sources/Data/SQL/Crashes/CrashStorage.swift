@@ -60,11 +60,7 @@ package enum CrashStorage: CrashStoring {
     func records(of work: String) async throws -> [CrashRecord] {
         switch self {
         case .file(let path):
-            guard let data = FileManager.default.contents(atPath: path) else { return [] }
-            let all: [CrashRecord] = data.split(separator: 0x0A)
-                .compactMap { try? JSONDecoder().decode(CrashRecord.self, from: $0) }
-            if let last = all.last, last.time < CrashRecord.oldest { unlink(path) }
-            let own: [CrashRecord] = all.filter { $0.work == work && $0.time >= CrashRecord.oldest }
+            let own: [CrashRecord] = Self.records(inFile: path).filter { $0.work == work }
             return Array(own[(own.lastIndex { $0.cause == nil }.map { $0 + 1 } ?? 0)...])
         case .table(let database, _):
             return try await database.query(
@@ -78,6 +74,26 @@ package enum CrashStorage: CrashStoring {
                     isAlone: $0.decode("is_alone", as: Int.self) == 1, time: $0.decode("at_ms"))
             }
         }
+    }
+
+    /// Counts the traps of all work.
+    func count() async throws -> Int {
+        switch self {
+        case .file(let path):
+            return Self.records(inFile: path).count { !$0.place.isEmpty }
+        case .table(let database, _):
+            let count: SQLQuery =
+                "SELECT COUNT(*) FROM apus_crashes WHERE place <> '' AND at_ms >= \(CrashRecord.oldest)"
+            return try await database.query(count).first?.decode(at: 0, as: Int.self) ?? 0
+        }
+    }
+
+    private static func records(inFile path: String) -> [CrashRecord] {
+        guard let data = FileManager.default.contents(atPath: path) else { return [] }
+        let all: [CrashRecord] = data.split(separator: 0x0A)
+            .compactMap { try? JSONDecoder().decode(CrashRecord.self, from: $0) }
+        if let last = all.last, last.time < CrashRecord.oldest { unlink(path) }
+        return all.filter { $0.time >= CrashRecord.oldest }
     }
 
     func forget(_ work: String) async throws {

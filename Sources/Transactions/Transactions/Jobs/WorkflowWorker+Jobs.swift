@@ -27,7 +27,7 @@ extension WorkflowWorker {
     ) {
         monitor.requireRun()
         var limits: RunLimits = limits
-        // A job also loses its claim whenever another run crashes the process, which that run may do three times.
+        // A job also loses its claim whenever work of another component traps, which that may do three times.
         limits.maxLostClaims = min(max(retry.maxAttempts, 5), limits.maxLostClaims)
         queue.register(name, limits: limits)
         let definition = JobDefinition(name: name, inputType: Payload.self, retry: retry, timeout: timeout) { json in

@@ -19,6 +19,8 @@ struct CrashGuard: Sendable {
         guard claim.lostClaims > 0 else { return }
         history = await log.history(of: "\(noun) \(id)")
         guard history.parkingReason == nil, claim.lostClaims >= claim.maxLostClaims else { return }
+        // The work that has trapped is parked for that, and the runs that it has interrupted are not to blame.
+        guard await claim.lostClaims - log.countOfTraps() >= claim.maxLostClaims else { return }
         history.parkingReason =
             "parked after \(claim.lostClaims) attempts that lost their claims: each time, the process was killed, froze "
             + "or could not reach its database"
