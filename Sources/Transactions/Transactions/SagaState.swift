@@ -28,9 +28,6 @@ enum SagaState {
     static func unreadableSignal(_ name: String) -> String { "cannot decode the signal \(name):" }
 
     /// Returns the error message for a state that does not decode.
-    ///
-    /// Do not reword the message. An SQL condition, `SagaStore.isStuckByVersion`, matches its text to find stuck sagas
-    /// that another program version may be able to resume.
     static func unreadableState(_ state: [UInt8], of saga: String, error: any Error) -> String {
         "cannot decode the stored state\(isJSON(state) ? " of the saga \(saga)" : ", which is not JSON"): \(message(of: error))"
     }

@@ -61,11 +61,14 @@ extension RunQueue {
         }
         let uncounted: Set<String> =
             hasDoubt ? state.withLock { state in state.uncounted.filter { state.active[$0] == nil } } : []
-        state.withLock { $0.isClaiming = true }
+        let hasVacated: Bool = state.withLock { state in
+            state.isClaiming = true
+            return state.active.count > state.scheduler.running.count
+        }
         defer { state.withLock { $0.endClaim() } }
         let round: Round
         do {
-            round = try await transaction(in: database) { [self] store in
+            round = try await transaction(in: database, joinsSaves: hasVacated && database == nil) { [self] store in
                 var round = Round()
                 if checksStops { round.stops = try stops(among: claims, in: store.connection) }
                 let isOwn: SQLQuery = "run = \(runner.lease.id)"

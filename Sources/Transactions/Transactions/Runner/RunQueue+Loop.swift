@@ -55,6 +55,7 @@ extension RunQueue {
         var polledAt: MonotonicTime = time.now()
         var nextWrites: MonotonicTime = polledAt + interval
         var notBefore: MonotonicTime = polledAt
+        var waitingSince: MonotonicTime?
         while !mustLeave, !Task.isCancelled {
             begin(state.withLock { exchange(&$0.starts, with: []) }, for: driver)
             if time.now() >= nextWrites {
@@ -64,7 +65,9 @@ extension RunQueue {
             let now: Int64 = runner.clock.now()
             let wish: Wish = state.withLock { Wish($0, at: now) }
             // Runs that wait may be blocked by those of another runner, and other tenants may have joined them there.
-            let nextPoll: MonotonicTime = polledAt + (wish.hasDueRuns ? interval / 4 : idleInterval)
+            waitingSince = wish.hasDueRuns ? waitingSince ?? time.now() : nil
+            let nextPoll: MonotonicTime = min(
+                polledAt + idleInterval, waitingSince.map { max($0, polledAt) + interval / 4 } ?? .distantFuture)
             let surveys: Bool = wish.surveys || time.now() >= nextPoll
             if surveys || wish.claims, time.now() >= notBefore {
                 if surveys { polledAt = time.now() }

@@ -65,11 +65,14 @@ package final class RunQueue: Sendable {
     let state: Locked<State>
     /// Wakes the loop. Notifications that arrive before it wakes are coalesced.
     let wakeUps = Channel<Void>(capacity: 1)
+    /// Runs a body in the transaction of the database's next batches.
+    private let besideSaves: SQLBatch<SQLBody, Void>
 
     init(_ table: RunTable, of runner: Runner, settings: Settings) {
         self.runner = runner
         self.table = table
         self.settings = settings
+        besideSaves = runner.database.batched { bodies, connection in try bodies.map { try $0(connection) } }
         state = Locked(
             State(scheduler: RunScheduler(capacity: settings.capacity, maxStateBytes: settings.maxStateBytes)))
     }
@@ -77,6 +80,8 @@ package final class RunQueue: Sendable {
     var admission: RunAdmission? { state.withLock { $0.admission } }
     var names: [String] { state.withLock { $0.scheduler.kinds.keys.sorted() } }
     var claims: [RunClaim] { state.withLock { Array($0.active.values) } }
+
+    var isIdle: Bool { state.withLock { $0.isRunning && !$0.isClaiming && $0.active.isEmpty } }
 
     /// The kinds whose runs may have to wait although slots are free.
     var limitedKinds: Set<String> {
@@ -146,19 +151,26 @@ package final class RunQueue: Sendable {
     }
 
     /// Runs a transaction on the table, and keeps the passes of its runs until it has ended.
+    ///
+    /// - Parameters:
+    ///   - database: another connection to the runner's database.
+    ///   - joinsSaves: whether it shares the commit of the saves of the active runs, instead of alternating with it.
     func transaction<Value: Sendable>(
-        in database: (any SQLDatabase)? = nil, _ body: @escaping @Sendable (RunStore) throws -> Value
+        in database: (any SQLDatabase)? = nil, joinsSaves: Bool = false,
+        _ body: @escaping @Sendable (RunStore) throws -> Value
     ) async throws -> Value {
         let admission: RunAdmission? = admission
-        let result: (value: Value, passes: [String: any RunPass]) = try await (database ?? runner.database).transaction
-        {
-            [self] connection in
+        let result = Locked<(value: Value, passes: [String: any RunPass])?>(nil)
+        let run: SQLBody = { [self] connection in
             // A rehearsal would be wasted, since most transactions before this one add runs.
             try (connection as? any SQLSavepoints)?.waitForEarlierBodies()
             let store = RunStore(table, of: runner, admission: admission, in: connection)
-            return (try body(store), store.passes)
+            let value: Value = try body(store)
+            result.withLock { [passes = store.passes] in $0 = (value, passes) }
         }
-        return withExtendedLifetime(result.passes) { result.value }
+        if joinsSaves { try await besideSaves(run) } else { try await (database ?? runner.database).transaction(run) }
+        guard let last = result.withLock({ $0.take() }) else { throw SQLError(.unknown, "a transaction has not run") }
+        return last.value
     }
 
     /// Reads the table without asking the gate.

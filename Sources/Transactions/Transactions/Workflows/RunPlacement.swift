@@ -41,11 +41,11 @@ extension WorkflowWorker {
 
     /// Lets the runner claim a run as soon as the caller's transaction has stored it, without a search.
     func announce(_ name: String, at placement: RunPlacement, createdAt: Int64) {
-        afterTransaction { [queue] in
-            if let due = placement.dueAt { return queue.announce(timer: due) }
-            queue.announce(
-                RunLane(name: name, priority: placement.priority, tenant: placement.tenant), dueAt: createdAt)
-        }
+        if let due = placement.dueAt { return afterTransaction { [queue] in queue.announce(timer: due) } }
+        let lane = RunLane(name: name, priority: placement.priority, tenant: placement.tenant)
+        // The claim of an idle runner then already waits for the turn when this transaction commits.
+        if gate != nil, queue.isIdle { queue.announce(lane, dueAt: createdAt) }
+        afterTransaction { [queue] in queue.announce(lane, dueAt: createdAt) }
     }
 
     /// Without a gate, it cannot know the end of the transaction, and runs `action` immediately.
