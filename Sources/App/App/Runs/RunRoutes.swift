@@ -75,7 +75,9 @@ extension ComponentContext {
     /// The coordinators and workers of the component, each once.
     package var runEngines: [any RunEngine] {
         var seen: Set<ObjectIdentifier> = []
-        let all: [any RunEngine] = parts.runEngines + parts.services.compactMap { $0 as? any RunEngine }
+        var all: [any RunEngine] = parts.runEngines + parts.services.compactMap { $0 as? any RunEngine }
+        // A test runs the coordinator itself, so it is not among the services there.
+        if let coordinator = parts.coordinator, !coordinator.outlines.isEmpty { all.append(coordinator) }
         // A worker of the component's own lists the runs of its recurrences too, since they are in the same table.
         if let worker, component?.hasBackgroundTables == false,
             all.contains(where: { $0 is WorkflowWorker && $0 !== worker })
