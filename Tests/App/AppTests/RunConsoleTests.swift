@@ -153,7 +153,7 @@ struct RunConsoleTests {
         let workflow: String = try #require(try await browser.runs("q=p1").first)
         let cancel: String = try await browser.action("cancel", on: workflow)
         #expect(try await browser.send(cancel, form: "reason=lost").status == 303)
-        #expect(try await browser.runs("status=cancelled") == [workflow])
+        try await eventually { try await browser.runs("status=cancelled&kind=parcel") == [workflow] }
         #expect(try await browser.links(on: "/changes", to: "/runs/run?") == [workflow, saga])
         #expect(
             try await browser.text("/changes").contains(
