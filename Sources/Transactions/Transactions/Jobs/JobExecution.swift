@@ -34,6 +34,14 @@ struct JobExecution: Sendable {
 
     func attempt() async -> RunWork.Ending {
         await run.execute(as: "job") {
+            // A worker that does not know the kind cancels it like a workflow, which would get to clean up.
+            if let reason = run.status.cancelReason {
+                let end: WorkflowRow.Transition = try await run.write(WorkflowProgress(position: 0)) {
+                    try $0.end(as: .cancelled, error: reason)
+                }
+                worker.ended(run.claim.id, of: definition.name, as: .cancelled, in: end)
+                return (.ended, nil)
+            }
             if let reason = crashes.parkingReason {
                 return (try await run.markStuck(because: reason, until: RunTable.never), reason)
             }

@@ -64,7 +64,7 @@ extension WorkflowWorker {
                 \(insertion) ON CONFLICT (id) DO UPDATE SET generation = apus_workflows.generation + 1,
                     name = excluded.name, phase = excluded.phase, input = excluded.input, priority = excluded.priority,
                     tenant = excluded.tenant, trace = excluded.trace, output = NULL, error = NULL, pending = NULL,
-                    ended_at_ms = NULL, attempts = 0, lost_claims = 0, is_parked = 0, skipped_by = NULL, skip_reason = NULL,
+                    cancel_reason = NULL, ended_at_ms = NULL, attempts = 0, lost_claims = 0, is_parked = 0, skipped_by = NULL, skip_reason = NULL,
                     is_ready = CASE WHEN apus_workflows.owner IS NULL THEN excluded.is_ready ELSE 0 END,
                     \(WorkflowRow.schedule(at: "excluded.due_at_ms"))
                 """

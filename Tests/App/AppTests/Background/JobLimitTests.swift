@@ -126,6 +126,17 @@ struct JobLimitTests {
         }
     }
 
+    @Test func `a worker that does not know the kind can cancel a running job`() async throws {
+        try await Mill.test { app in
+            try await deliver(.init(kind: "plain", sacks: [Sack(name: "a", seconds: 30)], key: "k"), to: app)
+            let other = try WorkflowWorker(database: app.database(of: Mill.Grinder.self), owner: "other")
+            #expect(try await other.cancel("/mill/plain/k", reason: "by hand"))
+            try await app.advance(by: .seconds(120))
+            #expect(try await other.status(of: "/mill/plain/k")?.phase == .cancelled)
+            #expect(try await starts(in: app) == ["a"])
+        }
+    }
+
     @Test func `a job that keeps losing its claim is parked`() async throws {
         try await Mill.test(logLevel: .critical) { app in
             try await deliver(.init(kind: "plain", sacks: [Sack(name: "a", seconds: 30)]), to: app)
