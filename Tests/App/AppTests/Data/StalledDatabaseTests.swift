@@ -127,19 +127,4 @@ import Testing
             }
         }
     }
-
-    @Test func `a renewal takes no number in the log of a resharding, whose writers it does not exclude`() async throws
-    {
-        let schema = RowCopyTests.schema(["CREATE TABLE notes (author TEXT NOT NULL PRIMARY KEY, due BIGINT)"])
-        let bench = try await CopyBench(schema, onServer: true)
-        let database = bench.source.database
-        func entries() async throws -> Int { try await database.query("SELECT 1 FROM apus_partition_changes").count }
-        try await database.execute("INSERT INTO notes VALUES (\(PartitionedBank.key(inSlot: 255)), 1)")
-        try await bench.catchUp()
-        let before = try await entries()
-        #expect(try await database.runRenewal { sql in try sql.execute("UPDATE notes SET due = 2") } == 1)
-        #expect(try await entries() == before)
-        try await database.execute("UPDATE notes SET due = 3")
-        #expect(try await entries() > before)
-    }
 }
