@@ -69,13 +69,13 @@ extension WorkflowHandle {
     }
 
     private static func earlier(among ids: [String], in sql: any SQLConnection) throws -> Earlier? {
-        let results: [[SQLRow]] = try sql.query(each: ids) { id in
-            """
-            SELECT (\(RunID.lookUp(RunID.workflowPrefix + id))) AS fingerprint,
-                (SELECT phase FROM apus_workflows WHERE id = \(id)) AS phase
-            """
-        }
-        for (id, row) in zip(ids, results.joined()) {
+        for id in ids {
+            // Unlike `query(each:)`, a single query is rehearsed together with those of other transactions.
+            let lookUp: SQLQuery = """
+                SELECT (\(RunID.lookUp(RunID.workflowPrefix + id))) AS fingerprint,
+                    (SELECT phase FROM apus_workflows WHERE id = \(id)) AS phase
+                """
+            guard let row = try sql.queryOne(lookUp) else { continue }
             let fingerprint: String? = try row.decode("fingerprint", as: String?.self)
             let phase: String? = try row.decode("phase", as: String?.self)
             guard fingerprint != nil || phase != nil else { continue }
