@@ -19,9 +19,6 @@ public struct CrashLog: Sendable {
     /// The table `apus_crashes`, for a database that has neither sagas nor workflows.
     public static let migrations: [SQLMigration] = [migration(group: "apus_crashes")]
     private static let maxCrashes: Int = 3
-    private static let reasonPrefix: String = "parked after "
-
-    package static func isParkingReason(_ text: String) -> Bool { text.hasPrefix(reasonPrefix) }
 
     private let source: (any CrashStoring)?
 
@@ -99,7 +96,7 @@ public struct CrashLog: Sendable {
         // A crash in a batch counts only for work that has also trapped alone.
         for own in records where own.isAlone {
             let count: Int = records.count { $0.place == own.place }
-            let reason: String = "\(Self.reasonPrefix)\(count) crashes in \(own.place): \(own.cause ?? "")"
+            let reason: String = "parked after \(count) crashes in \(own.place): \(own.cause ?? "")"
             // Prefer the longest reason, because it includes the trap's message if any crash had one.
             if count >= Self.maxCrashes, reason.count > history.parkingReason?.count ?? 0 {
                 history.parkingReason = reason
