@@ -203,5 +203,29 @@ extension RecordingTests {
             ]
             #expect(errors.sorted() == expected)
         }
+
+        @Test func `a job continues the trace in which it was enqueued`() async throws {
+            let database = try SQLiteDatabase.inMemory()
+            try await database.migrate(WorkflowWorker.migrations)
+            let worker = try WorkflowWorker(database: database, owner: "one")
+            worker.register(job: "mail", retry: RetryPolicy(), timeout: .seconds(60), limits: RunLimits()) {
+                (_: Int, _) in
+            }
+            var request: TraceContext?
+            let batch = try await recorded(Self.all) {
+                request = .root()
+                try await TraceContext.$current.withValue(request) {
+                    try await database.transaction {
+                        try worker.add("7", as: "mail", input: 0, delay: .zero, priority: 0, in: $0)
+                    }
+                }
+                try await running([worker]) {
+                    try await eventually { try await worker.status(of: "7")?.phase == .completed }
+                }
+            }
+            let job = try #require(batch.spans.first { $0.name == "job mail" })
+            #expect(job.traceID == request?.traceID)
+            #expect(job.parentSpanID == request?.spanID)
+        }
     }
 }
