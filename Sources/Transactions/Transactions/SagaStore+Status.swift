@@ -85,7 +85,7 @@ extension SagaStepStatus {
 }
 
 extension Date {
-    init(milliseconds: Int64) {
+    package init(milliseconds: Int64) {
         self.init(timeIntervalSince1970: Double(milliseconds) / 1000)
     }
 }

@@ -56,9 +56,9 @@ public struct RunInfo: Hashable, Sendable, Codable {
         status = run.status
         step = run.step
         error = run.error
-        startedAt = Date(runTime: run.startedAt)
-        endedAt = run.endedAt.map { Date(runTime: $0) }
-        nextAt = run.nextAt.map { Date(runTime: $0) }
+        startedAt = Date(milliseconds: run.startedAt)
+        endedAt = run.endedAt.map { Date(milliseconds: $0) }
+        nextAt = run.nextAt.map { Date(milliseconds: $0) }
     }
 }
 
@@ -116,9 +116,4 @@ public struct RunDetails: Sendable, Codable {
         }
         signals = run.signals.map { Signal(name: $0.name, payload: $0.payload) }
     }
-}
-
-extension Date {
-    /// - Parameter runTime: in milliseconds since 1970.
-    init(runTime: Int64) { self.init(timeIntervalSince1970: Double(runTime) / 1_000) }
 }

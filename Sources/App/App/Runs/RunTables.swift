@@ -54,7 +54,7 @@ enum RunTables {
     }
 
     private static func text(_ milliseconds: Int64?) -> String {
-        milliseconds.map { Date(runTime: $0).ISO8601Format() } ?? ""
+        milliseconds.map { Date(milliseconds: $0).ISO8601Format() } ?? ""
     }
 
     private static func text(_ value: RunValue?) -> String {
