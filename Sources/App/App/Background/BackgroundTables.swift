@@ -40,7 +40,7 @@ public enum BackgroundTables {
 }
 
 /// Executes each run as work on the partition key in its ID, which has the form of a saga's.
-private struct KeyedRuns: WorkflowGate {
+private struct KeyedRuns: WorkflowHost {
     func execute(_ id: String, _ body: () async -> Void) async {
         await KeyScope.$key.withValue(KeyedSagaID.key(of: id)) { await body() }
     }
@@ -53,6 +53,8 @@ private struct KeyedRuns: WorkflowGate {
     }
 
     func idempotencyKey(for step: String) -> String { IdempotencyKey(step)?.text ?? Secrets.digest(step) }
+
+    var knowsEndOfTransaction: Bool { TransactionEnd.current != nil }
 
     func afterTransaction(_ action: @escaping @Sendable () -> Void) { TransactionEnd.perform(action) }
 }

@@ -7,7 +7,8 @@ final class TransactionEnd: Sendable {
     @TaskLocal static var current: TransactionEnd?
 
     let hasAddedToOutbox: Locked<Bool> = Locked(false)
-    private let actions: Locked<[Action]> = Locked([])
+    /// Nil after the end, when a discarded run of a body may still be going on.
+    private let actions: Locked<[Action]?> = Locked([])
 
     private struct Action {
         let run: @Sendable () -> Void
@@ -15,12 +16,12 @@ final class TransactionEnd: Sendable {
 
     /// Runs `action` after the current transaction, or immediately if its database is no `ComponentDatabase`.
     static func perform(_ action: @escaping @Sendable () -> Void) {
-        guard let current else { return action() }
-        current.actions.withLock { $0.append(Action(run: action)) }
+        let isDeferred: Bool = current?.actions.withLock { $0?.append(Action(run: action)) != nil } ?? false
+        if !isDeferred { action() }
     }
 
     /// Runs the actions of all runs of the bodies.
     func finish() {
-        for action in actions.withLock({ exchange(&$0, with: []) }) { action.run() }
+        for action in actions.withLock({ $0.take() }) ?? [] { action.run() }
     }
 }

@@ -45,7 +45,7 @@ struct TestProcess: Sendable {
         if !coordinator.outlines.isEmpty {
             Task.detached { await Activity.$current.withValue(steps) { await run(coordinator, fail: fail) } }
         }
-        for service in context.parts.services where (service as? WorkflowWorker)?.gate == nil {
+        for service in context.parts.services where (service as? WorkflowWorker)?.host == nil {
             // Only periodic work on the manual clock is an activity, because other services never become idle.
             if let work = service as? PeriodicWork, work.time.now() >= TestClock.origin {
                 clock.spawn("\(work.name) of \(name)", isMaintenance: work.isMaintenance) {

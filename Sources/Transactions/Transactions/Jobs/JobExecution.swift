@@ -54,10 +54,15 @@ struct JobExecution: Sendable {
             }
             guard let error = await call(handler) else {
                 let save = WorkflowSave(completing: run, output: "null", progress: nil, at: worker.clock.now())
-                // The job has succeeded even if a successor has taken its row meanwhile.
-                defer { worker.ended(run.claim.id, of: definition.name, as: .completed, in: .ended(droppedSignals: 0)) }
-                try await run.save(save)
-                return (.ended, nil)
+                var ending: RunWork.Ending = .ended
+                do {
+                    try await run.save(save)
+                } catch is WorkflowStore.ClaimLost {
+                    // The job has succeeded even if a successor has taken its row meanwhile.
+                    ending = .superseded
+                }
+                worker.ended(run.claim.id, of: definition.name, as: .completed, in: .ended(droppedSignals: 0))
+                return (ending, nil)
             }
             try Task.checkCancellation()
             return (try await record(error), SagaState.message(of: error))
@@ -68,7 +73,7 @@ struct JobExecution: Sendable {
     private func call(_ handler: JobDefinition.Attempt) async -> (any Error)? {
         let key: String = "\(run.status.prefix)/\(definition.name)/1"
         let context = WorkflowStepContext(
-            workflowID: run.claim.id, idempotencyKey: worker.gate?.idempotencyKey(for: key) ?? key, attempt: number,
+            workflowID: run.claim.id, idempotencyKey: worker.host?.idempotencyKey(for: key) ?? key, attempt: number,
             fencingToken: run.claim.token)
         let start: MonotonicTime = worker.time.now()
         var failure: (any Error)?
@@ -81,9 +86,10 @@ struct JobExecution: Sendable {
         } catch {
             failure = error
         }
-        worker.queue.vacate(run.claim)
+        let duration: Duration = worker.time.now() - start
+        worker.queue.vacate(run.claim, after: duration, for: worker)
         let outcome: String = failure == nil ? "succeeded" : failure is WorkflowAbort ? "aborted" : "failed"
-        worker.attempted(definition.name, of: definition.name, outcome: outcome, took: worker.time.now() - start)
+        worker.attempted(definition.name, of: definition.name, outcome: outcome, took: duration)
         return failure
     }
 

@@ -8,10 +8,10 @@ extension WorkflowWorker {
     /// step or wait that a run is in, so it is NULL for a run that has not started.
     package static var isDelayed: SQLQuery { "(phase = 'waiting' AND pending IS NULL)" }
 
-    package var gate: (any WorkflowGate)? { state.withLock { $0.gate } }
+    package var host: (any WorkflowHost)? { state.withLock { $0.host } }
 
     /// Call it before the worker is used.
-    package func use(_ gate: any WorkflowGate) { state.withLock { $0.gate = gate } }
+    package func use(_ host: any WorkflowHost) { state.withLock { $0.host = host } }
 
     package func isRegistered(_ name: String) -> Bool {
         state.withLock { $0.definitions[name] != nil || $0.jobs[name] != nil }
@@ -58,15 +58,20 @@ extension WorkflowWorker {
         in connection: any SQLConnection
     ) throws {
         try row(id, connection).deleteFailedAttempts()
+        // Only a new row is inserted as claimed. An existing one is ready instead, and so takes neither the phase nor the
+        // due time of a claim.
+        let isClaimed: SQLQuery = "excluded.owner IS NOT NULL"
+        let due: SQLQuery = "CASE WHEN \(isClaimed) THEN excluded.created_at_ms ELSE excluded.due_at_ms END"
         try insertRun(id, as: name, input: input, delay: delay, priority: priority, in: connection) { insertion in
             try connection.execute(each: [
                 """
                 \(insertion) ON CONFLICT (id) DO UPDATE SET generation = apus_workflows.generation + 1,
-                    name = excluded.name, phase = excluded.phase, input = excluded.input, priority = excluded.priority,
+                    phase = CASE WHEN \(isClaimed) THEN 'queued' ELSE excluded.phase END,
+                    name = excluded.name, input = excluded.input, priority = excluded.priority,
                     tenant = excluded.tenant, trace = excluded.trace, output = NULL, error = NULL, pending = NULL,
                     cancel_reason = NULL, ended_at_ms = NULL, attempts = 0, lost_claims = 0, is_parked = 0, skipped_by = NULL, skip_reason = NULL,
-                    is_ready = CASE WHEN apus_workflows.owner IS NULL THEN excluded.is_ready ELSE 0 END,
-                    \(WorkflowRow.schedule(at: "excluded.due_at_ms"))
+                    is_ready = CASE WHEN apus_workflows.owner IS NULL AND excluded.phase <> 'waiting' THEN 1 ELSE 0 END,
+                    \(WorkflowRow.schedule(at: due))
                 """
             ])
         }
@@ -79,9 +84,9 @@ extension WorkflowWorker {
         let json: String = try checked(WorkflowCoding().encode(input))
         let placement: RunPlacement = try placement(of: name, input: input, priority: priority, delay: delay)
         let row: WorkflowRow = row(id, connection)
-        try execute(row.insertion(of: name, input: json, placement: placement))
-        try gate?.didInsert(id, in: connection)
-        announce(name, at: placement, createdAt: row.now)
+        let holder: Runner? = announce(id, of: name, at: placement, createdAt: row.now)
+        try execute(row.insertion(of: name, input: json, placement: placement, claimedBy: holder))
+        try host?.didInsert(id, in: connection)
     }
 
     /// Returns whether a job with this ID has not ended. The job whose attempt asks does not count, so that it can enqueue

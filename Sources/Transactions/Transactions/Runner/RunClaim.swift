@@ -74,6 +74,15 @@ package final class RunClaim: Sendable {
         self.pass = pass
     }
 
+    /// Creates the claim of a row that `RunStore.claim` has returned.
+    convenience init(
+        _ run: RunCandidate, row: SQLRow, maxLostClaims: Int?, validUntil: MonotonicTime, pass: (any RunPass)?
+    ) throws {
+        try self.init(
+            run, token: row.decode(at: 0), lostClaims: row.decode(at: 1), maxLostClaims: maxLostClaims ?? .max,
+            skippedBy: row.decode(at: 2), validUntil: validUntil, pass: pass)
+    }
+
     var id: String { run.id }
     var task: Task<Void, Never>? { control.withLock { $0.task } }
     var stop: Stop? { control.withLock { $0.stop } }

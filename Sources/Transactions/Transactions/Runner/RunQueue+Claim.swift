@@ -103,9 +103,7 @@ extension RunQueue {
         for (run, row) in zip(choice.runs, try store.claim(choice)) {
             let limits: RunLimits? = plan.kinds.first { $0.name == run.lane.name }?.limits
             let claim = try RunClaim(
-                run, token: row.decode(at: 0), lostClaims: row.decode(at: 1),
-                maxLostClaims: limits?.maxLostClaims ?? .max,
-                skippedBy: row.decode(at: 2), validUntil: validUntil, pass: store.passes[run.id])
+                run, row: row, maxLostClaims: limits?.maxLostClaims, validUntil: validUntil, pass: store.passes[run.id])
             if let work = try driver.work(for: claim, row: row, in: store.connection) {
                 round.starts.append(Start(claim: claim, work: work))
             } else {
@@ -125,6 +123,8 @@ extension RunQueue {
             }
             guard let (plan, seen, choice) = round.claim else { return }
             state.scheduler.claimed(choice, by: plan, seen)
+            let foundCount: Int = seen.found.values.reduce(0) { $0 + $1.candidates.count }
+            state.isCaughtUp = choice.runs.count == foundCount && foundCount < plan.room
             for id in round.declined { state.scheduler.finish(id) }
             for start in round.starts { state.active[start.claim.id] = start.claim }
             if state.hasSurveyedPartly, !state.scheduler.hasBacklog(at: plan.now) { state.needsSurvey = true }
@@ -185,7 +185,8 @@ extension RunQueue {
     private func execute(_ start: Start, for driver: any RunDriver) async {
         let claim: RunClaim = start.claim
         let crashes = await CrashGuard(of: claim, in: runner.crashes, noun: table.noun)
-        let ending: RunWork.Ending = await start.work.run(crashes)
+        // A run that was claimed ahead may have been cancelled while it waited.
+        let ending: RunWork.Ending = claim.stop == nil ? await start.work.run(crashes) : .abandoned
         if ending == .abandoned || ending == .superseded {
             // It needs a task that is not cancelled.
             await Task { await release(claim, isLost: ending == .abandoned && claim.stop != .requested) }.value
@@ -197,7 +198,8 @@ extension RunQueue {
         let (count, mustWake): (Int, Bool) = state.withLock { state in
             state.remove(claim)
             if ending != .ended { state.needsSurvey = true }
-            return (state.active.count, state.needsSurvey || isStopping || state.scheduler.hasDueRuns)
+            let mayStart: Bool = state.scheduler.hasDueRuns || !state.waiting.isEmpty
+            return (state.active.count, state.needsSurvey || isStopping || mayStart)
         }
         driver.slotsChanged(active: count)
         if mustWake { wakeLoop() }

@@ -34,12 +34,14 @@ extension RunQueue {
             if let gate = admission?.gate { group.addTask { await gate.watch(for: self) } }
             if let poll = runner.database.sharedPoll { group.addTask { await self.follow(poll) } }
             await claimUntilStopped(driver, in: &group)
+            await returnWaiting(at: .distantFuture)
             await waitForActive(driver)
             group.cancelAll()
         }
         let claims: [RunClaim] = state.withLock { state in
             state.session += 1
-            for start in exchange(&state.starts, with: []) { state.remove(start.claim) }
+            let waiting: [Start] = exchange(&state.waiting, with: [:]).values.joined().map(\.start)
+            for start in exchange(&state.starts, with: []) + waiting { state.remove(start.claim) }
             return Array(state.active.values)
         }
         for claim in claims { claim.stop(because: .requested) }
@@ -58,6 +60,8 @@ extension RunQueue {
         var waitingSince: MonotonicTime?
         while !mustLeave, !Task.isCancelled {
             begin(state.withLock { exchange(&$0.starts, with: []) }, for: driver)
+            await beginPromised(for: driver)
+            if let end = waitingEnd, end <= time.now() { await returnWaiting(at: time.now()) }
             if time.now() >= nextWrites {
                 nextWrites = time.now() + interval
                 for write in driver.periodicWrites() { group.addTask { await write() } }
@@ -86,7 +90,8 @@ extension RunQueue {
             if let end, wish.isIdle, wish.time == nil || timer >= end { return }
             let next: MonotonicTime = surveys || wish.claims ? notBefore : min(nextPoll, timer)
             // A notification means that the database has answered somebody, so it ends the backoff after an error.
-            if await waitForWakeUp(until: min(next, nextWrites, end ?? nextWrites)) { notBefore = time.now() }
+            let moment: MonotonicTime = min(next, nextWrites, end ?? nextWrites, waitingEnd ?? nextWrites)
+            if await waitForWakeUp(until: moment) { notBefore = time.now() }
         }
     }
 
@@ -106,17 +111,11 @@ extension RunQueue {
             surveys = isTimerDue || state.needsStopCheck || wantsSurvey && (hasRoom || !state.hasSurveyed)
             claims = hasRoom && state.scheduler.hasBacklog(at: now)
             hasDueRuns = state.scheduler.hasDueRuns
-            isIdle = state.active.isEmpty
+            isIdle = state.active.isEmpty && state.unconfirmed.isEmpty
             // A far timer would overflow a duration, and the next poll comes first anyway.
             time = [state.nextDue, state.scheduler.nextStart(after: now)].compactMap { $0 }.min()
                 .map { min($0, now + 100 * 365 * 86_400_000) }
         }
-    }
-
-    private func begin(_ starts: [Start], for driver: any RunDriver) {
-        guard !starts.isEmpty else { return }
-        driver.slotsChanged(active: state.withLock { $0.active.count })
-        for start in starts { spawn(start, for: driver) }
     }
 
     /// Returns whether a notification has ended the wait.

@@ -133,9 +133,36 @@ final class RunStore {
                 must_stop = 0, is_parked = 0, claimed_tenant = tenant, due_at_ms = \(runner.lease.expiry)\(table.onClaim)
             WHERE id =
             """
-        let tail: SQLQuery = "RETURNING token, lost_claims, skipped_by, \(table.claimedColumns)"
+        let tail: SQLQuery = "RETURNING \(claimColumns)"
         let claims: [SQLQuery] = choice.runs.map { ("\(head) \($0.id) \(tail)" as SQLQuery).withoutResultLimit }
         return Array(try connection.query(each: claims).joined())
+    }
+
+    private var claimColumns: SQLQuery { "token, lost_claims, skipped_by, \(table.claimedColumns)" }
+
+    /// Reads runs that were inserted as claimed, and asks the gate about them.
+    ///
+    /// - Returns: for each that exists, its row as `claim` returns it, with the further columns `is_own` and `may_start`.
+    func rows(ofPromised ids: [String]) throws -> [SQLRow?] {
+        let head: SQLQuery = """
+            SELECT \(claimColumns), CASE WHEN run = \(runner.lease.id) AND token = 1 THEN 1 ELSE 0 END AS is_own,
+                CASE WHEN must_stop = 1 OR next_due_at_ms IS NOT NULL OR \(RunPause.isPaused) THEN 0 ELSE 1 END AS may_start
+            FROM \(table.name) WHERE id =
+            """
+        passes = try admission?.passes(for: ids, in: connection) ?? [:]
+        return try connection.query(each: ids) { ("\(head) \($0)" as SQLQuery).withoutResultLimit }.map(\.first)
+    }
+
+    func admits(_ id: String) -> Bool { admission == nil || passes[id] != nil }
+
+    /// Ends the claims of runs that have not begun, and gives them their earlier due times.
+    func undo(_ claims: [RunClaim]) throws {
+        try connection.execute(each: claims) { claim in
+            """
+            UPDATE \(table.name) SET \(Self.takeOver(in: table, isLost: false, dueAt: claim.run.dueAt))\(table.onUndo)
+            WHERE id = \(claim.id) AND token = \(claim.token) AND run = \(runner.lease.id)
+            """
+        }
     }
 
     /// Returns the assignments that end a claim without its holder, and make the run due.

@@ -28,6 +28,8 @@ struct RunTable: Sendable {
     var onClaim: SQLQuery = ""
     /// Further assignments for a claim that its holder has not released, each with a comma before it.
     var onTakeOver: SQLQuery = ""
+    /// Assignments beyond `onTakeOver` for a claim whose run has not begun, each with a comma before it.
+    var onUndo: SQLQuery = ""
     /// The assignments, apart from the due time, that give a stuck run another try after a restart.
     let onRestart: SQLQuery
     /// The size of the values that a purge deletes with a run.

@@ -39,17 +39,27 @@ extension WorkflowWorker {
         { input in (input as? Input).map(tenant) ?? "" }
     }
 
-    /// Lets the runner claim a run as soon as the caller's transaction has stored it, without a search.
-    func announce(_ name: String, at placement: RunPlacement, createdAt: Int64) {
-        if let due = placement.dueAt { return afterTransaction { [queue] in queue.announce(timer: due) } }
+    /// Lets the runner start a run as soon as the caller's transaction has stored it, without a search.
+    ///
+    /// - Returns: the runner for which the transaction should insert the run as claimed, if that has room for it.
+    func announce(_ id: String, of name: String, at placement: RunPlacement, createdAt: Int64) -> Runner? {
+        if let due = placement.dueAt {
+            afterTransaction { [queue] in queue.announce(timer: due) }
+            return nil
+        }
         let lane = RunLane(name: name, priority: placement.priority, tenant: placement.tenant)
-        // The claim of an idle runner then already waits for the turn when this transaction commits.
-        if gate != nil, queue.isIdle { queue.announce(lane, dueAt: createdAt) }
-        afterTransaction { [queue] in queue.announce(lane, dueAt: createdAt) }
+        guard let host, host.knowsEndOfTransaction,
+            let promise = queue.promise(RunCandidate(id: id, lane: lane, dueAt: createdAt, bytes: 0))
+        else {
+            afterTransaction { [queue] in queue.announce(lane, dueAt: createdAt) }
+            return nil
+        }
+        host.afterTransaction { [queue] in queue.confirm(promise) }
+        return queue.runner
     }
 
-    /// Without a gate, it cannot know the end of the transaction, and runs `action` immediately.
+    /// Without a host, it cannot know the end of the transaction, and runs `action` immediately.
     func afterTransaction(_ action: @escaping @Sendable () -> Void) {
-        if let gate { gate.afterTransaction(action) } else { action() }
+        if let host { host.afterTransaction(action) } else { action() }
     }
 }

@@ -25,26 +25,32 @@ struct WorkflowRow {
     /// Creates the run. Returns false if one with this ID exists.
     func insert(
         _ workflow: String, input: String, parent: String? = nil, placement: RunPlacement = RunPlacement(),
-        gate: (any WorkflowGate)?
+        host: (any WorkflowHost)?
     ) throws -> Bool {
         let insertion: SQLQuery = try insertion(of: workflow, input: input, parent: parent, placement: placement)
         guard try connection.execute("\(insertion) ON CONFLICT DO NOTHING") == 1 else { return false }
-        try gate?.didInsert(id, in: connection)
+        try host?.didInsert(id, in: connection)
         return true
     }
 
     /// Returns the `INSERT` of the run. It has nothing but bindings, so those of many transactions become one statement.
-    func insertion(of workflow: String, input: String, parent: String? = nil, placement: RunPlacement) throws
-        -> SQLQuery
-    {
+    ///
+    /// - Parameter holder: the runner that has the first claim of the run.
+    func insertion(
+        of workflow: String, input: String, parent: String? = nil, placement: RunPlacement,
+        claimedBy holder: Runner? = nil
+    ) throws -> SQLQuery {
         try WorkflowStore.check(id, as: "the id of a run")
         try WorkflowStore.check(workflow, as: "the name of a workflow")
-        let phase: WorkflowStatus.Phase = placement.dueAt == nil ? .queued : .waiting
+        let phase: WorkflowStatus.Phase = holder != nil ? .running : placement.dueAt == nil ? .queued : .waiting
+        let claims: Int = holder == nil ? 0 : 1
         return """
             INSERT INTO apus_workflows (
-                id, name, phase, generation, input, parent, token, is_ready, priority, tenant, trace, due_at_ms, created_at_ms)
-            VALUES (\(id), \(workflow), \(phase.rawValue), \(1), \(input), \(parent), \(0), \(phase == .queued ? 1 : 0),
-                \(placement.priority), \(placement.tenant), \(placement.trace), \(placement.dueAt ?? now), \(now))
+                id, name, phase, generation, input, parent, owner, run, token, attempts, is_ready, priority, tenant, trace,
+                due_at_ms, created_at_ms)
+            VALUES (\(id), \(workflow), \(phase.rawValue), \(1), \(input), \(parent), \(holder?.owner), \(holder?.lease.id),
+                \(claims), \(claims), \(phase == .queued ? 1 : 0), \(placement.priority), \(placement.tenant),
+                \(placement.trace), \(holder?.lease.expiry ?? placement.dueAt ?? now), \(now))
             """
     }
 

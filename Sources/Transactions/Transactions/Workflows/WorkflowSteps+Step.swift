@@ -79,7 +79,7 @@ extension WorkflowSteps {
             // even if the new code omits the step.
             try await commit(in: execution, nil)
             let context = WorkflowStepContext(
-                workflowID: id, idempotencyKey: worker.gate?.idempotencyKey(for: key) ?? key, attempt: attempt.number,
+                workflowID: id, idempotencyKey: worker.host?.idempotencyKey(for: key) ?? key, attempt: attempt.number,
                 fencingToken: execution.run.claim.token)
             let value: Value
             do {

@@ -72,7 +72,7 @@ extension WorkflowSteps {
             try await commit(in: execution) { row in
                 let new = WorkflowRow(id: child, connection: row.connection, now: row.now)
                 let isNew: Bool = try new.insert(
-                    name, input: json, parent: parent, placement: placement, gate: execution.worker.gate)
+                    name, input: json, parent: parent, placement: placement, host: execution.worker.host)
                 // A run that was resumed from an earlier step has started this child before.
                 guard try isNew || new.status()?.parent == parent else {
                     throw WorkflowError(.invalid, "cannot start the child \(child): a run with this id exists")

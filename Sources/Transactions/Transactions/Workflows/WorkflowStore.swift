@@ -15,7 +15,8 @@ struct WorkflowStore: Sendable {
         onClaim: """
             , attempts = attempts + 1, awaits = NULL, phase = CASE phase WHEN 'stuck' THEN 'stuck' ELSE 'running' END
             """,
-        onTakeOver: ", phase = CASE phase WHEN 'running' THEN 'queued' ELSE phase END", onRestart: "awaits = NULL",
+        onTakeOver: ", phase = CASE phase WHEN 'running' THEN 'queued' ELSE phase END",
+        onUndo: ", attempts = CASE attempts WHEN 0 THEN 0 ELSE attempts - 1 END", onRestart: "awaits = NULL",
         storedBytes: """
             octet_length(input) + COALESCE(octet_length(output), 0)
                 + (SELECT COALESCE(SUM(octet_length(value)), 0) FROM apus_workflow_events WHERE run = apus_workflows.id)

@@ -24,7 +24,7 @@ extension WorkflowWorker {
     public func enqueue<Input, Output>(
         _ workflow: Workflow<Input, Output>, id: String, input: Input, in connection: any SQLConnection
     ) throws -> Bool {
-        try row(id, connection).insert(workflow.name, input: checked(WorkflowCoding().encode(input)), gate: gate)
+        try row(id, connection).insert(workflow.name, input: checked(WorkflowCoding().encode(input)), host: host)
     }
 
     /// Sends a signal to a run. The signal is stored until the run consumes it, and is dropped if the run ends first.

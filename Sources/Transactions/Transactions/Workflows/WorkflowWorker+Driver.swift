@@ -81,14 +81,14 @@ extension WorkflowWorker: RunDriver {
     package func work(for claim: RunClaim, row: SQLRow, in connection: any SQLConnection) throws -> RunWork? {
         RunWork { [self] crashes in
             let name: String = claim.run.lane.name
-            let (workflow, job, gate) = state.withLock { ($0.definitions[name], $0.jobs[name], $0.gate) }
+            let (workflow, job, host) = state.withLock { ($0.definitions[name], $0.jobs[name], $0.host) }
             var ending: RunWork.Ending = .abandoned
             func execute() async {
                 guard let run = try? ClaimedRun(claim, row: row, worker: self) else { return }
                 if let job { ending = await JobExecution(run: run, crashes: crashes, definition: job).attempt() }
                 if let workflow { ending = await WorkflowExecution(run: run, crashes: crashes).advance(workflow) }
             }
-            if let gate { await gate.execute(claim.id, execute) } else { await execute() }
+            if let host { await host.execute(claim.id, execute) } else { await execute() }
             return ending
         }
     }

@@ -71,7 +71,7 @@ public final class WorkflowWorker: Service {
         var jobs: [String: JobDefinition] = [:]
         /// For each kind that has tenants, the function that gets an input and returns its tenant.
         var tenants: [String: @Sendable (any Sendable) -> String] = [:]
-        var gate: (any WorkflowGate)?
+        var host: (any WorkflowHost)?
         /// This worker's share of the gauges of active, stuck and overdue runs.
         var gauges: [Gauge: (meter: Meter, value: Int)] = [:]
     }

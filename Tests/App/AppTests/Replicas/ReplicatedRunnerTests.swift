@@ -22,14 +22,16 @@ import Testing
         static let migrations = BackgroundTables.migrations
         static let single = JobKind<Item>("single", maxConcurrent: 1)
         static let shared = JobKind<Item>("shared", maxConcurrent: 3, tenant: \.tenant, maxConcurrentPerTenant: 2)
+        static let plain = JobKind<Item>("plain", tenant: \.tenant)
         static let nothing = JobKind<Int>("nothing")
         static let log = Locked<[String]>([])
         static let mayEnd = Locked<Set<String>>([])
         static let steps = Locked<WorkflowHandle<Int, Int>?>(nil)
 
         static func build(_ app: ComponentContext) {
-            for kind in [single, shared] {
+            for kind in [single, shared, plain] {
                 app.job(kind) { item, _ in
+                    if item.name == "quick" { return }
                     log.withLock { $0.append("+\(item.name)") }
                     let waiting = Task {
                         try await eventually { mayEnd.withLock { $0.contains(item.name) || $0.contains("*") } }
@@ -129,6 +131,82 @@ import Testing
         end("*")
         for replica in [first, second] { try await replica.stop() }
         #expect(log.count { $0.hasPrefix("+big") } == 2)
+    }
+
+    @Test func `an idle runner claims a job in the transaction that enqueues it`() async throws {
+        let replica = try await Replica.start(Works.self, PostgresServer.shared.newDatabase())
+        let floor = replica["floor"]
+        var number = 0
+        // The runner may be busy with a survey, and then leaves the job to its loop.
+        try await eventually {
+            number += 1
+            let name = "a\(number)"
+            let transaction: String? = try await floor.database.transaction { sql in
+                try floor.enqueue(Floor.plain, Item(name: name), key: name, in: sql)
+                return try sql.queryValue("SELECT CAST(pg_current_xact_id() AS TEXT)")
+            }
+            try await eventually { log.contains("+\(name)") }
+            // The row's version has the ID of a savepoint, and a later transaction would have taken a further one.
+            let writer: SQLQuery = "SELECT CAST(xmin AS TEXT) FROM apus_workflows WHERE id = \("plain/\(name)")"
+            let claimedBy = try await floor.database.query(writer, as: String.self).first
+            return try #require(claimedBy.flatMap { Int($0) }) - #require(transaction.flatMap { Int($0) }) <= 1
+        }
+        end("*")
+        try await replica.stop()
+    }
+
+    @Test func `an idle runner starts no job that is rolled back, cancelled or paused`() async throws {
+        let url = try await PostgresServer.shared.newDatabase()
+        let (first, second) = (try await Replica.start(Works.self, url), try await Replica.start(Works.self, url))
+        let floor = first["floor"]
+        end("*")
+        try await waitForClaim(at: first)
+        await #expect(throws: CancellationError.self) {
+            try await floor.database.transaction { sql in
+                try floor.enqueue(Floor.plain, Item(name: "rolled back"), in: sql)
+                throw CancellationError()
+            }
+        }
+        try await floor.database.transaction { sql in
+            try floor.enqueue(Floor.plain, Item(name: "cancelled"), key: "k", in: sql)
+            try floor.cancel(Floor.plain, key: "k", in: sql)
+        }
+        try await waitForClaim(at: first)
+        try await second["floor"].database.transaction { try RunPause.set(true, kind: "plain", in: $0) }
+        try await enqueue([Item(name: "paused")], as: Floor.plain, at: first)
+        try await waitForClaim(at: first)
+        #expect(log.isEmpty)
+        try await second["floor"].database.transaction { try RunPause.set(false, kind: "plain", in: $0) }
+        try await waitForEnd(of: "plain", at: floor)
+        #expect(log == ["+paused", "-paused"])
+        for replica in [first, second] { try await replica.stop() }
+    }
+
+    @Test func `jobs that were claimed ahead return to their places once their kind is slow`() async throws {
+        let replica = try await Replica.start(Works.self, PostgresServer.shared.newDatabase())
+        let floor = replica["floor"]
+        for _ in 1...300 { try await enqueue([Item(name: "quick")], as: Floor.plain, at: replica) }
+        try await waitForEnd(of: "plain", at: floor)
+        try await enqueue((1...400).map { Item(name: "big\($0)", tenant: "big") }, as: Floor.plain, at: replica)
+        let returned: SQLQuery = """
+            SELECT id FROM apus_workflows WHERE tenant = 'big' AND token = 1 AND attempts = 0 AND is_ready = 1
+            """
+        let claimed: SQLQuery = "SELECT id FROM apus_workflows WHERE tenant = 'big' AND owner IS NOT NULL"
+        try await eventually { try await !floor.database.query(returned).isEmpty }
+        try await eventually { try await floor.database.query(claimed).count == 64 }
+        #expect(log.count == 64)
+        // The two tenants take turns, so the small one waits for at most one more of the other's jobs.
+        end(String(log[0].dropFirst()))
+        try await eventually { log.count == 66 }
+        try await enqueue([Item(name: "small", tenant: "small")], as: Floor.plain, at: replica)
+        end(String(log[1].dropFirst()))
+        try await eventually { log.count == 68 }
+        #expect(log.last == "+small")
+        end("*")
+        try await waitForEnd(of: "plain", at: floor)
+        #expect(Set(log).count == 802)
+        #expect(log.count == 802)
+        try await replica.stop()
     }
 
     @Test func `under load a job and a step each take at most one statement`() async throws {

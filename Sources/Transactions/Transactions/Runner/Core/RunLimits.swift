@@ -11,4 +11,6 @@ package struct RunLimits: Sendable {
     package init() {}
 
     var countsOtherRunners: Bool { maxConcurrent != nil || maxConcurrentPerTenant != nil }
+    /// Whether a start depends on what other runners do.
+    var isShared: Bool { countsOtherRunners || rate != nil }
 }

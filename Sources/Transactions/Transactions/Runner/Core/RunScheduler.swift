@@ -12,6 +12,8 @@ struct RunScheduler: Sendable {
         var rotations: [Int: LaneRotation] = [:]
         var running: Int = 0
         var runningByTenant: [String: Int] = [:]
+        /// The number of runs that may be claimed beyond `maxLocal`, and then wait for their slots.
+        var ahead: Int = 0
         var isPaused: Bool = false
         /// Whether the runs of other runners have used up its limit.
         var isBlocked: Bool = false
@@ -21,6 +23,8 @@ struct RunScheduler: Sendable {
 
     /// The largest number of runs in one claim, which bounds how long it keeps other writers waiting.
     static let maxClaimed: Int = 256
+    /// The largest `Kind.ahead`.
+    static let maxAhead: Int = 192
 
     /// The number of runs that execute concurrently.
     var capacity: Int
@@ -104,6 +108,29 @@ struct RunScheduler: Sendable {
     /// Returns the earliest time after `now` at which a rate lets a due run start.
     func nextStart(after now: Int64) -> Int64? {
         kinds.values.filter { $0.notBefore > now && !$0.rotations.isEmpty }.map(\.notBefore).min()
+    }
+
+    // MARK: Claiming ahead
+
+    /// Lets a kind claim further ahead after each quick run, since its slots would otherwise stay empty during each claim.
+    ///
+    /// A waiting run would use up a limit that other runners share, so kinds with such limits never claim ahead.
+    mutating func noteRun(of name: String, wasQuick: Bool) {
+        guard let kind = kinds[name], !kind.limits.isShared, kind.limits.maxLocal < .max - Self.maxAhead else { return }
+        kinds[name]?.ahead = wasQuick ? min(kind.ahead + 1, Self.maxAhead) : max(kind.ahead - 4, 0)
+    }
+
+    mutating func stopClaimingAhead(of name: String) { kinds[name]?.ahead = 0 }
+
+    /// Returns the number of claimed runs of a kind for which `maxLocal` has no slots.
+    func excess(of name: String) -> Int { kinds[name].map { max(0, $0.running - $0.limits.maxLocal) } ?? 0 }
+
+    func claimsAhead(_ name: String) -> Bool { kinds[name]?.ahead ?? 0 > 0 }
+
+    /// Returns the number of runs of a kind that may be claimed without a look at the claims of other runners.
+    func ownRoom(for name: String) -> Int {
+        guard let kind = kinds[name], !kind.limits.isShared, !kind.isPaused else { return 0 }
+        return kind.localRoom
     }
 
     // MARK: Claims
@@ -222,7 +249,7 @@ struct RunScheduler: Sendable {
 }
 
 extension RunScheduler.Kind {
-    fileprivate var localRoom: Int { limits.maxLocal - running }
+    fileprivate var localRoom: Int { limits.maxLocal - running + ahead }
     fileprivate var sharedRoom: Int { (limits.maxConcurrent ?? .max) - running }
     fileprivate var hasLargeStates: Bool { rotations[0]?.lanes[RunLane.largeStates] != nil }
 
