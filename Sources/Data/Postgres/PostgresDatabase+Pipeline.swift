@@ -8,7 +8,7 @@ extension PostgresDatabase {
     package func pipeline(_ statements: [SQLQuery], writes: Bool) async throws -> [[SQLRow]] {
         for statement in statements { try PostgresConnection.admit(statement) }
         return try await pool.run { session in
-            if writes { _ = try session.beginWriting(isAlone: true) } else { try session.beginReading() }
+            if writes { try session.beginWritingUnconfirmed() } else { try session.beginReading() }
             let replies: [PostgresReply] = try statements.map { try session.queue($0) }
             if writes { try session.commit() } else { try session.endReading() }
             try session.roundTrip()

@@ -47,15 +47,8 @@ extension PostgresSession {
     func beginWriting(
         isAlone: Bool = false, locking locks: [(key: Int64, mode: String)] = [], then expressions: [String] = []
     ) throws -> PostgresReply {
-        let level: String = isAlone || !locks.isEmpty ? "READ COMMITTED" : "SERIALIZABLE"
-        try queue(transactionStart: "BEGIN READ WRITE, ISOLATION LEVEL \(level)")
-        (isInTransaction, isWriting) = (true, true)
-        // A reload may have turned synchronous_commit off since the session began.
-        let opening = """
-            pg_current_xact_id(), \(server.readOnly.isOutdated),
-            set_config('transaction_read_only', \(server.readOnly.value), true),
-            CASE current_setting('synchronous_commit') WHEN 'off' THEN set_config('synchronous_commit', 'on', true) END
-            """
+        try queueBegin(level: isAlone || !locks.isEmpty ? "READ COMMITTED" : "SERIALIZABLE")
+        let opening: String = "pg_current_xact_id(), \(server.readOnly.isOutdated), \(writeSettings)"
         func select(_ more: [String]) -> String { "SELECT " + ([opening] + more + expressions).joined(separator: ", ") }
         guard let last = locks.last else { return try queue(own: select([])) }
         if isAlone {
@@ -74,6 +67,26 @@ extension PostgresSession {
         try queue(own: "SELECT " + locks.map { "pg_advisory_lock\($1)(\($0))" }.joined(separator: ", "))
         try queue(transactionStart: "COMMIT AND CHAIN", "SET TRANSACTION ISOLATION LEVEL SERIALIZABLE")
         return try queue(own: handOver)
+    }
+
+    /// Begins a `READ COMMITTED` transaction whose commit is sent without `confirm`. It has no ID until it writes.
+    func beginWritingUnconfirmed() throws {
+        try queueBegin(level: "READ COMMITTED")
+        try queue(own: ServerParameters.statement(evaluating: [writeSettings]))
+    }
+
+    private func queueBegin(level: String) throws {
+        try queue(transactionStart: "BEGIN READ WRITE, ISOLATION LEVEL \(level)")
+        isInTransaction = true
+        isWriting = true
+    }
+
+    /// The expressions that open each write. A reload may have turned `synchronous_commit` off since the session began.
+    private var writeSettings: String {
+        """
+        set_config('transaction_read_only', \(server.readOnly.value), true),
+        CASE current_setting('synchronous_commit') WHEN 'off' THEN set_config('synchronous_commit', 'on', true) END
+        """
     }
 
     func queue(transactionStart commands: String...) throws {

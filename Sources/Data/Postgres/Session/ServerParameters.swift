@@ -49,7 +49,12 @@ struct ServerParameters {
         profile = (limits + values.sorted(by: <).map(set)).joined()
     }
 
-    func statement(limits: [String]) -> String { "SELECT " + (resets + limits + parameters).joined(separator: ", ") }
+    func statement(limits: [String]) -> String { Self.statement(evaluating: resets + limits + parameters) }
+
+    /// Returns a statement that evaluates expressions of type `text` in order, and sends back neither rows nor columns.
+    static func statement(evaluating expressions: [String]) -> String {
+        "SELECT WHERE cardinality(ARRAY[\(expressions.joined(separator: ", "))]) = 0"
+    }
 
     /// Returns a string constant that does not depend on `standard_conforming_strings`.
     static func literal(_ text: String) -> String {
