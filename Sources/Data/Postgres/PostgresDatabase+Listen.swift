@@ -72,6 +72,9 @@ extension PostgresDatabase {
         throw PostgresPool.closed
     }
 
+    /// Returns whether a caller of `changes` in this process currently gets the notifications of a channel.
+    package func isListening(to channel: String) -> Bool { pool.login.listener.isListening(to: channel) }
+
     static func quoted(_ channel: String) -> String {
         "\"" + channel.unicodeScalars.map { $0 == "\"" ? "\"\"" : String($0) }.joined() + "\""
     }

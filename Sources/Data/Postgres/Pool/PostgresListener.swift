@@ -43,6 +43,10 @@ final class PostgresListener: Sendable {
 
     func remove(_ subscriber: Subscriber) { state.withLock { $0.subscribers.removeAll { $0 === subscriber } } }
 
+    func isListening(to channel: String) -> Bool {
+        subscribers.contains { $0.channel == channel && $0.isListening.withLock { $0 } }
+    }
+
     private func run(at target: PostgresTarget) async {
         func goesOn() -> Bool {
             state.withLock { state in
