@@ -127,13 +127,21 @@ def psql(url: str) -> Iterator[Psql]:
 
 
 @dataclass(frozen=True)
+class Replica:
+    pid: int
+    port: int
+
+
+@dataclass(frozen=True)
 class Side:
     """A running application or peer, with a connection to its database."""
 
     name: str
-    pid: int
-    port: int
+    replicas: list[Replica]
     sql: Psql
+
+    def cpu_seconds(self) -> float:
+        return sum(exact_cpu_seconds(replica.pid) for replica in self.replicas)
 
 
 class Bench:
@@ -187,23 +195,31 @@ class Bench:
         return [self.arguments.application, "run"], variables | dict(self.arguments.set)
 
     @contextlib.contextmanager
-    def serving(self, name: str, row: Row) -> Iterator[Side]:
-        """Starts a side on a new database and a new data directory."""
-        self.admin.run("DROP DATABASE IF EXISTS bench WITH (FORCE); CREATE DATABASE bench")
+    def replica(self, name: str, row: Row, log: Path) -> Iterator[Replica]:
+        """Starts one process of a side on a new data directory, and waits until it is ready."""
         port = free_port()
-        log = self.directory / "server.log"
         # Any other variable could replace a default of the application.
         inherited = {key: os.environ[key] for key in ("PATH", "LD_LIBRARY_PATH") if key in os.environ}
+        with tempfile.TemporaryDirectory() as data, log.open("a") as output:
+            command, variables = self.invocation(name, row, port, data)
+            with running(command, cwd=data, env=inherited | variables, stdout=output, stderr=output) as server:
+                threading.Thread(target=limit_memory, args=[server], daemon=True).start()
+                wait_until(lambda: is_ready(server, port), "it is not ready", MAX_WAIT_SECONDS, POLL_SECONDS)
+                yield Replica(server.pid, port)
+
+    @contextlib.contextmanager
+    def serving(self, name: str, row: Row) -> Iterator[Side]:
+        """Starts the replicas of a side on a new database."""
+        self.admin.run("DROP DATABASE IF EXISTS bench WITH (FORCE); CREATE DATABASE bench")
+        log = self.directory / "server.log"
+        log.write_text("")
         try:
-            with tempfile.TemporaryDirectory() as data, log.open("w") as output:
-                command, variables = self.invocation(name, row, port, data)
-                with running(command, cwd=data, env=inherited | variables, stdout=output, stderr=output) as server:
-                    threading.Thread(target=limit_memory, args=[server], daemon=True).start()
-                    wait_until(lambda: is_ready(server, port), "it is not ready", MAX_WAIT_SECONDS, POLL_SECONDS)
-                    with psql(with_database(self.direct_url, "bench")) as sql:
-                        if name != "dbos":
-                            sql.run(SEED + "VACUUM ANALYZE items, accounts")
-                        yield Side(name, server.pid, port, sql)
+            with contextlib.ExitStack() as stack:
+                replicas = [stack.enter_context(self.replica(name, row, log)) for _ in range(row.replicas)]
+                sql = stack.enter_context(psql(with_database(self.direct_url, "bench")))
+                if name != "dbos":
+                    sql.run(SEED + "VACUUM ANALYZE items, accounts")
+                yield Side(name, replicas, sql)
         except RuntimeError as error:
             raise RuntimeError(f"{name}: {error}\n{log.read_text()[-2000:]}") from error
 
@@ -213,14 +229,14 @@ class Bench:
         self.admin.run("SELECT pg_stat_statements_reset()")
         used = Measurement()
         start = time.monotonic()
-        application_before = exact_cpu_seconds(side.pid)
+        application_before = side.cpu_seconds()
         database_before = self.database_cpu(side.sql)
         yield used
         used.seconds = time.monotonic() - start
-        used.application_cpu = exact_cpu_seconds(side.pid) - application_before
+        used.application_cpu = side.cpu_seconds() - application_before
         used.database_cpu = self.database_cpu(side.sql) - database_before
         used.statements = self.admin.number("SELECT coalesce(sum(calls), 0) FROM pg_stat_statements")
-        used.resident_mib = resident_kib(side.pid) / 1024
+        used.resident_mib = sum(resident_kib(replica.pid) for replica in side.replicas) / 1024
         used.connections = self.admin.number(
             "SELECT count(*) - 1 FROM pg_stat_activity WHERE datname = 'bench' AND backend_type = 'client backend'")
 
@@ -229,7 +245,8 @@ class Bench:
         ended, stored = effects(row.operation, side.name)
         ended_before = side.sql.number(ended)
         stored_before = side.sql.number(stored)
-        command = [self.generator, "-to", f"127.0.0.1:{side.port}", "-operation", row.operation, "-mode", row.mode,
+        command = [self.generator, "-to", f"127.0.0.1:{side.replicas[0].port}",
+                   "-streams", f"127.0.0.1:{side.replicas[-1].port}", "-operation", row.operation, "-mode", row.mode,
                    "-clients", row.clients, "-for", f"{seconds}s", *row.options]
         with running(command, cwd=self.directory, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as generator:
             assert generator.stdout

@@ -178,6 +178,8 @@ struct Work: Component {
 struct Order: Codable {
     let id: UUID
     let sentAt: Int
+    /// The key that the events of several orders share, or nil if the order's ID is its key.
+    let sharedKey: String?
 }
 
 struct Orders: Component {
@@ -188,15 +190,18 @@ struct Orders: Component {
     static let placed: Event<Order> = .init("placed")
     static let ticked: Event<Stamp> = .init("ticked")
     static let place: RPCMethod<Stamp, NoContent> = .init("Orders.Place", rest: "POST /orders")
+    static let placeKeyed: RPCMethod<Stamp, NoContent> = .init("Orders.PlaceKeyed", rest: "POST /keyed/orders")
     static let tick: RPCMethod<Stamp, NoContent> = .init("Orders.Tick", rest: "POST /ticks")
 
     static func build(_ app: ComponentContext) {
-        app.expose(place, to: .users) { stamp in
-            let order = Order(id: UUID(), sentAt: stamp.sentAt)
-            return try await app.database.transaction { sql in
-                try sql.execute("INSERT INTO orders VALUES (\(order.id), \(Caller.current.user))")
-                try sql.publish(placed, order, key: order.id.uuidString)
-                return NoContent()
+        for (method, sharedKey) in [(place, nil), (placeKeyed, "orders")] {
+            app.expose(method, to: .users) { stamp in
+                let order = Order(id: UUID(), sentAt: stamp.sentAt, sharedKey: sharedKey)
+                return try await app.database.transaction { sql in
+                    try sql.execute("INSERT INTO orders VALUES (\(order.id), \(Caller.current.user))")
+                    try sql.publish(placed, order, key: sharedKey ?? order.id.uuidString)
+                    return NoContent()
+                }
             }
         }
         app.expose(tick, to: .users) { stamp in
@@ -210,13 +215,24 @@ struct Orders: Component {
 
 struct Live: Component {
     static let migrations: [SQLMigration] =
-        StreamTables.migrations + [SQLMigration("1 tables", statements: ["CREATE TABLE receipts (id UUID NOT NULL)"])]
+        StreamTables.migrations + [
+            SQLMigration(
+                "1 tables",
+                statements: [
+                    "CREATE TABLE receipts (id UUID NOT NULL)",
+                    "CREATE TABLE keyed_receipts (number BIGSERIAL, id UUID NOT NULL, sent_at BIGINT NOT NULL)",
+                ])
+        ]
     static let subscriptions: [any AnyEvent] = [Orders.placed, Orders.ticked]
 
     static func build(_ app: ComponentContext) {
         app.on(Orders.placed) { order, sql in
             Tally.record(Stamp(sentAt: order.sentAt))
-            try sql.execute("INSERT INTO receipts VALUES (\(order.id))")
+            if order.sharedKey == nil {
+                try sql.execute("INSERT INTO receipts VALUES (\(order.id))")
+            } else {
+                try sql.execute("INSERT INTO keyed_receipts (id, sent_at) VALUES (\(order.id), \(order.sentAt))")
+            }
         }
         app.stream("GET /ticks", of: Orders.ticked, as: Stamp.self, to: .anyone) { stamp in [.toEveryone(stamp)] }
     }

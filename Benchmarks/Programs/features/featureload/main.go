@@ -32,8 +32,9 @@ const (
 
 var (
 	address       = flag.String("to", "127.0.0.1:27001", "")
-	mode          = flag.String("mode", "requests", "requests, http2, backlog, delay, stream or keys")
-	operation     = flag.String("operation", "get", "get, get-read, page, insert, transfer, job, workflow or event")
+	streamAddress = flag.String("streams", "127.0.0.1:27001", "in the mode transient, the replica that serves the stream")
+	mode          = flag.String("mode", "requests", "requests, http2, backlog, delay, stream, transient or keys")
+	operation     = flag.String("operation", "get", "get, get-read, page, insert, transfer, job, workflow, event or keyed-event")
 	clientCount   = flag.Int("clients", 64, "")
 	duration      = flag.Duration("for", 3*time.Second, "")
 	batch         = flag.Int64("batch", 1, "the jobs of one request")
@@ -69,6 +70,7 @@ func main() {
 
 	modes := map[string]func() result{
 		"requests": requests, "http2": multiplexed, "backlog": backlog, "delay": delays, "stream": fanOut,
+		"transient": transient,
 	}
 	outcome := modes[*mode]()
 	slices.Sort(outcome.Micros)
@@ -125,6 +127,8 @@ func nextCall(client int) call {
 		return stamped("/workflows", "")
 	case "event":
 		return stamped("/orders", "")
+	case "keyed-event":
+		return stamped("/keyed/orders", "")
 	}
 	panic("unknown operation " + *operation)
 }
@@ -217,6 +221,8 @@ func fanOut() result {
 		go func(client int) {
 			defer done.Done()
 			events := connect(client).stream("/ticks")
+			// The first line has the client's position.
+			events.Scan()
 			<-connecting
 			connected.Done()
 			receive(events, &sent[0])
@@ -246,14 +252,19 @@ func fanOut() result {
 
 // receive checks the next message of a stream, and returns the microseconds that it has taken.
 func receive(events *bufio.Scanner, sentAt *atomic.Int64) int64 {
+	if data := nextData(events); string(data) != fmt.Sprintf(`{"sentAt":%d}`, sentAt.Load()) {
+		log.Fatalf("expected the message %d, not %s", sentAt.Load(), data)
+	}
+	return time.Now().UnixMicro() - sentAt.Load()
+}
+
+// nextData returns the data of a stream's next message, which is valid until the next call.
+func nextData(events *bufio.Scanner) []byte {
 	for events.Scan() {
 		if data, ok := bytes.CutPrefix(events.Bytes(), []byte("data: ")); ok {
-			if string(data) != fmt.Sprintf(`{"sentAt":%d}`, sentAt.Load()) {
-				log.Fatalf("expected the message %d, not %s", sentAt.Load(), data)
-			}
-			return time.Now().UnixMicro() - sentAt.Load()
+			return data
 		}
 	}
 	log.Fatal("a stream has ended: ", events.Err())
-	return 0
+	return nil
 }

@@ -80,12 +80,15 @@ func main() {
 	check(err)
 
 	s := &server{pool: pool, queue: newQueue(pool)}
-	ticks := newStream(pool)
+	ticks := &stream{pool: pool}
+	tokens := &transientStream{pool: pool}
 	s.queue.handlers = map[string]func(context.Context, *job) error{
 		"nothing": s.doNothing, "steps": s.runSteps, "placed": s.addReceipt,
 	}
 	go s.queue.run(ctx)
-	go listen(ctx, pool.Config().ConnConfig, map[string]func(string){"jobs": s.queue.wake, "ticks": ticks.distribute})
+	go listen(ctx, pool.Config().ConnConfig, map[string]func(string){
+		"jobs": s.queue.wake, "ticks": ticks.distribute, "tokens": tokens.distribute,
+	})
 
 	mux := http.NewServeMux()
 	mux.Handle("GET /items/{id}", auth.require(respond(s.item)))
@@ -96,8 +99,12 @@ func main() {
 	mux.Handle("POST /jobs", auth.require(accept(s.enqueue)))
 	mux.Handle("POST /workflows", auth.require(accept(s.start)))
 	mux.Handle("POST /orders", auth.require(accept(s.place)))
+	// The queue keeps no order by key, so these are ordinary events.
+	mux.Handle("POST /keyed/orders", auth.require(accept(s.place)))
 	mux.Handle("POST /ticks", auth.require(accept(ticks.publish)))
 	mux.Handle("GET /ticks", auth.allow(ticks))
+	mux.Handle("POST /tokens", auth.require(accept(tokens.generate)))
+	mux.Handle("GET /tokens", auth.allow(tokens))
 	mux.Handle("GET /tally", respond(s.currentTally))
 	mux.Handle("GET /readyz", respond(func(r *http.Request) (any, error) { return nil, pool.Ping(r.Context()) }))
 

@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
-	"sync"
 
 	"github.com/jackc/pgx/v4/pgxpool"
 )
@@ -16,21 +15,11 @@ const streamSchema = `
 CREATE TABLE IF NOT EXISTS ticks (id BIGINT PRIMARY KEY, data JSON NOT NULL);
 CREATE TABLE IF NOT EXISTS ticks_head AS SELECT 0::bigint AS id;`
 
-type message struct {
-	id   int64
-	text string
-}
-
 // A stream stores its messages in the order of their commits, and notifies all replicas.
 // A client can resume with Last-Event-ID.
 type stream struct {
-	pool    *pgxpool.Pool
-	lock    sync.Mutex
-	clients map[chan message]bool
-}
-
-func newStream(pool *pgxpool.Pool) *stream {
-	return &stream{pool: pool, clients: map[chan message]bool{}}
+	pool *pgxpool.Pool
+	hub  hub
 }
 
 func newMessage(id int64, data string) message {
@@ -45,51 +34,13 @@ func (s *stream) publish(ctx context.Context, input stamp) (any, error) {
 	return nil, err
 }
 
-// distribute disconnects the clients that are too slow.
 func (s *stream) distribute(payload string) {
 	number, data, _ := strings.Cut(payload, " ")
 	id, _ := strconv.ParseInt(number, 10, 64)
-	next := newMessage(id, data)
-	s.lock.Lock()
-	defer s.lock.Unlock()
-	for inbox := range s.clients {
-		select {
-		case inbox <- next:
-		default:
-			delete(s.clients, inbox)
-			close(inbox)
-		}
-	}
+	s.hub.broadcast(newMessage(id, data))
 }
 
-func (s *stream) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	inbox := make(chan message, 64)
-	s.lock.Lock()
-	s.clients[inbox] = true
-	s.lock.Unlock()
-	defer func() {
-		s.lock.Lock()
-		defer s.lock.Unlock()
-		delete(s.clients, inbox)
-	}()
-
-	w.Header().Set("Content-Type", "text/event-stream")
-	position, err := s.catchUp(w, r)
-	for err == nil {
-		w.(http.Flusher).Flush()
-		select {
-		case <-r.Context().Done():
-			return
-		case next, isOpen := <-inbox:
-			if !isOpen {
-				return
-			}
-			if next.id > position {
-				_, err = io.WriteString(w, next.text)
-			}
-		}
-	}
-}
+func (s *stream) ServeHTTP(w http.ResponseWriter, r *http.Request) { s.hub.serve(w, r, s.catchUp) }
 
 // catchUp writes what a resuming client has missed, and returns its position.
 func (s *stream) catchUp(w io.Writer, r *http.Request) (int64, error) {
