@@ -61,6 +61,40 @@ import Testing
         }
     }
 
+    // RabbitMQ cannot deliver past the messages that a consumer has prefetched.
+    @Test(.tags(.engines), arguments: Engine.inTier.filter { $0 != .rabbitMQ && $0 != .rabbitCluster })
+    func `the backlog of a failing key stays in the log, holds up no other key, and keeps its order`(engine: Engine)
+        async throws
+    {
+        try await engine.with(partitions: 64) { bench in
+            // The backlog of the key is larger than its share of any engine's read-ahead window.
+            let partition = bench.topic.partition(of: Message("", key: "a"))
+            let id = try #require(
+                (0...).lazy.map { "\($0)" }.first { bench.topic.partition(of: Message("", id: $0)) == partition })
+            let padding = ["padding": String(repeating: "p", count: 20_000)]
+            let texts = (0..<30).map { "\($0)" }
+            let messages = texts.flatMap {
+                [Message(key: "a", body: Array($0.utf8), headers: padding), Message("", id: id)]
+            }
+            for start in stride(from: 0, to: messages.count, by: 10) {
+                try await bench.broker.publish(Array(messages[start..<start + 10]), to: bench.topic.name)
+            }
+            try await bench.consume { consumer in
+                var others = 0
+                try await eventually {
+                    let got = try await consumer.receive(within: .seconds(5)).filter { $0.message.key == nil }
+                    try await consumer.settle(got, .ack)
+                    others += got.count
+                    return others == 30
+                }
+            }
+            try await eventually { try await bench.status.lag == 30 }
+            #expect(try await bench.broker.peek(bench.group, limit: 5).texts == Array(texts.prefix(5)))
+            #expect(try await bench.drain(30).texts == texts)
+            try await eventually { try await bench.status.lag == 0 }
+        }
+    }
+
     @Test(.tags(.engines), arguments: Engine.inTier)
     func `a consumer holds no more than its credit, and a duplicate ack frees none`(engine: Engine) async throws {
         try await engine.with { bench in

@@ -162,17 +162,18 @@ import Testing
         }
     }
 
-    @Test func `a key that fills its window holds up no other partition`() async throws {
+    @Test func `a key with a long backlog holds up no other key, also after a restart`() async throws {
         var limits = EmbeddedBrokerLimits.small
         limits.readAheadBytes = 8000
-        try await open(limits: limits) { bench throws in
-            let stuck = bench.topic.partition(of: Message("", key: "a"))
-            let other = try #require(
-                ["b", "c", "d", "e"].first { bench.topic.partition(of: Message("", key: $0)) != stuck })
-            for _ in 0..<30 { try await bench.publish("a" + kilobyte) }
-            try await bench.publish(other)
-            #expect(try await bench.consume { try await $0.next(2) }.map(\.offset) == [0, 30])
-            #expect(try await bench.drain(31).compactMap(\.offset).filter { $0 != 30 } == Array(0..<30))
+        let topic = Topic("t", partitions: 1)
+        try await open(topic, limits: limits) { bench throws in
+            for _ in 0..<60 { try await bench.publish("a" + kilobyte) }
+            try await bench.publish("b")
+            #expect(try await bench.consume { try await $0.next(2) }.map(\.offset) == [0, 60])
+        }
+        try await open(topic, limits: limits) { bench throws in
+            #expect(try await bench.consume { try await $0.next(2) }.map(\.offset) == [0, 60])
+            #expect(try await bench.drain(61).compactMap(\.offset).filter { $0 != 60 } == Array(0..<60))
         }
     }
 

@@ -100,36 +100,6 @@ import Testing
         }
     }
 
-    @Test func `the backlog of a failing key stays in the log, holds up no other key, and keeps its order`()
-        async throws
-    {
-        try await with(partitions: 64) { bench, _, _ in
-            // With this many partitions, each reads 512 KiB ahead, which is less than the backlog of the key.
-            let partition = bench.topic.partition(of: Message("", key: "a"))
-            let id = try #require(
-                (0...).lazy.map { "\($0)" }.first { bench.topic.partition(of: Message("", id: $0)) == partition })
-            let padding = ["padding": String(repeating: "p", count: 20_000)]
-            let texts = (0..<30).map { "\($0)" }
-            let messages = texts.flatMap {
-                [Message(key: "a", body: Array($0.utf8), headers: padding), Message("", id: id)]
-            }
-            try await bench.broker.publish(messages, to: "t")
-            try await bench.consume { consumer in
-                var others = 0
-                try await eventually {
-                    let got = try await consumer.receive(within: .seconds(5)).filter { $0.message.key == nil }
-                    try await consumer.settle(got, .ack)
-                    others += got.count
-                    return others == 30
-                }
-            }
-            #expect(try await bench.status.lag == 30)
-            #expect(try await bench.broker.peek(group, limit: 5).texts == Array(texts.prefix(5)))
-            #expect(try await bench.drain(30).texts == texts)
-            #expect(try await bench.status.lag == 0)
-        }
-    }
-
     @Test func `retention deletes only what all groups have finished`() async throws {
         try await with { bench, database, _ in
             let slow = ConsumerGroup("slow", topic: "t")
