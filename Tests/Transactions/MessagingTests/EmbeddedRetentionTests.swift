@@ -24,7 +24,7 @@ struct EmbeddedRetentionTests {
 
     private func drain(_ group: ConsumerGroup) throws -> [String] {
         let reader = try folder.reader(of: group)
-        _ = try reader.prepare(for: 0, credit: 100)
+        repeat { _ = try reader.prepare(for: 0, credit: 100) } while reader.isInterrupted
         let deliveries = reader.take(for: 0, credit: 100, at: folder.now)
         try reader.settle(deliveries.map(\.tag), .ack, by: 0, at: folder.now)
         try folder.commit()

@@ -102,7 +102,8 @@ private final class BrokerSimulation {
         (root, random) = (try TemporaryDirectory(), SeededRandom(seed: seed))
         topic = Topic("t", partitions: Int(seed % 4) + 1, maxAge: seed % 3 == 0 ? .seconds(5) : nil)
         limits.segmentBytes = seed % 7 == 0 ? 100_000 : 2000
-        if seed % 5 == 0 { limits.readAheadBytes = 500 }
+        // The first window is often full, and the second parks most keys while it still has room.
+        if seed % 5 == 0 { limits.readAheadBytes = 500 } else if seed % 2 == 0 { limits.readAheadBytes = 4000 }
     }
 
     func run() throws {
@@ -197,7 +198,7 @@ private final class BrokerSimulation {
 
     private func deliver(to member: Int, from reader: GroupReader) throws {
         let first = reader.topic.state.first.offset
-        _ = try reader.prepare(for: member, credit: Self.credit)
+        repeat { _ = try reader.prepare(for: member, credit: Self.credit) } while reader.isInterrupted
         for delivery in reader.take(for: member, credit: Self.credit, at: now) {
             let index = try #require(model.items.firstIndex { $0.message == delivery.message })
             try #require(
@@ -209,7 +210,7 @@ private final class BrokerSimulation {
         }
         let holding = model.items.count { $0.holder == member }
         try #require(holding <= Self.credit)
-        if holding == 0, limits.readAheadBytes > 500, reader.dispatcher.deadLetters.isEmpty {
+        if holding == 0, reader.cursor.window.room > 0, reader.dispatcher.deadLetters.isEmpty {
             try #require(!model.items.contains { model.isReady($0, at: now, from: first) })
         }
     }
@@ -233,6 +234,7 @@ private final class BrokerSimulation {
         let left = model.items.filter { $0.offset >= reader.topic.state.first.offset }
         let dead = try Set(folder.reader(of: #require(group.deadLetters)).peek(limit: .max).map(\.message.id))
         #expect(reader.topic.state.lag(of: "g") == 0 && left.allSatisfy { $0.isDoomed && dead.contains($0.message.id) })
+        #expect(reader.cursor.window.room == limits.readAheadBytes)
         #expect(model.dead.isSubset(of: dead))
         #expect(dead.isSubset(of: mayBeDead.union(model.items.filter(\.isDoomed).map(\.message.id))))
     }

@@ -23,11 +23,16 @@ final class BrokerThread {
     private var members: [Int: Member] = [:]
     /// In arrival order, so that members are served fairly.
     private var receivers: [(member: Int, waiter: Waiter<[Delivery]>)] = []
+    /// Whether a waiting receiver's group has more of the log to search, which the next iteration continues.
+    private var isSearching: Bool = false
 
     init(_ folder: TopicDirectory) { self.folder = folder }
 
     /// How long the next iteration may wait for jobs, in milliseconds.
-    private var maxWait: Int { end == nil ? min(max(0, folder.nextDue - folder.now), 1000) : 1000 }
+    private var maxWait: Int {
+        guard end == nil else { return 1000 }
+        return isSearching ? 0 : min(max(0, folder.nextDue - folder.now), 1000)
+    }
 
     /// Returns after a job has set `end` to `closed`.
     func run(_ queue: WorkQueue<Job>, failed: (MessagingError) -> Void) {
@@ -76,6 +81,7 @@ final class BrokerThread {
                 if end != nil { try folder.sync() }
             }
         for completion in completions { completion?(failure) }
+        isSearching = false
         if end == nil, !receivers.isEmpty { _ = write(deliver) }
         guard let end else { return }
         for receiver in receivers { receiver.waiter.answer(.failure(end)) }
@@ -109,6 +115,7 @@ final class BrokerThread {
                 if member.unclaimed.isEmpty, try member.reader.prepare(for: number, credit: member.credit) {
                     member.unclaimed = member.reader.take(for: number, credit: member.credit, at: folder.now)
                 }
+                isSearching = isSearching || member.reader.isInterrupted
                 members[number] = member
             } catch {
                 waiter.answer(.failure(MessagingError(storage: error)))

@@ -4,7 +4,7 @@ public struct EmbeddedBrokerLimits: Hashable, Sendable {
     public var maxPendingBytes = 8 << 20
     /// The size of a topic's files, at most 256 MiB. Startup reads the last file, and retention removes whole files.
     public var segmentBytes = 16 << 20
-    /// The bytes that a group may read ahead of messages blocked by their key, over all partitions; at most 64 MiB.
+    /// The bytes of unfinished messages that a group keeps in memory, at most 64 MiB. A key's longer backlog stays on disk.
     public var readAheadBytes = 8 << 20
     /// The maximum number of delayed messages in one topic, at most 5,000,000. Each takes 32 bytes of memory.
     public var maxScheduled = 1_000_000

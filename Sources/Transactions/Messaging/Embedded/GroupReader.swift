@@ -5,13 +5,20 @@ import Metrics
 final class GroupReader {
     /// The maximum number of bytes that one message adds to a log entry of attempts or acks.
     private static let rangeBytes = 20
+    /// The maximum number of reads in one `prepare`, so that passing a parked key's backlog does not hold up publishers.
+    static let maxReadsPerCall: Int = 8
 
     let topic: TopicLog
     let name: String
     let dispatcher: Dispatcher
     var members = 0
-    /// The read position of each partition. One whose window is full falls behind, while the others continue.
-    private var marks: [LogMark] = []
+    private(set) var cursor: GroupCursor = GroupCursor(at: LogMark(), windowBytes: 0)
+    /// The number of reads of the log so far.
+    private(set) var reads: Int = 0
+    /// Whether the last `prepare` has stopped at `maxReadsPerCall`, so that another may find more messages.
+    private(set) var isInterrupted: Bool = false
+    /// The messages for other groups that the cursor has passed, and that are not yet recorded as finished.
+    private var foreign: [Int] = []
     private lazy var metrics: BrokerMetrics.Group = BrokerMetrics.Group(topic: topic.state.topic.name, group: name)
 
     init(_ group: ConsumerGroup, topic: TopicLog) {
@@ -24,7 +31,8 @@ final class GroupReader {
     func reset() {
         dispatcher.discard(keepingHeld: false) { _ in true }
         let start = topic.state.lag(of: name) == 0 ? topic.end : topic.state.first
-        marks = Array(repeating: start, count: topic.state.topic.partitions)
+        cursor = GroupCursor(at: start, windowBytes: topic.limits.readAheadBytes)
+        foreign = []
     }
 
     /// Reads ahead and reserves space for `take`. Everything published must be committed.
@@ -32,8 +40,9 @@ final class GroupReader {
     /// - Returns: whether a message is ready for delivery.
     func prepare(for member: Int, credit: Int) throws -> Bool {
         let wanted = credit - dispatcher.held(by: member)
+        isInterrupted = false
         do {
-            while dispatcher.readyCount < wanted, try readAhead() {}
+            try readAhead(wanted: wanted)
         } catch {
             // Messages before a damaged part of the log are delivered before the error is thrown.
             guard dispatcher.readyCount > 0 else { throw error }
@@ -75,6 +84,7 @@ final class GroupReader {
             return
         }
         let finished = dispatcher.acknowledge(tags, by: member)
+        for offset in finished { cursor.finish(offset) }
         metrics.acknowledged.increment(by: finished.count)
         if !finished.isEmpty { topic.record(.finished(group: name, OffsetSet(finished))) }
     }
@@ -86,7 +96,10 @@ final class GroupReader {
         _ = try target.publish(letters.map(\.message), options: PublishOptions(), at: now)
         topic.record(.finished(group: name, OffsetSet(letters.map(\.tag.message))))
         dispatcher.deadLetters = []
-        for letter in letters { dispatcher.remove(letter.tag.message) }
+        for letter in letters {
+            dispatcher.remove(letter.tag.message)
+            cursor.finish(letter.tag.message)
+        }
         return letters
     }
 
@@ -126,38 +139,46 @@ final class GroupReader {
         if start.position.segment > mark.position.segment { mark = start } else { mark.offset = start.offset }
     }
 
-    /// - Returns: false if every partition has either a full window or nothing left to read.
-    private func readAhead() throws -> Bool {
-        let window = max(1, topic.limits.readAheadBytes / marks.count)
-        let isOpen = marks.indices.map { marks[$0].offset < topic.state.nextOffset && dispatcher.bytes[$0] < window }
-        let open = marks.indices.filter { isOpen[$0] }
-        guard var mark = open.map({ marks[$0] }).min(by: { $0.offset < $1.offset }) else { return false }
+    /// Reads the next few messages, and gives the dispatcher those that the cursor loads.
+    private func read(_ next: GroupCursor.Pass) throws {
+        var pass: GroupCursor.Pass = next
+        var mark: LogMark = pass.start
         skipFinished(&mark)
-        // Each partition's next offset, kept even if the read fails halfway: nothing may be admitted twice.
-        var (next, foreign) = (marks.map(\.offset), [Int]())
-        defer { for partition in open { marks[partition].offset = max(marks[partition].offset, next[partition]) } }
-        let hasMore = try topic.read(from: &mark) { [progress, dispatcher] stored in
-            guard isOpen[stored.partition], stored.offset >= next[stored.partition],
-                !progress.finished.contains(stored.offset)
-            else { return true }
-            guard stored.isFor(name) else {
+        let position: SegmentedLog.Position = mark.position
+        reads += 1
+        // The cursor moves even if the read fails halfway: nothing may be admitted twice.
+        defer { cursor.end(pass, at: mark) }
+        let hasMore: Bool = try topic.read(from: &mark) { [progress] stored in
+            guard !progress.finished.contains(stored.offset) else { return true }
+            if !stored.isFor(name) {
                 foreign.append(stored.offset)
-                return true
+            } else if cursor.load(stored, readFrom: position, in: &pass) {
+                let retry: GroupProgress.Retry = progress.retry(of: stored.offset)
+                dispatcher.admit(stored.delivery(attempts: retry.attempts), due: retry.due)
             }
-            // Messages for other groups are recorded as finished first, or an error could leave them unfinished.
-            guard foreign.isEmpty else { return false }
-            let retry = progress.retry(of: stored.offset)
-            dispatcher.admit(stored.delivery(attempts: retry.attempts), due: retry.due)
-            next[stored.partition] = stored.offset + 1
             return true
         }
-        if !foreign.isEmpty {
-            try topic.reserve(foreign.count * Self.rangeBytes, for: .consuming)
-            topic.record(.finished(group: name, OffsetSet(foreign)), synced: false)
-        } else if !hasMore, mark.offset < topic.state.nextOffset {
+        if !hasMore, mark.offset < topic.state.nextOffset {
             throw topic.log.damage(at: mark.position, "messages from offset \(mark.offset) on are missing before it")
         }
-        for partition in open where marks[partition].offset <= mark.offset { marks[partition] = mark }
-        return true
+    }
+
+    /// Reads until `wanted` messages are ready, nothing more can be loaded, or the reads of one call are used up.
+    private func readAhead(wanted: Int) throws {
+        let limit: Int = reads + Self.maxReadsPerCall
+        try finishForeign()
+        while dispatcher.readyCount < wanted, let pass = cursor.nextPass(before: topic.state.nextOffset) {
+            isInterrupted = reads == limit
+            if isInterrupted { return }
+            try read(pass)
+            try finishForeign()
+        }
+    }
+
+    private func finishForeign() throws {
+        guard !foreign.isEmpty else { return }
+        try topic.reserve(foreign.count * Self.rangeBytes, for: .consuming)
+        topic.record(.finished(group: name, OffsetSet(foreign)), synced: false)
+        foreign = []
     }
 }

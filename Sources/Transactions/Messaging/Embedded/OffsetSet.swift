@@ -1,8 +1,10 @@
 package import ApusPrimitives
+import DequeModule
 
 /// A set of offsets, stored as ascending ranges that neither overlap nor touch.
 package struct OffsetSet: Equatable, Sendable {
-    private(set) var ranges: [Range<Int>] = []
+    /// A deque, because a parked key leaves many gaps, and closes them from the front when it catches up.
+    private(set) var ranges: Deque<Range<Int>> = []
     package private(set) var count = 0
 
     package init(_ offsets: [Int] = []) {

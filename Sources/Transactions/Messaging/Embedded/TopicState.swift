@@ -1,5 +1,6 @@
 import ApusPrimitives
 import ApusStorage
+import DequeModule
 import HeapModule
 
 /// The state of a topic without its messages: the result of applying its entries, and the content of a checkpoint.
