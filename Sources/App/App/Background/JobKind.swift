@@ -118,7 +118,7 @@ extension ComponentContext {
         return ULID(unixMilliseconds: UInt64(max(0, WallClock.system.milliseconds)), using: &random).description
     }
 
-    /// Cancels the job with a key if the transaction commits. An attempt that is running is cancelled within four seconds,
+    /// Cancels the job with a key if the transaction commits. An attempt that is running is cancelled within half a second,
     /// and counts toward the limits until it has stopped.
     ///
     /// - Returns: false if there is no such job, or it has ended.

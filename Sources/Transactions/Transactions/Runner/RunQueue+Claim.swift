@@ -179,6 +179,7 @@ extension RunQueue {
     func spawn(_ start: Start, for driver: any RunDriver) -> Task<Void, Never> {
         let task = Task { await execute(start, for: driver) }
         start.claim.attach(task)
+        _ = spawns.trySend(())
         return task
     }
 

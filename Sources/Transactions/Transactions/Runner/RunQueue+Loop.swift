@@ -31,6 +31,7 @@ extension RunQueue {
         }
         await withDiscardingTaskGroup { group in
             group.addTask { await self.maintain(driver) }
+            if settings.watchesCancellations { group.addTask { await self.watchCancellations() } }
             if let gate = admission?.gate { group.addTask { await gate.watch(for: self) } }
             if let poll = runner.database.sharedPoll { group.addTask { await self.follow(poll) } }
             await claimUntilStopped(driver, in: &group)

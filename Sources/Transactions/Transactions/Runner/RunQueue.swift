@@ -16,6 +16,8 @@ package final class RunQueue: Sendable {
         var purgedRuns: SQLQuery = "1 = 1"
         /// Whether a graceful shutdown first tries to bring the runs to their ends.
         var finishesAtShutdown: Bool = false
+        /// Whether a cancellation sets `must_stop`, so that the runner has to watch that column.
+        var watchesCancellations: Bool = false
     }
 
     /// A claimed run whose task has not begun.
@@ -73,6 +75,8 @@ package final class RunQueue: Sendable {
     let state: Locked<State>
     /// Wakes the loop. Notifications that arrive before it wakes are coalesced.
     let wakeUps = Channel<Void>(capacity: 1)
+    /// Wakes `watchCancellations` when the task of a run has begun.
+    let spawns = Channel<Void>(capacity: 1)
     /// Runs a body in the transaction of the database's next batches.
     private let besideSaves: SQLBatch<SQLBody, Void>
 
@@ -130,7 +134,7 @@ package final class RunQueue: Sendable {
         wakeLoop()
     }
 
-    /// Stops the active runs that a transaction has cancelled, without waiting for the next renewal to find them.
+    /// Stops the active runs that a transaction has cancelled, without waiting for a poll to find them.
     func checkStops() {
         state.withLock { $0.needsStopCheck = true }
         wake()

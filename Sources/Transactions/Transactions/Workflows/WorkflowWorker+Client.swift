@@ -70,7 +70,7 @@ extension WorkflowWorker {
     }
 
     /// Cancels a run and its children. Their calls then throw `WorkflowCancellation`, so that their code can clean up, and
-    /// a step in progress is interrupted within a few seconds. A run that reaches its end before that still completes.
+    /// a step in progress is interrupted within half a second. A run that reaches its end before that still completes.
     ///
     /// A run ends without its code if it has not begun, if it cannot be replayed, or if it is parked in its clean-up.
     ///

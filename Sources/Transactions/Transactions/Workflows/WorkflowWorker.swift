@@ -125,7 +125,7 @@ public final class WorkflowWorker: Service {
             WorkflowStore.table, of: runner,
             settings: RunQueue.Settings(
                 capacity: settings.maxConcurrent, retention: settings.retention, purgeBatch: SQLQuery.purgeBatchRows,
-                purgedRuns: settings.purgedRuns))
+                purgedRuns: settings.purgedRuns, watchesCancellations: true))
         monitor = WorkerEvidence(runner: runner, table: WorkflowStore.table)
             .monitor(named: "WorkflowWorker", migrations: Self.migrations)
     }
