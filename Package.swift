@@ -874,7 +874,7 @@ house.tests(
         "Testing", "Channels", "KV", "Placement", "Console", "TelemetryStore", "Etcd", "PostgresStore",
         "PostgresBroker", "Observability", "GRPC", "HTTP", "Text",
     ], support: ["SQLConformance", "TestSupport", "TestTiers"],
-    using: [.argumentParser, .crypto, .cryptoExtras, .httpTypes, .lifecycle, .logging, .nioCore])
+    using: [.argumentParser, .crypto, .cryptoExtras, .httpTypes, .lifecycle, .logging, .nioCore, .nioPosix])
 house.tests("Example", on: ["bank", "courses", "Testing"], support: ["TestSupport", "TestTiers"])
 
 house.enter("Tests/System")

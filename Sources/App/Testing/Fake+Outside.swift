@@ -11,7 +11,9 @@ extension Fake {
     /// Returns a fake that handles each attempt of `app.http` and `app.publicHTTP`. An error other than a `Problem` counts as a
     /// broken connection. Addresses and `localhost` are checked as in production, and all other names count as public.
     ///
-    /// In an exploration, each attempt is a point for faults, as with `call`.
+    /// It also serves `stream`. To respond over time, return an `OutboundResponse` with chunks.
+    ///
+    /// In an exploration, each attempt is a point for faults, as with `call`, and the body of a stream may break halfway.
     public static func http(_ handler: @escaping @Sendable (OutboundRequest) async throws -> OutboundResponse) -> Fake {
         let transport: OutboundTransport = OutboundTransport { request in
             guard let world = Simulation.world as? World else { return try await handler(request) }

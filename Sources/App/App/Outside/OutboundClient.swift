@@ -35,8 +35,12 @@ public struct OutboundClient: Sendable {
         deadline: .seconds(30), bulkhead: .init(),
         retry: RetryPolicy(baseDelay: .milliseconds(200), maxDelay: .seconds(5), jitter: .full), retryBudget: .init(),
         breaker: .init(), attemptTimeout: .seconds(10))
-    /// The maximum size of a response's body; 8 MiB by default.
+    /// The maximum size of a response's body, or of one line or event of a `stream`; 8 MiB by default.
     public var maxResponseBytes: Int = 8 << 20
+    /// The longest that a `stream` waits for the next bytes of its body; 60 s by default.
+    public var idleTimeout: Duration = .seconds(60)
+    /// The time limit for the whole body of a `stream`; an hour by default. The caller's deadline applies too.
+    public var maxStreamDuration: Duration = .seconds(3_600)
     /// The addresses to which it connects, which are checked after the host is resolved. It skips a host's other addresses.
     public var allowedAddresses: AllowedAddresses
     let app: AppContext
@@ -44,6 +48,12 @@ public struct OutboundClient: Sendable {
     var key: Int?
 
     private var isForUser: Bool { allowedAddresses == .publicOnly }
+
+    var callersDeadline: Deadline? {
+        // In a test, a deadline on the machine's clock still cancels the call, but would count as passed on the manual one.
+        let passed: [Bool?] = [app.time, .continuous].map { Deadline.current?.hasPassed(at: $0.now()) }
+        return passed == [true, false] ? nil : Deadline.current
+    }
 
     /// Returns a client whose calls have their own circuit breaker, retry budget and bulkhead for each host, so that one
     /// tenant's broken endpoint does not fail the calls of the others. They also get only a share of the connections.
@@ -69,24 +79,44 @@ public struct OutboundClient: Sendable {
     public func send(_ method: String, _ url: String, headers: [String: String] = [:], body: [UInt8] = []) async throws
         -> OutboundResponse
     {
+        try await send(request(method, url, headers: headers, body: body))
+    }
+
+    /// Sends a value as JSON, and is otherwise like `send(_:_:headers:body:)`.
+    @discardableResult
+    public func send(_ method: String, _ url: String, headers: [String: String] = [:], json: some Encodable)
+        async throws -> OutboundResponse
+    {
+        try await send(method, url, headers: Self.jsonHeaders(headers), body: JSONCoding.encode(json))
+    }
+
+    static func jsonHeaders(_ headers: [String: String]) -> [String: String] {
+        Dictionary(headers: headers.map { ($0, $1) }).merging(["content-type": "application/json"]) { given, _ in given
+        }
+    }
+
+    func request(_ method: String, _ url: String, headers: [String: String], body: [UInt8]) throws -> OutboundRequest {
         guard let target = OutboundHost(url: url) else {
             let need: String = "a URL with http:// or https://, a host, and a valid port if any"
             if isForUser { throw Problem.unprocessable("Expected \(need).") }
             throw AppError("`app.http` needs \(need)")
         }
-        let host: String = target.label
         let fields: [String: String] = Dictionary(headers: headers.map { ($0, $1) })
         // The transport would quote the value in its error, which would also count against the host.
         let controls: [UInt8] = fields.values.joined().utf8.filter { (byte: UInt8) in byte < 32 || byte == 127 }
         guard controls.allSatisfy({ $0 == 9 }) else { throw AppError("a header of `app.http` has a control character") }
-        let request = OutboundRequest(
+        return OutboundRequest(
             method: method.uppercased(), url: url, headers: fields.filter { !$0.key.hasPrefix("apus-") }, body: body,
             maxResponseBytes: maxResponseBytes, host: target, isForUser: isForUser)
+    }
+
+    /// Makes a call under the policy. For a streamed request, that ends with the headers of a 2xx, whose body is unread.
+    func send(_ request: OutboundRequest) async throws -> OutboundResponse {
+        let host: String = request.host.label
         let attempts: Locked<OutboundAttempts> = Locked(OutboundAttempts())
-        // In a test, a deadline on the machine's clock still cancels the call, but would count as passed on the manual one.
-        let passed: [Bool?] = [app.time, .continuous].map { Deadline.current?.hasPassed(at: $0.now()) }
+        let deadline: Deadline? = callersDeadline
         func sendWithDeadline() async throws -> OutboundResponse {
-            try await Deadline.$current.withValue(passed == [true, false] ? nil : Deadline.current) {
+            try await Deadline.$current.withValue(deadline) {
                 try await CallerShares.$caller.withValue(key ?? CallerShares.caller) {
                     try await sendUntilResolved(request, attempts)
                 }
@@ -126,16 +156,6 @@ public struct OutboundClient: Sendable {
         }
     }
 
-    /// Sends a value as JSON, and is otherwise like `send(_:_:headers:body:)`.
-    @discardableResult
-    public func send(_ method: String, _ url: String, headers: [String: String] = [:], json: some Encodable)
-        async throws -> OutboundResponse
-    {
-        var headers: [String: String] = Dictionary(headers: headers.map { ($0, $1) })
-        headers["content-type"] = headers["content-type"] ?? "application/json"
-        return try await send(method, url, headers: headers, body: JSONCoding.encode(json))
-    }
-
     /// Repeats the request while the server says that its key is in progress. Such a response shows a healthy server,
     /// so it counts neither for the breaker nor as one of the policy's attempts.
     private func sendUntilResolved(_ request: OutboundRequest, _ attempts: Locked<OutboundAttempts>) async throws
@@ -172,9 +192,14 @@ public struct OutboundClient: Sendable {
             return error is Problem ? .stop : safety.decision(on: error, notBegun: Self.isUnsent(after: error))
         }
         let policies: OutboundPolicies = try app.dependency(isForUser ? Self.userPolicies : Self.policies)
-        return try await policies.policy(of: request.host.label, key: key, settings: policy).run(
+        let hostPolicy: ResiliencePolicy = policies.policy(of: request.host.label, key: key, settings: policy)
+        return try await hostPolicy.run(
             safety, classify: decision, outcome: { $0 is Problem ? .ignored : .failure },
-            { _ in try await attempt(request, at: request.host.label, attempts) })
+            { _ in
+                let response: OutboundResponse = try await attempt(request, at: request.host.label, attempts)
+                response.unread?.onClose(hostPolicy.retainPermit())
+                return response
+            })
     }
 
     private func retryAfter(of response: OutboundResponse) -> RetryDecision? {
@@ -197,25 +222,44 @@ public struct OutboundClient: Sendable {
             do {
                 let transport: OutboundTransport = try app.dependency(OutboundTransport.dependency)
                 let addresses: [IPAddress] = try await addresses(for: request, by: transport)
-                let response: OutboundResponse
+                let head: OutboundResponse
                 attempts.withLock { $0.sent += 1 }
                 do {
-                    response = try await transport.send(request, addresses)
+                    head = try await transport.send(request, addresses)
                 } catch  where Self.isUnsent(after: error) {
                     attempts.withLock { $0.sent -= 1 }
                     throw error
                 }
+                let response: OutboundResponse = try await receive(head, of: request)
                 if response.status == 409 { attempts.withLock { $0.conflicts += 1 } }
                 if response.status == 429 || response.status >= 500 {
                     attempts.withLock { if response.status == 429 { $0.throttled += 1 } else { $0.failed += 1 } }
                     throw StatusError(response: response)
                 }
-                if response.body.count <= maxResponseBytes { return response }
-            } catch is NIOTooManyBytesError {}
-            throw Problem.outside(502, "The response from \(host) exceeds \(maxResponseBytes) bytes.")
+                return response
+            } catch is NIOTooManyBytesError {
+                throw request.oversizedResponse
+            }
         } facts: {
             SpanFacts("\(request.method) \(host)", .client, [.init("server.address", host)])
         }
+    }
+
+    /// Reads the body, unless the caller streams it. That of an error is always read, because it may decide about a retry.
+    private func receive(_ head: OutboundResponse, of request: OutboundRequest) async throws -> OutboundResponse {
+        let body: OutboundBody = head.openBody(on: app.time)
+        if request.isStreamed, (200..<300).contains(head.status) {
+            var response = OutboundResponse(status: head.status, headers: head.headers)
+            response.unread = body
+            return response
+        }
+        let hasBody: Bool = request.method != "HEAD" && head.status != 304
+        if hasBody, let length = head.headers["content-length"].flatMap({ Int($0) }), length > maxResponseBytes {
+            body.close()
+            throw request.oversizedResponse
+        }
+        return OutboundResponse(
+            status: head.status, headers: head.headers, body: try await body.collect(upTo: maxResponseBytes))
     }
 
     private func addresses(for request: OutboundRequest, by transport: OutboundTransport) async throws -> [IPAddress] {

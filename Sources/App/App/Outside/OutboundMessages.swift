@@ -1,3 +1,5 @@
+import ApusPrimitives
+
 /// A request of `OutboundClient`, as the handler of a test gets it.
 public struct OutboundRequest: Sendable {
     /// The HTTP method, in capitals.
@@ -12,8 +14,14 @@ public struct OutboundRequest: Sendable {
     let host: OutboundHost
     /// Whether a user has supplied the URL.
     let isForUser: Bool
+    /// Whether the caller reads the response while it arrives.
+    package internal(set) var isStreamed: Bool = false
 
     var hasKey: Bool { headers["idempotency-key"] != nil }
+
+    var oversizedResponse: Problem {
+        .outside(502, "The response from \(host.label) exceeds \(maxResponseBytes) bytes.")
+    }
 }
 
 /// The response of a server outside the application.
@@ -24,6 +32,10 @@ public struct OutboundResponse: Sendable {
     public let headers: [String: String]
     /// The bytes of the whole body.
     public let body: [UInt8]
+    /// The way in which the body of a fake arrives; nil if it arrives with the headers.
+    private var chunks: [OutboundChunk]?
+    /// The body, while it has yet to be read from its connection. A response that `send` returns has none.
+    var unread: OutboundBody?
 
     /// Creates a response, for example in a fake. The names of the headers are converted to lowercase.
     public init(status: Int = 200, headers: [String: String] = [:], body: [UInt8] = []) {
@@ -34,6 +46,16 @@ public struct OutboundResponse: Sendable {
     public init(status: Int = 200, json: some Encodable) throws {
         self.init(status: status, headers: ["content-type": "application/json"], body: try JSONCoding.encode(json))
     }
+
+    /// Creates a response for a fake, whose body arrives in chunks over the test's time. `send` waits for all of them.
+    public init(status: Int = 200, headers: [String: String] = [:], chunks: [OutboundChunk]) {
+        let body: [UInt8] = chunks.flatMap { chunk -> [UInt8] in if case .bytes(let bytes) = chunk { bytes } else { [] }
+        }
+        self.init(status: status, headers: headers, body: body)
+        self.chunks = chunks
+    }
+
+    func openBody(on time: TimeSource) -> OutboundBody { unread ?? OutboundBody(chunks ?? [.bytes(body)], on: time) }
 
     /// Checks the status.
     ///

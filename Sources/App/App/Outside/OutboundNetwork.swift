@@ -42,6 +42,16 @@ package final class OutboundNetwork: Sendable {
         deinit { client.shutdown { [client] _ in withExtendedLifetime(client) {} } }
     }
 
+    /// AsyncHTTPClient cancels the request when this is deallocated before the end of the body.
+    private final class BodyIterator: Sendable {
+        // Safe: only one task at a time reads an `OutboundBody`.
+        nonisolated(unsafe) private var iterator: HTTPClientResponse.Body.AsyncIterator
+
+        init(_ body: HTTPClientResponse.Body) { iterator = body.makeAsyncIterator() }
+
+        func next() async throws -> [UInt8]? { try await iterator.next().map { Array($0.readableBytesView) } }
+    }
+
     private struct Lookup {
         /// In the order in which they are tried. One that fails moves to the end.
         var addresses: [IPAddress]
@@ -110,14 +120,25 @@ package final class OutboundNetwork: Sendable {
         return lookup.addresses
     }
 
-    /// Sends the request to the first address that accepts a connection.
+    /// Sends the request, and returns a response whose body is unread. That keeps the permit for its connection.
     package func send(_ request: OutboundRequest, to addresses: [IPAddress]) async throws -> OutboundResponse {
         let caller: Int? = CallerShares.caller
         do { try await bulkhead.acquire(for: caller) } catch let rejection as ResilienceError {
             // As a `Problem`, it does not count against the host's breaker.
             throw Problem.outside(503, "The call to \(request.host.label) was not sent: \(rejection)")
         }
-        defer { bulkhead.release(for: caller) }
+        do {
+            let response: OutboundResponse = try await send(request, toFirstOf: addresses)
+            response.unread?.onClose { [bulkhead] in bulkhead.release(for: caller) }
+            return response
+        } catch {
+            bulkhead.release(for: caller)
+            throw error
+        }
+    }
+
+    /// Sends the request to the first address that accepts a connection.
+    private func send(_ request: OutboundRequest, toFirstOf addresses: [IPAddress]) async throws -> OutboundResponse {
         let name: String = request.host.name
         var reason: String?
         for address in addresses {
@@ -141,18 +162,24 @@ package final class OutboundNetwork: Sendable {
             defer { requests.peak = max(requests.peak, requests.running) }
             return requests.running > requests.peak
         }
-        defer { pool.requests.withLock { $0.running -= 1 } }
+        let leave: @Sendable () -> Void = { pool.requests.withLock { $0.running -= 1 } }
         if isPeak { closeExcessPools() }
         var message = HTTPClientRequest(url: request.url)
         message.method = HTTPMethod(rawValue: request.method)
         for (name, value) in request.headers.sorted(by: <) { message.headers.add(name: name, value: value) }
         if !request.body.isEmpty { message.body = .bytes(ByteBuffer(bytes: request.body)) }
+        let received: HTTPClientResponse
         // The policy cancels the task at its own timeout.
-        let response: HTTPClientResponse = try await pool.client.execute(message, timeout: .hours(24))
-        let body: ByteBuffer = try await response.body.collect(upTo: request.maxResponseBytes)
-        return OutboundResponse(
-            status: Int(response.status.code), headers: Dictionary(headers: response.headers.map { ($0, $1) }),
-            body: Array(body.readableBytesView))
+        do { received = try await pool.client.execute(message, timeout: .hours(24)) } catch {
+            leave()
+            throw error
+        }
+        let iterator = BodyIterator(received.body)
+        var response = OutboundResponse(
+            status: Int(received.status.code), headers: Dictionary(headers: received.headers.map { ($0, $1) }))
+        response.unread = OutboundBody { try await iterator.next() }
+        response.unread?.onClose(leave)
+        return response
     }
 
     private func pool(for name: String, at address: IPAddress) -> Pool {

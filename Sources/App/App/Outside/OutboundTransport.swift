@@ -17,7 +17,7 @@ package struct OutboundTransport: Sendable {
 
     /// Returns the addresses of a host that is a name. A fake returns none for a name that it does not know.
     let resolve: @Sendable (OutboundRequest) async throws -> [IPAddress]
-    /// Sends the request to one of the addresses, which the client has checked.
+    /// Sends the request to one of the addresses, which the client has checked. The body of the response may be unread.
     let send: @Sendable (OutboundRequest, [IPAddress]) async throws -> OutboundResponse
 
     package init(

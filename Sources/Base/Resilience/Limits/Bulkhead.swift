@@ -71,6 +71,14 @@ public final class Bulkhead: Sendable {
         try await waitForPermit(for: caller)
     }
 
+    /// Takes a second permit for a call that is about to release its own, even if none is free. Return it with `release(for:)`.
+    func retain(for caller: Int?) {
+        state.withLock { state in
+            if !pool.take() { state.enterBeyondLimit() }
+            state.shares.acquired(by: caller)
+        }
+    }
+
     package func release(for caller: Int?) {
         if caller == nil, pool.giveBack() { return }
         hand(

@@ -42,6 +42,11 @@ struct BulkheadState<Waiter: Sendable>: Sendable {
         return true
     }
 
+    /// Takes a permit, whether or not one is free.
+    mutating func enterBeyondLimit() {
+        running += 1
+    }
+
     mutating func enter(_ waiter: Waiter, for caller: Int? = nil) -> Entrance {
         if tryEnter(for: caller) { return .admitted }
         guard waiters.count < configuration.maxWaiting else { return .rejected }
@@ -70,7 +75,7 @@ struct BulkheadState<Waiter: Sendable>: Sendable {
         running -= count
     }
 
-    /// How far `running` exceeds `maxConcurrent`. That can happen only after the limit has been lowered.
+    /// How far `running` exceeds `maxConcurrent`. That happens after the limit has been lowered, or `enterBeyondLimit`.
     var excess: Int { max(running - configuration.maxConcurrent, 0) }
 
     /// Releases a permit, and returns the waiter that gets it. Also measures the time between releases.

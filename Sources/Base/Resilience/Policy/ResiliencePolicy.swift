@@ -74,6 +74,17 @@ public final class ResiliencePolicy: Sendable {
         if let transition { report(.breakerChanged(transition)) }
     }
 
+    /// Keeps a permit of the bulkhead beyond the end of the current call, for a result that goes on using the callee. Call it
+    /// at the end of an attempt.
+    ///
+    /// - Returns: the function that releases the permit, which must be called exactly once.
+    package func retainPermit() -> @Sendable () -> Void {
+        let bulkhead: Bulkhead? = state.withLock { $0.settings.bulkhead }
+        let caller: Int? = CallerShares.caller
+        bulkhead?.retain(for: caller)
+        return { bulkhead?.release(for: caller) }
+    }
+
     func report(_ event: @autoclosure () -> PolicyEvent) {
         if let onEvent { onEvent(event()) }
     }

@@ -100,7 +100,16 @@ extension World: SimulatedListener, SimulatedNetwork {
         let parts: [Substring] = request.url.prefix { $0 != "?" }.split(separator: "/", maxSplits: 2)
         let name: String = "\(request.method) \(parts[1])/\(Self.withoutIDs(parts.dropFirst(2).joined()))"
         let text: String = Self.text(of: request.url, key: request.headers["idempotency-key"], body: request.body)
-        return try await callOutside(name, details: [text], serve)
+        let response: OutboundResponse = try await callOutside(name, details: [text], serve)
+        guard request.isStreamed, (200..<300).contains(response.status), current !== host else { return response }
+        // The caller may have acted on the first part of a stream when its connection breaks.
+        let fault: Fault? = pass(
+            "reads the body of \(name)", in: current, among: [.lostResponse], at: CallSite.current ?? CallSite())
+        finish(fault, in: current)
+        guard fault == .lostResponse else { return response }
+        let half: [UInt8] = Array(response.body.prefix(response.body.count / 2))
+        return OutboundResponse(
+            status: response.status, headers: response.headers, chunks: [.bytes(half), .disconnect])
     }
 
     /// Runs the work of a fake behind the network, unless the test itself calls it.
