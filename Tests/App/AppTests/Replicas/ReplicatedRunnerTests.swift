@@ -99,7 +99,7 @@ import Testing
             #expect(try await floor.database.transaction { try floor.cancel(Floor.single, key: "k", in: $0) })
         }
         try await enqueue([Item(name: "b")], as: Floor.single, key: cancels ? nil : "k", at: second)
-        // The renewal of the lease is where a holder learns that it must stop.
+        // A renewal of the lease would stop a holder whose job was only replaced, if it took that for a cancellation.
         try await eventually { try await !floor.database.query("SELECT 1 FROM apus_leases").isEmpty }
         if cancels { try await eventually { log.contains("!a") } }
         try await waitForClaim(at: second)
