@@ -26,7 +26,7 @@ public final class PostgresStore: CoordinationStore, Service {
         package init() {}
     }
 
-    /// How often watchers poll for changes behind a pooler.
+    /// How often watchers poll for changes behind a pooler, unless the log is quiet.
     private static let pollInterval: Duration = .milliseconds(400)
     private static let maxRenewalAttempts: Int = 5
 
@@ -142,7 +142,12 @@ public final class PostgresStore: CoordinationStore, Service {
             async let _ = trim()
             try await log.database.changes(on: log.channel, pollingEvery: Self.pollInterval) { payload in
                 if let seq = payload.flatMap({ Int64($0) }), seq <= log.replica.seq { return }
-                // The next check of the leases reads the log too, and reports a failure.
+                // The checks of the leases read the log too, and report a failure.
+                if log.database.isListening(to: log.channel) {
+                    log.expectChange()
+                } else if log.isQuiet {
+                    return
+                }
                 try? await reads.submit(())
             }
         }
@@ -150,9 +155,8 @@ public final class PostgresStore: CoordinationStore, Service {
 
     private func expireLeases() async {
         var expirer = LeaseExpirer(log)
-        await PeriodicTask("expiring leases", logger: logger) { _ in LeaseExpirer.interval }.run {
-            let facts: SQLRow = try await log.catchUp()
-            try await expirer.check(at: facts.decode("now"), serverStart: facts.decode("started"))
+        await PeriodicTask("expiring leases", logger: logger) { [log] _ in LeaseExpirer.delay(of: log) }.run {
+            try await expirer.poll()
         }
     }
 

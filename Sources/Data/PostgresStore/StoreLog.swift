@@ -10,6 +10,17 @@ import Logging
 final class StoreLog: Sendable {
     typealias Results = [Result<CommandResponse, any Error>]
 
+    private struct Reads {
+        var time: ServerTime?
+        /// Whether the last read found nothing new, so that the next probably will not either.
+        var wasUnchanged: Bool = false
+        var changedAt: ContinuousClock.Instant = .now
+    }
+
+    /// The time without a new entry after which the store is quiet.
+    private static let quietTime: Duration = .seconds(10)
+    /// A shorter lease keeps the store from being quiet: its holder wants quick failover, and has little time for an outage.
+    private static let minQuietTTLSeconds: Int64 = 10
     /// The time after which a call of the database is cancelled, so that a dead connection does not hold up later batches.
     private static let callTimeout: Duration = .seconds(10)
     /// Together with the `lock_timeout` below, this lets a transaction wait for 30 seconds.
@@ -18,8 +29,10 @@ final class StoreLog: Sendable {
     /// A blocked transaction returns its connection, which renewals may need, and a frozen process loses its locks.
     /// The planner would scan a table of few live rows, and with it all dead ones. The penalty for that must not trigger the JIT.
     private static let limits: SQLQuery = """
-        SELECT set_config('lock_timeout', '250', true), set_config('idle_in_transaction_session_timeout', '3000', true),
+        SELECT WHERE concat(
+            set_config('lock_timeout', '250', true), set_config('idle_in_transaction_session_timeout', '3000', true),
             set_config('enable_seqscan', 'off', true), set_config('enable_bitmapscan', 'off', true), set_config('jit', 'off', true)
+        ) IS NULL
         """
 
     let database: PostgresDatabase
@@ -28,6 +41,9 @@ final class StoreLog: Sendable {
     let channel: String
     /// Whether a renewal has failed since the last check of the leases.
     let hasMissedRenewal: Locked<Bool> = Locked(false)
+    /// The leases whose times the next renewal reads along, which saves a transaction, and the times that renewals have read.
+    let inquiries: Locked<(wanted: [LeaseID], found: [LeaseID: Int64])> = Locked(([], [:]))
+    private let reads: Locked<Reads> = Locked(Reads())
     private let source: SQLQuery
     private let published: Locked<StoreReplica> = Locked(StoreReplica())
     private let logger: Logger
@@ -60,9 +76,44 @@ final class StoreLog: Sendable {
 
     var replica: StoreReplica { published.withLock { $0 } }
 
-    /// Publishes all that was committed before the call, and returns the facts of the server.
+    /// The server's time at the last successful `catchUp`.
+    var lastRead: ServerTime? { reads.withLock { $0.time } }
+
+    /// Whether polls may be rare, because nothing has changed for a while.
+    var isQuiet: Bool {
+        reads.withLock { .now - $0.changedAt >= Self.quietTime }
+            && replica.store.leases.allSatisfy { $0.grantedTTLSeconds >= Self.minQuietTTLSeconds }
+    }
+
+    /// Makes the next `catchUp` read the entries without testing for a change first.
+    func expectChange() { reads.withLock { $0.wasUnchanged = false } }
+
+    /// Publishes all that was committed before the call.
     @discardableResult
-    func catchUp() async throws -> SQLRow {
+    func catchUp() async throws -> ServerTime {
+        let askedAt: ContinuousClock.Instant = .now
+        let known: StoreReplica = replica
+        if let started = reads.withLock({ $0.wasUnchanged ? $0.time?.started : nil }) {
+            let query: SQLQuery = known.timeIfCurrent(source: source, started: started)
+            if let row = try await call({ try await self.database.query(query) }).first {
+                let time = ServerTime(now: try row.decode(at: 0), started: started, askedAt: askedAt)
+                reads.withLock { $0.time = time }
+                return time
+            }
+        }
+        let facts: SQLRow = try await readEntries()
+        let time = try ServerTime(now: facts.decode("now"), started: facts.decode("started"), askedAt: askedAt)
+        // An empty log has no last entry to test for.
+        let wasUnchanged: Bool = known.seq > 0 && known.seq == replica.seq
+        reads.withLock { reads in
+            reads.time = time
+            reads.wasUnchanged = wasUnchanged
+        }
+        return time
+    }
+
+    /// Reads and publishes the new entries, and returns the facts of the server.
+    private func readEntries() async throws -> SQLRow {
         var replica: StoreReplica = self.replica
         var loads: Int = 0
         while true {
@@ -116,9 +167,15 @@ final class StoreLog: Sendable {
     /// Renews leases, and returns the time to live of each, or nil for one that is gone or locked.
     func renew(_ leases: [LeaseID]) async throws -> [Int64?] {
         var ttls: [Int64: Int64] = [:]
+        let wanted: [LeaseID] = inquiries.withLock { exchange(&$0.wanted, with: []) }
+        let statements: [SQLQuery] =
+            [Self.limits, StoreTables.renew(leases)] + (wanted.isEmpty ? [] : [StoreTables.renewals(of: wanted)])
         do {
-            for row in try await transaction([StoreTables.renew(leases)], { $1 }) {
-                ttls[try row.decode("id", as: Int64.self)] = try row.decode("ttl", as: Int64.self)
+            let results: [[SQLRow]] = try await call { try await self.database.pipeline(statements, writes: true) }
+            for row in results[1] { ttls[try row.decode("id", as: Int64.self)] = try row.decode("ttl", as: Int64.self) }
+            for (lease, row) in zip(wanted, results[results.count - 1]) {
+                let renewed: Int64? = try row.decode(at: 0)
+                inquiries.withLock { $0.found[lease] = renewed }
             }
         } catch {
             hasMissedRenewal.withLock { $0 = true }
@@ -211,6 +268,7 @@ final class StoreLog: Sendable {
         published.withLock { old in
             guard (new.store.revision, new.seq) > (old.store.revision, old.seq) else { return }
             old = new
+            reads.withLock { $0.changedAt = .now }
             visible.publish(new.store)
         }
     }

@@ -31,8 +31,7 @@ struct StoreReplica: Sendable {
     func nextPage(source: SQLQuery) -> SQLQuery {
         """
         WITH facts AS MATERIALIZED (
-            SELECT \(source) AS source, \(StoreTables.now) AS now,
-                CAST(date_part('epoch', pg_postmaster_start_time()) * 1e6 AS BIGINT) AS started
+            SELECT \(source) AS source, \(StoreTables.now) AS now, \(StoreTables.started) AS started
             WHERE NOT pg_is_in_recovery())
         SELECT * FROM facts LEFT JOIN (
             SELECT *, sum(length(command)) OVER (ORDER BY seq ROWS UNBOUNDED PRECEDING) AS bytes FROM (
@@ -40,6 +39,16 @@ struct StoreReplica: Sendable {
                 WHERE seq >= \(seq) ORDER BY seq LIMIT \(Self.pageSize)) AS entries) AS page
             ON COALESCE(bytes - length(command), 0) < \(SQLResultSize.pageBytes)
         ORDER BY seq
+        """
+    }
+
+    /// Returns a query with a much smaller result than `nextPage`: the server's time, or no row unless all is as it was.
+    func timeIfCurrent(source: SQLQuery, started: Int64) -> SQLQuery {
+        """
+        SELECT \(StoreTables.now) AS now
+        WHERE CASE WHEN NOT pg_is_in_recovery() THEN starts_with(\(origin), \(source)) END
+            AND \(StoreTables.started) = \(started)
+            AND (SELECT seq = \(seq) AND writer = \(writer) FROM apus_store_log ORDER BY seq DESC LIMIT 1)
         """
     }
 

@@ -20,6 +20,7 @@ enum StoreTables {
         ])
 
     static let now: SQLQuery = "CAST(date_part('epoch', clock_timestamp()) * 1e6 AS BIGINT)"
+    static let started: SQLQuery = "CAST(date_part('epoch', pg_postmaster_start_time()) * 1e6 AS BIGINT)"
     static let latestSnapshot: SQLQuery = "SELECT COALESCE(MAX(seq), 0) FROM apus_store_snapshots"
 
     /// Renews leases, and returns their `id` and `ttl`. It skips a lease that another transaction is renewing or revoking.

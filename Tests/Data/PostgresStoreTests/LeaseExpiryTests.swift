@@ -37,6 +37,56 @@ import Testing
         #expect(try await database.query("SELECT FROM apus_store_leases").isEmpty)
     }
 
+    @Test func `a quiet store behind a pooler expires only the lease that is not renewed`() async throws {
+        let server = try await PostgresServer.shared
+        let pooler = try await PgBouncer(before: server)
+        let schema = StoreSchema(at: pooler.url())
+        defer {
+            schema.close()
+            pooler.stop()
+        }
+        let store = try await schema.open()
+        let other = try await schema.open()
+        // Both outlast the time after which the store is quiet.
+        let kept = try await store.grantLease(ttlSeconds: 14).id
+        try await store.put("kept", "", lease: kept)
+        try await store.put("lost", "", lease: other.grantLease(ttlSeconds: 14).id)
+        var changes = try await store.watch(.key("lost")).makeAsyncIterator()
+        try await store.running {
+            let renewing = Task {
+                while true {
+                    _ = try await store.keepAlive(kept)
+                    try await Task.sleep(for: .seconds(3))
+                }
+            }
+            defer { renewing.cancel() }
+            _ = try await changes.next()
+        }
+        #expect(try await store.get("lost") == nil)
+        #expect(try await store.get("kept") != nil)
+    }
+
+    @Test func `the checks of a quiet store find a write without a notification`() async throws {
+        let schema = StoreSchema(at: try await PostgresServer.shared.url())
+        defer { schema.close() }
+        let writer = try await schema.open()
+        try await writer.put("first", "")
+        let log = try await StoreLog(schema.database(), logger: schema.logger)
+        var expirer = LeaseExpirer(log)
+        try await eventually {
+            try await expirer.poll()
+            try await Task.sleep(for: LeaseExpirer.delay(of: log))
+            return log.isQuiet
+        }
+        try await expirer.poll()
+        let revision = try await writer.put("second", "")
+        try await eventually {
+            try await expirer.poll()
+            return log.replica.store.revision == revision
+        }
+        #expect(!log.isQuiet)
+    }
+
     @Test func `a renewal reads few pages however many dead versions its row has`() async throws {
         let schema = StoreSchema(at: try await PostgresServer.shared.url())
         defer { schema.close() }
