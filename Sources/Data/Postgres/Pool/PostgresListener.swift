@@ -82,7 +82,7 @@ final class PostgresListener: Sendable {
             }
             channels = wanted
             if .now - pinged > Self.pingInterval {
-                try session.queue(command: "SELECT")
+                try session.synchronize()
                 pinged = .now
             }
             try session.roundTrip()

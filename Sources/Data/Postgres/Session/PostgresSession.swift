@@ -114,8 +114,10 @@ final class PostgresSession {
     }
 
     /// - Throws: the error of the first command that failed; the server skips those after it.
-    func roundTrip() throws {
-        guard hasQueued else { return }
+    func roundTrip() throws { if hasQueued { try synchronize() } }
+
+    /// Makes a round trip even if nothing is queued, which the server then does not count as a transaction.
+    func synchronize() throws {
         defer { pending.removeAll(keepingCapacity: true) }
         let began = ContinuousClock.now
         guard pq.pipelineSync(handle) == 1 else { throw lose() }
