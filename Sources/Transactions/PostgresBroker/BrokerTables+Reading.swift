@@ -81,6 +81,27 @@ extension BrokerTables {
         return query.withoutResultLimit
     }
 
+    /// Joins the partitions `w` of each group of the selected topics `t` to their heads and their progress.
+    private static func partitions(where filter: SQLQuery) -> SQLQuery {
+        """
+        (SELECT t.name AS topic, g.name AS group_name, generate_series(0, partitions - 1) AS partition,
+                t.settings AS topic_settings, g.settings AS group_settings
+            FROM apus_broker_topics t LEFT JOIN apus_broker_groups g ON g.topic = t.name WHERE \(filter)) w \(latest)
+        """
+    }
+
+    /// Returns a number that changes with all that `partitionStatuses` returns, except for the ages.
+    func statusDigest() async throws -> Int64 {
+        let query: SQLQuery = """
+            SELECT hashtextextended(concat(
+                (SELECT string_agg(concat(w, h.head, ' ', p.version), ' ' ORDER BY w.topic, w.group_name, w.partition)
+                    FROM \(Self.partitions(where: "true"))),
+                (SELECT string_agg(entry, ';' ORDER BY entry) FROM unnest(string_to_array((\(Self.members)), ';')) AS entry)
+            ), 0) AS digest
+            """
+        return try await run([query], writes: false)[0][0].decode(at: 0)
+    }
+
     /// Returns the partitions of one topic or of all, by the name of the topic, in the order of groups and partitions.
     func partitionStatuses(of topic: String? = nil) async throws -> [String: [PartitionStatus]] {
         let filter: SQLQuery = topic.map { "t.name = \($0.normalizedName)" } ?? "true"
@@ -89,9 +110,7 @@ extension BrokerTables {
                 COALESCE(\(Self.now) - time_ms, 0) AS age,
                 (SELECT COALESCE(sum(count), 0) FROM apus_broker_log WHERE topic = w.topic AND partition = w.partition
                     AND end_position > next_position AND only_group <> w.group_name) AS for_others
-            FROM (SELECT t.name AS topic, g.name AS group_name, generate_series(0, partitions - 1) AS partition,
-                    t.settings AS topic_settings, g.settings AS group_settings
-                FROM apus_broker_topics t LEFT JOIN apus_broker_groups g ON g.topic = t.name WHERE \(filter)) w \(Self.latest)
+            FROM \(Self.partitions(where: filter))
             LEFT JOIN LATERAL (SELECT time_ms, end_bytes - length(messages) AS base FROM apus_broker_log
                 WHERE topic = w.topic AND partition = w.partition AND end_position > first_open ORDER BY end_position LIMIT 1) m ON true
             ORDER BY w.group_name, w.partition

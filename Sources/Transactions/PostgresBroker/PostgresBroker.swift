@@ -33,7 +33,7 @@ public final class PostgresBroker: MessageBroker, Service {
         loop = ConsumerLoop(consumed, logger: logger)
     }
 
-    /// Applies the retention and samples the gauges every five seconds, until graceful shutdown.
+    /// Applies the retention and samples the gauges every five seconds, or fifteen while nothing changes, until graceful shutdown.
     public func run() async throws {
         let retention = Retention(broker: self)
         await cancelWhenGracefulShutdown { await TopicStatus.meter { try await retention.apply() } }
