@@ -54,7 +54,7 @@ struct EngineMove {
             guard try await engines.value(of: .moved) != nil else { return }
             // If that move was interrupted before it had taken everything, this is the only copy.
             guard pending?.description != settings.location.description else {
-                return try await engines.set(.moved, to: nil, of: layout)
+                return try await engines.set(.moved, to: nil)
             }
             try await engines.database.execute("DROP SCHEMA \(raw: layout.enginesSchema) CASCADE")
         }
@@ -92,7 +92,7 @@ struct EngineMove {
             guard try await source.waitUntilUnused(leaseSeconds: leaseSeconds, countsConsumers: true) else {
                 return false
             }
-            try await source.set(.moved, to: settings.location.description, of: layout)
+            try await source.set(.moved, to: settings.location.description)
             try await take(from: source)
             return true
         }
@@ -125,7 +125,7 @@ struct EngineMove {
     }
 
     private func setOrigin(_ url: String?) async throws {
-        try await withEngines(creates: url != nil) { try await $0.set(.origin, to: url, of: layout) }
+        try await withEngines(creates: url != nil) { try await $0.set(.origin, to: url) }
         let directory = DiskFolder(path: settings.directory.path)
         guard settings.database == nil, url != nil || directory.has(Self.fileName) else { return }
         if let url {

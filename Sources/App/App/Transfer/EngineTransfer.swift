@@ -46,7 +46,7 @@ struct EngineTransfer: Service {
         if settings.controlPlane == nil { try await takeStore() } else { try await leaveStore(for: store) }
         for log in local.logs { try await local.carry(log, into: engines) }
         guard let successor else { return }
-        if try await engines.value(of: .broker) == nil { try await engines.set(.broker, to: "", of: layout) }
+        if try await engines.value(of: .broker) == nil { try await engines.set(.broker, to: "") }
         try await engines.broker.drain(into: successor)
     }
 
@@ -55,11 +55,22 @@ struct EngineTransfer: Service {
             async let _ = PeriodicWork(name: "carrying events", pause: { .seconds(5) }, logger: local.logger) {
                 try await carryLateEvents()
             }.run()
-            let channel: String = PostgresEngines.marksChannel(of: layout)
-            try await engines.database.changes(on: channel, pollingEvery: .seconds(5)) { _ in
-                // A process that was starting or paused during a switch was not registered, and must not go on.
-                do { try await checkMarks() } catch is SQLError {}
+            try await watchMarks()
+        }
+    }
+
+    /// Throws once a mark stops this process. One that was starting or paused during a switch was not registered, and must not go on.
+    private func watchMarks() async throws {
+        let marks: [String] = stoppingMarks.map(\.rawValue)
+        let subject = SharedPoll.Subject(
+            location: settings.data.location, namespace: layout.enginesSchema, database: engines.database)
+        var mayBeSet: Bool = true
+        while let poll = layout.poll {
+            if mayBeSet { do { try await checkMarks() } catch is SQLError {} }
+            mayBeSet = await poll.mayHold(in: subject) {
+                "EXISTS (SELECT FROM \(raw: $0).apus_transfers WHERE name IN (\(list: marks)))"
             }
+            try Task.checkCancellation()
         }
     }
 
@@ -83,13 +94,18 @@ struct EngineTransfer: Service {
 
     private var layout: DataLayout { local.layout }
 
-    private func checkMarks() async throws {
+    /// The marks with which this process must not run.
+    private var stoppingMarks: [PostgresEngines.Mark] {
+        guard settings.controlPlane != nil else { return [.moved, .store] }
         // With both other engines, the process needs nothing that a move takes from here.
-        guard successor == nil || settings.controlPlane == nil else { return }
-        if let location = try await engines.value(of: .moved) {
+        return successor == nil ? [.moved] : []
+    }
+
+    private func checkMarks() async throws {
+        if stoppingMarks.contains(.moved), let location = try await engines.value(of: .moved) {
             throw AppError("the events and settings have moved to \(location); change \(layout.terms.databaseSetting)")
         }
-        guard settings.controlPlane == nil, try await engines.value(of: .store) != nil else { return }
+        guard stoppingMarks.contains(.store), try await engines.value(of: .store) != nil else { return }
         throw switchError(
             .store, to: "a control plane", layout.terms.controlPlaneSetting, "note the settings changed since")
     }
@@ -107,7 +123,7 @@ struct EngineTransfer: Service {
         if let revision = try await engines.value(of: .copied).flatMap({ Int64($0) }) {
             // The control plane has given out fencing tokens in the meantime.
             try await engines.store.advance(to: Revision(revision + Revision.restoreBump))
-            try await engines.set(.copied, to: nil, of: layout)
+            try await engines.set(.copied, to: nil)
         }
         // Another replica on the same directory may be carrying it.
         let timeout: Duration = .seconds(settings.host.leaseTTLSeconds)
@@ -130,9 +146,9 @@ struct EngineTransfer: Service {
         // An unused store needs no control plane to respond.
         let reached: Revision =
             contents.revision > Revision(1) ? try await raise(successor, to: contents.revision) : .zero
-        try await engines.set(.store, to: "", of: layout)
+        try await engines.set(.store, to: "")
         try await contents.merge(into: successor, leaseSeconds: RevokedSessions.maxSeconds)
-        try await engines.set(.copied, to: "\(reached)", of: layout)
+        try await engines.set(.copied, to: "\(reached)")
     }
 
     /// Keeps fencing tokens, which are revisions, from going back. Returns the revision that the store has reached.

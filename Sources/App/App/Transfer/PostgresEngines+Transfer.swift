@@ -26,21 +26,18 @@ extension PostgresEngines {
         "1 transfers", group: "apus_transfers",
         statements: ["CREATE TABLE apus_transfers (name TEXT PRIMARY KEY, value TEXT NOT NULL)"])
 
-    static func marksChannel(of layout: DataLayout) -> String { "\(layout.enginesSchema.prefix(57))_marks" }
-
     func value(of mark: Mark) async throws -> String? {
         try await database.query("SELECT value FROM apus_transfers WHERE name = \(mark.rawValue)").first?.decode(at: 0)
     }
 
-    /// Sets a mark, or removes it for nil, and notifies the running processes.
-    func set(_ mark: Mark, to value: String?, of layout: DataLayout) async throws {
+    /// Sets a mark, or removes it for nil.
+    func set(_ mark: Mark, to value: String?) async throws {
         try await database.transaction { connection in
             try connection.execute("DELETE FROM apus_transfers WHERE name = \(mark.rawValue)")
             if let value {
                 try connection.execute(
                     "INSERT INTO apus_transfers VALUES (\(mark.rawValue), \(value)) ON CONFLICT DO NOTHING")
             }
-            try connection.execute("SELECT pg_notify(\(Self.marksChannel(of: layout)), '')")
         }
     }
 

@@ -21,7 +21,7 @@ import Testing
         }
 
         // Time is counted in polls. The longest interval of a coordinator is ten of them.
-        let (shared, own) = ("^VALUES .*IS TRUE", " apus_(sagas|outbox|migrations|jobs)")
+        let (shared, own) = ("^SELECT n FROM .*IS TRUE", " apus_(sagas|outbox|migrations|jobs)")
         let (start, probes) = (ContinuousClock.now, try await calls(matching: "UPDATE hotel_mark"))
         try await eventually(within: .seconds(180)) {
             let (polls, before) = (try await calls(matching: shared), try await calls(matching: own))

@@ -112,9 +112,9 @@ import Testing
                 return try await successor.peek(group, limit: 10).contains { $0.message.id == "soon" }
             }
             // A process with both other engines follows a move.
-            try await old.engines.set(.moved, to: "elsewhere", of: Fixture.layout)
+            try await old.engines.set(.moved, to: "elsewhere")
             try await new.start(store: store)
-            try await old.engines.set(.moved, to: nil, of: Fixture.layout)
+            try await old.engines.set(.moved, to: nil)
 
             for (name, variable) in [("store", "APUS_ENDPOINTS"), ("broker", "BROKER_URL")] {
                 await expectAppError("set \(variable)") { try await old.start(store: runtime.store) }
@@ -210,7 +210,7 @@ import Testing
             try await runtime.store.put(ServiceInstance.keyPrefix + "mailer/1", "", lease: lease)
             #expect(try await first.move(to: second).contains("Stop them all"))
             try await runtime.store.revokeLease(lease)
-            try await runtime.transfer?.engines.set(.moved, to: "second", of: Fixture.layout)
+            try await runtime.transfer?.engines.set(.moved, to: "second")
         }
         try await second.move(to: first)
 
