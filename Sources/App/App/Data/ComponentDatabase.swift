@@ -66,11 +66,7 @@ public final class ComponentDatabase: SQLDatabase {
             end.finish()
             if poll != nil, end.hasAddedToOutbox.withLock({ $0 }) { wakeRelay() }
         }
-        return try await commit { connection in
-            try TransactionEnd.$current.withValue(end) {
-                try Outbox.$hasAdded.withValue(end.hasAddedToOutbox) { try body(connection) }
-            }
-        }
+        return try await commit { connection in try end.enter { try body(connection) } }
     }
 
     private func commit<T: Sendable>(_ body: @escaping @Sendable (any SQLConnection) throws -> T) async throws -> T {

@@ -14,6 +14,15 @@ final class TransactionEnd: Sendable {
         let run: @Sendable () -> Void
     }
 
+    /// Runs a body of this transaction. The bodies that it runs on other threads belong to the transaction too.
+    func enter<T>(_ body: () throws -> T) rethrows -> T {
+        try Self.$current.withValue(self) {
+            try Outbox.$hasAdded.withValue(hasAddedToOutbox) {
+                try SQLBodyContext.$enter.withValue({ [self] in try enter($0) }, operation: body)
+            }
+        }
+    }
+
     /// Runs `action` after the current transaction, or immediately if its database is no `ComponentDatabase`.
     static func perform(_ action: @escaping @Sendable () -> Void) {
         let isDeferred: Bool = current?.actions.withLock { $0?.append(Action(run: action)) != nil } ?? false

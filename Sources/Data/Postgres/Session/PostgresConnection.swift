@@ -180,7 +180,7 @@ final class PostgresConnection: SQLConnection, SQLMigrationCache, SQLSavepoints,
     func runEach(_ bodies: [SQLBody]) throws -> [(any Error)?] {
         // The bodies must not begin before the results of the earlier ones have been compared.
         try withSession { session, _ in try session.settleQueued() }
-        let members: [GroupMember] = bodies.map { GroupMember(.body($0)) }
+        let members: [GroupMember] = bodies.map { GroupMember(.body(SQLBodyContext.binding($0))) }
         defer { for member in members { member.run?.revoke() } }
         try withSession { session, _ in try BodyGroup(of: members, on: session, isInner: true).run(commitsNext: false) }
         var later: [SQLQuery] = []
