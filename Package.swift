@@ -500,7 +500,7 @@ house.adapter(
     on: [
         "Primitives", "Channels", "Coordination", "Etcd", "HTTP", "Hosting", "JSON", "KV", "Messaging", "Net", "OTLP",
         "Observability", "Postgres", "RPC", "RabbitMQ", "Resilience", "Runtime", "SQL", "Security", "Storage", "Text",
-        "Transactions", "Placement", "PostgresStore", "PostgresBroker",
+        "Transactions", "Placement", "PostgresStore", "PostgresBroker", "Cache", "Redis",
     ],
     using: [
         .argumentParser, .asyncHTTPClient, .crypto, .httpTypes, .hummingbird, .lifecycle, .logging, .metrics, .nioCore,
@@ -872,7 +872,7 @@ house.tests(
     on: [
         "App", "Config", "Coordination", "Messaging", "Postgres", "Primitives", "RPC", "Runtime", "SQL", "Security",
         "Testing", "Channels", "KV", "Placement", "Console", "TelemetryStore", "Etcd", "PostgresStore",
-        "PostgresBroker", "Observability", "GRPC", "HTTP", "Text",
+        "PostgresBroker", "Observability", "GRPC", "HTTP", "Text", "Cache",
     ], support: ["SQLConformance", "TestSupport", "TestTiers"],
     using: [.argumentParser, .crypto, .cryptoExtras, .httpTypes, .lifecycle, .logging, .nioCore, .nioPosix])
 house.tests("Example", on: ["bank", "courses", "Testing"], support: ["TestSupport", "TestTiers"])

@@ -28,6 +28,7 @@ public final class ComponentContext: @unchecked Sendable {
         var uploads: [String] = []
         var streams: [DeclaredStream] = []
         var streamHub: StreamHub?
+        var cacheFollower: CacheFollower?
         var jobs: [String] = []
         var hasBarrierSteps: Bool = false
         var hasWorkflows: Bool = false

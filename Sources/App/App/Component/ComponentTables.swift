@@ -27,8 +27,10 @@ enum ComponentTables {
         SagaIDPurge.schedule(in: app)
         let hasKeys = app.partitionKey != nil
         let streams: StreamLog? = app.parts.streamHub?.log
+        let caches: CacheLog? = app.parts.cacheFollower?.log
         app.every(.seconds(3_600), "apus.purge") { [database = app.database, clock = app.clock] in
             try await streams?.purge()
+            try await caches?.purge()
             guard let lag = try await PurgeClock.advance(to: clock.milliseconds, in: database) else { return }
             let oldest = clock.milliseconds - (requestRetention + lag).milliseconds
             try await database.purge(
@@ -53,6 +55,7 @@ extension ComponentContext {
         if parts.handlers.contains(where: \.isTransactional) { return "a handler with an inbox" }
         if parts.hasBarrierSteps { return "a step with a barrier" }
         if !parts.streams.isEmpty { return "a stream" }
+        if parts.cacheFollower != nil { return "a cache" }
         return parts.names.first { $0.hasPrefix("the job ") || $0.hasPrefix("the saga ") }
     }
 }

@@ -12,6 +12,8 @@ public final class Partition: Sendable {
         /// When the last successful check of the epoch began.
         var verified: ContinuousClock.Instant = .now
         var admitted: Int64 = 0
+        /// The number of changes of the gate by a move.
+        var slotChanges: Int = 0
         var longestWait: Duration = .zero
         /// Whether the takeover found stopped or suspended slots, or a loss of slots that has not been accepted.
         var isDisputed: Bool = false
@@ -192,7 +194,10 @@ public final class Partition: Sendable {
         "The partition of this request is unavailable.", policy: "partition", retryAfter: .seconds(1))
 
     private func changeGate<Value: Sendable>(_ body: (inout SlotGate) -> Value) -> Value {
-        let (value, change) = state.withLock { (body(&$0.gate), exchange(&$0.change, with: Signal())) }
+        let (value, change) = state.withLock { state in
+            state.slotChanges += 1
+            return (body(&state.gate), exchange(&state.change, with: Signal()))
+        }
         change.send()
         return value
     }

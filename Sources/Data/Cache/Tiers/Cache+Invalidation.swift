@@ -36,7 +36,8 @@ extension Cache {
         }
     }
 
-    func handleChange(_ change: CacheChange) {
+    /// Applies a change to this process only.
+    package func handleChange(_ change: CacheChange) {
         switch change {
         case .began:
             watchingSince.store(time.now().nanoseconds, ordering: .releasing)
