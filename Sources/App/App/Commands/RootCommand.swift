@@ -17,6 +17,7 @@ struct RootCommand<A: App>: AsyncParsableCommand {
                   APUS_DATA           the data directory (./data)
                   DATABASE_URL        PostgreSQL, for all data and any number of replicas
                   BROKER_URL          RabbitMQ, for the events
+                  REDIS_URL           Redis, to announce the invalidations of caches
                   APUS_ENDPOINTS      etcd or `apus server`, for the registry
                   APUS_HOST, PORT     the public address (127.0.0.1, 8080)
                   APUS_INTERNAL_HOST  the private address, or auto (127.0.0.1)
