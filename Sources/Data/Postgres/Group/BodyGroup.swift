@@ -72,6 +72,13 @@ final class BodyGroup: @unchecked Sendable {
             && unconfirmed.allSatisfy { if case .blind = $0.step { true } else { false } }
     }
 
+    /// The gathered items of the members that have succeeded, in the order in which those were placed.
+    var gathered: [SQLGathered] {
+        segments.flatMap(\.members).flatMap { member -> [SQLGathered] in
+            if case .done(nil) = member.outcome { member.run?.gathered ?? [] } else { [] }
+        }
+    }
+
     /// Gives every member an outcome.
     ///
     /// - Parameter commitsNext: whether statements may be left queued, to be sent with the commit.

@@ -75,6 +75,14 @@ struct BodyRecord {
         selected.append(Selected(text: query.sql, rows: rows, mentioned: selection.mentioned, count: count))
     }
 
+    /// Notes the number of rows that an update has changed, so that the body need not wait for a further one of these rows.
+    mutating func note(_ change: StatementShape.Change, of query: SQLQuery, count: Int) {
+        guard !hasUnknownChanges, !change.filter.mayMentionAll else { return }
+        note(
+            StatementShape.Selection(filter: change.filter, mentioned: change.filter.mentioned), of: query, count: count
+        )
+    }
+
     /// Returns the text of a read that would have another result after `changes`.
     func firstRead(outdatedBy changes: RowChanges) -> String? {
         selected.first { changes.affect($0.mentioned, of: $0.rows) }?.text

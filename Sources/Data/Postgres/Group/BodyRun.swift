@@ -7,7 +7,7 @@ import Dispatch
 /// A run rehearses until it needs the session: it gets rows of the state before its group, and its writes are only
 /// recorded. That state is a real one, and whatever the body sees later follows from a session on which all that it has
 /// seen was confirmed. So no body sees an impossible state, although its run may be discarded.
-// Safe: `record`, `latest` and `later` are used by the body's thread, and by a group only while the run is waiting or has ended.
+// Safe: `record`, `latest`, `later` and `gathered` are used by the body's thread, and by a group only while the run is waiting or has ended.
 final class BodyRun: @unchecked Sendable {
     enum Need {
         case rows(SQLQuery)
@@ -45,6 +45,8 @@ final class BodyRun: @unchecked Sendable {
     var latest: SQLQuery?
     /// Its statements of `executeLater`, which the owner of its group sends; nil if they are part of its record instead.
     var later: [SQLQuery]?
+    /// Its items of `SQLGathering`, which the owner of its group writes.
+    var gathered: [SQLGathered] = []
     /// Whether it waits for each write, so that an error is thrown by the statement that has caused it.
     let isEager: Bool
     let isBesideTurn: Bool

@@ -177,6 +177,8 @@ final class PostgresBatch {
             }
         }
         try group.run(commitsNext: route.turn == .grouped)
+        let items: [SQLGathered] = group.gathered
+        for query in items.first?.statements(items.map(\.value)) ?? [] { try session.queue(query) }
     }
 
     private func leaveLane() {

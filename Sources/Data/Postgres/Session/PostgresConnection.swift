@@ -2,7 +2,7 @@ import ApusPrimitives
 import ApusSQL
 
 /// The connection that is passed to one body. It is invalid after the body ends.
-final class PostgresConnection: SQLConnection, SQLMigrationCache, SQLSavepoints, MigratingConnection {
+final class PostgresConnection: SQLConnection, SQLMigrationCache, SQLSavepoints, SQLGathering, MigratingConnection {
     /// A body has either a session to itself, or a run in a group.
     private var session: PostgresSession?
     private var run: BodyRun?
@@ -81,6 +81,9 @@ final class PostgresConnection: SQLConnection, SQLMigrationCache, SQLSavepoints,
                 try group.flatMap { try queueIfCountIsKnown(query, in: $0) }
                 ?? send(query.ignoringRows, first, on: session).changedRows
             run?.record.append(.write(query, count: count))
+            if case .change(let change) = session.notes.shape(of: query) {
+                run?.record.note(change, of: query, count: count)
+            }
             return count
         }
     }
@@ -138,11 +141,14 @@ final class PostgresConnection: SQLConnection, SQLMigrationCache, SQLSavepoints,
             try session.settleQueued()
             return try session.queueNewSavepoint()
         }
+        let gatheredCount: Int = run?.gathered.count ?? 0
         var thrown: (any Error)?
         depth += 1
         do { try body() } catch { thrown = error }
         depth -= 1
-        return try withSession { session, _ in try session.end(savepoint, after: thrown) }
+        let reason: (any Error)? = try withSession { session, _ in try session.end(savepoint, after: thrown) }
+        if reason != nil { run?.gathered.removeSubrange(gatheredCount...) }
+        return reason
     }
 
     func runShared(_ bodies: () throws -> Void) throws {
@@ -175,6 +181,11 @@ final class PostgresConnection: SQLConnection, SQLMigrationCache, SQLSavepoints,
         try withSession { session, _ in session.writesInTurn.append(queries) }
     }
 
+    func gather(_ item: SQLGathered) throws {
+        guard let run, !run.isBesideTurn else { return try executeInCommitOrder { item.statements([item.value]) } }
+        run.gathered.append(item)
+    }
+
     func waitForEarlierBodies() throws { try withSession { _, _ in } }
 
     func runEach(_ bodies: [SQLBody]) throws -> [(any Error)?] {
@@ -182,7 +193,12 @@ final class PostgresConnection: SQLConnection, SQLMigrationCache, SQLSavepoints,
         try withSession { session, _ in try session.settleQueued() }
         let members: [GroupMember] = bodies.map { GroupMember(.body(SQLBodyContext.binding($0))) }
         defer { for member in members { member.run?.revoke() } }
-        try withSession { session, _ in try BodyGroup(of: members, on: session, isInner: true).run(commitsNext: false) }
+        let gathered: [SQLGathered] = try withSession { session, _ in
+            let group = BodyGroup(of: members, on: session, isInner: true)
+            try group.run(commitsNext: false)
+            return group.gathered
+        }
+        for item in gathered { try gather(item) }
         var later: [SQLQuery] = []
         let errors: [(any Error)?] = members.map { member in
             switch member.outcome {
