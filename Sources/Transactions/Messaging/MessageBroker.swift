@@ -40,6 +40,15 @@ public protocol MessageConsumer: Sendable {
     func settle(_ tags: [Delivery.Tag], _ verdict: Verdict) async throws
 }
 
+/// A consumer that can take several consecutive messages of one key together, which is called a sequence.
+///
+/// The deliveries of a sequence are first attempts, and must be acknowledged in their order. Any other verdict for one that
+/// still has an earlier one before it returns it without using an attempt.
+package protocol SequenceConsumer: MessageConsumer {
+    /// Lets `receive` return sequences from now on.
+    func takeSequences() async throws
+}
+
 /// A broker that keeps messages after they were consumed.
 package protocol ReplayableBroker: MessageBroker {
     /// Delivers everything from `start` on to the group again, and nothing before it.

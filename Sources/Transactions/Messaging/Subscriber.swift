@@ -20,10 +20,16 @@ public struct Subscriber: Service {
     /// Throws if the database in which a message would be handled does not respond.
     package typealias Probe = @Sendable (Message) async throws -> Void
 
+    /// Handles consecutive messages of one key in their order, and returns how many it has handled from the front, which is
+    /// at least one. If it throws, it must have had no effect, or one that may be repeated.
+    package typealias SequenceHandler = @Sendable ([Delivery]) async throws -> Int
+
     private var probe: Probe?
+    /// Lets the messages of a busy key share their commits, where the broker allows it.
+    package var sequenceHandler: SequenceHandler?
     var waiting: WaitingMessages
     private let broker: any MessageBroker
-    private let group: ConsumerGroup
+    let group: ConsumerGroup
     private let credit: Int
     private let logger: Logger
     private let handler: BatchHandler
@@ -102,6 +108,7 @@ public struct Subscriber: Service {
     }
 
     private func serve(_ base: any MessageConsumer) async throws {
+        if sequenceHandler != nil { try await (base as? any SequenceConsumer)?.takeSequences() }
         let probing: ProbingConsumer? = probe.map {
             ProbingConsumer(base, ackTimeout: group.ackTimeout, waiting: waiting, probe: $0)
         }
@@ -131,7 +138,11 @@ public struct Subscriber: Service {
                         handlers.addTask {
                             defer { slots.release(batch.count) }
                             do {
-                                try await settle(batch, failures: handle(batch, by: deadline), with: consumer)
+                                if let sequenceHandler, batch.count > 1 {
+                                    try await serve(sequence: batch, sequenceHandler, by: deadline, with: consumer)
+                                } else {
+                                    try await settle(batch, failures: handle(batch, by: deadline), with: consumer)
+                                }
                             } catch {
                                 failure.fail(error)
                                 throw error
@@ -148,13 +159,14 @@ public struct Subscriber: Service {
     }
 
     private func batches(of deliveries: [Delivery]) -> [[Delivery]] {
+        if sequenceHandler != nil { return Self.sequences(in: deliveries) }
         guard isBatching, group.retry.maxAttempts > 1 else { return deliveries.map { [$0] } }
         let firsts = deliveries.filter { $0.attempt == 1 }
         return (firsts.isEmpty ? [] : [firsts]) + deliveries.filter { $0.attempt != 1 }.map { [$0] }
     }
 
     /// Runs the handler in the span of the first message, and records a span for each.
-    private func handle(_ batch: [Delivery], by deadline: Deadline) async throws -> [Int: any Error] {
+    func handle(_ batch: [Delivery], by deadline: Deadline) async throws -> [Int: any Error] {
         guard TelemetryRecorder.isOn else {
             let failures = try await failures(in: batch, by: deadline)
             for index in batch.indices { if let error = failures[index] { log(error, of: batch[index]) } }
@@ -201,7 +213,7 @@ public struct Subscriber: Service {
             ])
     }
 
-    private func settle(_ batch: [Delivery], failures: [Int: any Error], with consumer: any MessageConsumer)
+    func settle(_ batch: [Delivery], failures: [Int: any Error], with consumer: any MessageConsumer)
         async throws
     {
         var tags: [Verdict: [Delivery.Tag]] = [:]

@@ -17,6 +17,14 @@ struct LogChunk {
         (time, onlyGroup, messages) = try (row.decode("time_ms"), row.decode("only_group"), [Message](packed: packed))
     }
 
+    init(_ messages: [Message], partition: Int, end: Int, time: UnixTime) {
+        self.messages = messages
+        self.partition = partition
+        self.end = end
+        self.time = time
+        onlyGroup = nil
+    }
+
     var positions: Range<Int> { end - messages.count..<end }
 
     func message(at position: Int) -> Message { messages[position - positions.lowerBound] }
@@ -51,7 +59,7 @@ extension [PartitionStatus] {
 extension BrokerTables {
     /// Selects the live processes for `members(in:)`.
     static let members: SQLQuery =
-        "SELECT string_agg(process || ',' || groups, ';') FROM apus_broker_members WHERE expires_ms > \(now)"
+        "SELECT string_agg(process || ',' || groups, ';' ORDER BY process) FROM apus_broker_members WHERE expires_ms > \(now)"
 
     /// Returns the processes of each group, by `GroupKey.text`. A process appears once, plus once for each consumer.
     static func members(in text: String?) -> [String: [String]] {
@@ -59,19 +67,26 @@ extension BrokerTables {
         return Dictionary(lists.flatMap { list in list.dropFirst().map { ($0, [list[0]]) } }, uniquingKeysWith: +)
     }
 
-    /// Selects the head and the owner of partitions, with up to 256 rows or about 128 KiB of their log from `start` on.
-    ///
-    /// The column `place` is the index in `items`, counted from 1.
-    func fetch(_ items: [(group: GroupKey, partition: Int, start: Int)]) -> SQLQuery {
+    /// Returns the `FROM` item `w (topic, group_name, partition, start, place)`.
+    static func table(of items: [(group: GroupKey, partition: Int, start: Int)]) -> SQLQuery {
         let columns: [[String]] = [
             items.map(\.group.topic), items.map(\.group.name), items.map { "\($0.partition)" },
             items.map { "\($0.start)" },
         ]
         let arrays: [SQLQuery] = columns.map { "string_to_array(\($0.joined(separator: ",")), ',')" }
+        return """
+            unnest(\(arrays[0]), \(arrays[1]), \(arrays[2])::bigint[], \(arrays[3])::bigint[])
+                WITH ORDINALITY AS w (topic, group_name, partition, start, place)
+            """
+    }
+
+    /// Selects the head and the owner of partitions, with up to 256 rows or about 128 KiB of their log from `start` on.
+    ///
+    /// The column `place` is the index in `items`, counted from 1.
+    func fetch(_ items: [(group: GroupKey, partition: Int, start: Int)]) -> SQLQuery {
         let query: SQLQuery = """
             SELECT place, w.partition, head, version, owner, shift, end_position, time_ms, only_group, messages
-            FROM unnest(\(arrays[0]), \(arrays[1]), \(arrays[2])::bigint[], \(arrays[3])::bigint[])
-                WITH ORDINALITY AS w (topic, group_name, partition, start, place) \(Self.latest)
+            FROM \(Self.table(of: items)) \(Self.latest)
             LEFT JOIN LATERAL (SELECT *, first_value(end_bytes - length(messages)) OVER (ORDER BY end_position) AS base
                 FROM (SELECT * FROM apus_broker_log WHERE topic = w.topic AND partition = w.partition AND end_position > start
                     ORDER BY end_position LIMIT 256) l) m ON end_bytes - length(messages) < base + 131072

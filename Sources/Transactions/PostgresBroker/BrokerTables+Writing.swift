@@ -40,10 +40,13 @@ extension BrokerTables {
         ]
     }
 
-    /// Returns a statement for each partition and due time of the messages. It returns a row if it has stored them.
-    func insert(_ messages: [Message], into topic: Topic, only group: String?) -> [SQLQuery] {
-        let (name, now): (String, UnixTime) = (topic.name.normalizedName, Date().unixTime)
-        var parts: [(partition: Int, due: UnixTime, messages: [Message], bytes: Int)] = []
+    /// Messages that become one row, of the log or of the delayed ones.
+    typealias Part = (partition: Int, due: UnixTime, messages: [Message], bytes: Int)
+
+    /// Divides messages by their partitions and due times.
+    static func parts(of messages: [Message], in topic: Topic) -> [Part] {
+        let now: UnixTime = Date().unixTime
+        var parts: [Part] = []
         var lastParts: [[Int]: Int] = [:]
         for var message in messages {
             let due: UnixTime = (message.notBefore.take()?.unixTime).flatMap { $0 > now ? $0 : nil } ?? 0
@@ -55,7 +58,35 @@ extension BrokerTables {
             parts[index].messages.append(message)
             parts[index].bytes += message.byteCount
         }
-        return parts.map { part in
+        return parts
+    }
+
+    /// Returns the statements of a transaction that takes messages from an outbox. The second returns `is_unchanged`,
+    /// which is true unless `topic` is outdated. Each further one returns a row if it has stored the messages of its part.
+    func take(_ transfer: OutboxTransfer, as parts: [Part], into topic: Topic) -> [SQLQuery] {
+        let name: String = topic.name.normalizedName
+        let isUnchanged: SQLQuery =
+            "(SELECT partitions FROM apus_broker_topics WHERE name = \(name)) = \(topic.partitions)"
+        // If the server loses this commit, the messages are back in the outbox. And whatever a consumer commits comes later
+        // in the server's log. So nothing has to wait for the disk.
+        let removal: SQLQuery = """
+            \(transfer.removal(isUnchanged))
+            SELECT set_config('apus.transfers', (count(*) > 0)::text, true), set_config('synchronous_commit', 'off', true),
+                CASE WHEN count(*) > 0 THEN (\(notify(of: name)))::text END, \(isUnchanged) AS is_unchanged
+            FROM gone
+            """
+        let appends: [SQLQuery] = parts.map {
+            append(
+                "\(chunk($0.messages)) WHERE current_setting('apus.transfers')::boolean", to: name,
+                partition: $0.partition)
+        }
+        return [lock(name), removal] + appends
+    }
+
+    /// Returns a statement for each partition and due time of the messages. It returns a row if it has stored them.
+    func insert(_ messages: [Message], into topic: Topic, only group: String?) -> [SQLQuery] {
+        let name: String = topic.name.normalizedName
+        return Self.parts(of: messages, in: topic).map { part in
             let source: SQLQuery = chunk(part.messages, only: group)
             guard part.due > 0 else { return append(source, to: name, partition: part.partition) }
             return """

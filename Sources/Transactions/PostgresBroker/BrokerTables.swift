@@ -46,9 +46,10 @@ struct BrokerTables: Sendable {
         """
 
     /// Forces index scans, because the planner would scan a table with few live rows, including all its dead ones.
+    /// It returns no row, which an idle process would receive with each heartbeat.
     private static let byIndex: SQLQuery = """
-        SELECT set_config('enable_seqscan', 'off', true), set_config('enable_bitmapscan', 'off', true),
-            set_config('jit', 'off', true), set_config('plan_cache_mode', 'force_generic_plan', true)
+        SELECT WHERE concat(set_config('enable_seqscan', 'off', true), set_config('enable_bitmapscan', 'off', true),
+            set_config('jit', 'off', true), set_config('plan_cache_mode', 'force_generic_plan', true)) IS NULL
         """
 
     var database: PostgresDatabase
@@ -91,7 +92,8 @@ struct BrokerTables: Sendable {
             WHERE topic = \(topic) AND partition = \(partition) AND head = (SELECT head FROM apus_broker_heads
                 WHERE topic = \(topic) AND partition = \(partition) ORDER BY head DESC LIMIT 1) RETURNING *)
         INSERT INTO apus_broker_log
-        SELECT topic, partition, head, bytes, \(Self.now), only_group, count, messages FROM moved RETURNING 1
+        SELECT topic, partition, head, bytes, \(Self.now), only_group, count, messages FROM moved
+        RETURNING end_position, time_ms
         """
     }
 

@@ -9,10 +9,13 @@ import Metrics
 
 /// Serves all consumers of a process while it has any. Each cycle batches their writes and reads into one transaction.
 actor ConsumerLoop {
-    /// How long a cycle waits in order to batch verdicts and deliveries. The wait repeats while verdicts keep arriving.
-    private static let linger: Duration = .milliseconds(2)
-    private static let maxLingers: Int = 5
+    /// How long verdicts wait for others to share their commit. Nothing else waits for them.
+    private static let verdictDelay: Duration = .milliseconds(2)
+    /// How long first attempts stay unsaved, so that those of quick handlers share the commit of their verdicts.
+    private static let attemptDelay: Duration = .milliseconds(10)
     private static let pollInterval: Duration = .milliseconds(250)
+    /// Without notifications, polls become rarer the longer no message has come, and end after this time. The heartbeat remains.
+    private static let pollingTime: Duration = .seconds(12)
     /// The timeout of a cycle, in case its connection hangs.
     private static let timeout: Duration = .seconds(15)
 
@@ -22,12 +25,16 @@ actor ConsumerLoop {
     /// Sorted by key, so that all processes take locks in one order.
     private var sessions: [GroupSession] = []
     private var lastMember: Int = 0
-    /// The number of calls of `settle` since the last cycle began.
-    private var verdicts: Int = 0
+    /// The time until which changes may stay unsaved; nil if the next cycle saves them.
+    private var saveDue: ContinuousClock.Instant?
+    private var lastMessage: ContinuousClock.Instant = .now
+    private var lastPoll: ContinuousClock.Instant = .now
+    /// Whether a read of partitions is under way.
+    private var isFetching: Bool = false
     private var isRunning: Bool = false
     private var wakeUp = Signal<Void>()
-    /// The outcome of the cycle that has not begun yet.
-    private var nextCycle = Signal<Void>()
+    /// The outcome of the next cycle that saves, which has not begun yet.
+    private var nextSave = Signal<Void>()
     /// Whether other processes have to learn of a change of members or owners.
     private var announces: Bool = false
 
@@ -45,11 +52,13 @@ actor ConsumerLoop {
         return lastMember
     }
 
+    func takeSequences(for member: Int) throws { try session(of: member).dispatcher.sequenceMembers.insert(member) }
+
     func leave(_ member: Int) async throws {
         let session: GroupSession = try session(of: member)
         if session.interrupted.remove(member) != nil {
             session.settle(
-                session.dispatcher.tags(heldBy: member), GroupSession.returned, by: member, at: heartbeat.now)
+                session.dispatcher.tags(heldBy: member), .returned, by: member, at: heartbeat.now)
         }
         session.dispatcher.leave(member)
         (session.members[member], announces) = (nil, true)
@@ -68,9 +77,13 @@ actor ConsumerLoop {
             defer { wakeUp.send() }
             do {
                 // This write also fences: a process that has lost the partition delivers nothing more.
-                try await saved()
+                if !heartbeat.holdsLease || taken.contains(where: session.needsSaving) {
+                    try await saved()
+                } else {
+                    save(within: Self.attemptDelay)
+                }
             } catch {
-                session.settle(taken.map(\.tag), GroupSession.returned, by: member, at: heartbeat.now)
+                session.settle(taken.map(\.tag), .returned, by: member, at: heartbeat.now)
                 throw error
             }
             let held: [Delivery] = session.dispatcher.restartTimeouts(of: taken, by: member, at: heartbeat.now)
@@ -83,23 +96,59 @@ actor ConsumerLoop {
     func settle(_ tags: [Delivery.Tag], _ verdict: Verdict, by member: Int) async throws {
         try verdict.validate()
         try session(of: member).settle(tags, verdict, by: member, at: heartbeat.now)
-        verdicts += 1
-        try await saved()
+        // A message that has waited for this one saves the verdict sooner.
+        try await saved(within: Self.verdictDelay)
     }
 
     /// Returns when all changes so far are committed.
-    func saved() async throws {
-        wakeUp.send()
-        try await nextCycle.value
+    ///
+    /// - Parameter delay: how long the commit may wait for further changes.
+    func saved(within delay: Duration = .zero) async throws {
+        let outcome: Signal<Void> = nextSave
+        if save(within: delay) { wakeUp.send() }
+        try await outcome.value
+    }
+
+    /// Returns whether that is sooner than before.
+    @discardableResult
+    private func save(within delay: Duration) -> Bool {
+        let due: ContinuousClock.Instant = .now + delay
+        guard saveDue.map({ due < $0 }) ?? true else { return false }
+        saveDue = due
+        return true
     }
 
     /// Handles a notification of new messages in `topic`, or in any topic if nil. An empty name means any other change.
     func notice(_ topic: String?) {
-        if topic == "" { heartbeat.due = .now }
+        if topic == "" { heartbeat.hurry() }
         for session in sessions where topic == nil || topic == session.key.topic {
             for lease in session.leases { lease?.isStale = true }
         }
         wakeUp.send()
+    }
+
+    /// Delivers the rows that this process has appended to a topic, without reading them if they are next.
+    func notice(appended chunks: [LogChunk], to topic: String) {
+        for session in sessions where session.key.topic == topic {
+            for chunk in chunks where isFetching || (try? session.load(appended: chunk)) != true {
+                session.leases[chunk.partition]?.isStale = true
+            }
+            exchange(&session.changed, with: Signal()).send()
+        }
+        noteMessages()
+        wakeUp.send()
+    }
+
+    private func noteMessages() {
+        lastMessage = .now
+        save(within: Self.attemptDelay)
+    }
+
+    private func poll() {
+        let quiet: Duration = .now - lastMessage
+        guard quiet < Self.pollingTime, .now - lastPoll >= quiet / 8 else { return }
+        lastPoll = .now
+        notice(nil)
     }
 
     private func session(of member: Int) throws -> GroupSession {
@@ -111,22 +160,22 @@ actor ConsumerLoop {
         let listener = Task.detached { [tables] in
             // If listening fails permanently, the heartbeat still finds all changes.
             try? await tables.database.changes(on: tables.channel, pollingEvery: Self.pollInterval) { payload in
-                guard payload?.hasPrefix(tables.process + " ") != true else { return }
-                await self.notice(payload.map { String($0.drop { $0 != " " }.dropFirst()) })
+                guard let payload else { return await self.poll() }
+                guard !payload.hasPrefix(tables.process + " ") else { return }
+                await self.notice(String(payload.drop { $0 != " " }.dropFirst()))
             }
         }
         var outage = Outage("reach the broker's tables", logger: logger)
         while !sessions.isEmpty || announces {
-            for _ in 0..<Self.maxLingers {
-                let before: Int = max(1, verdicts)
-                try? await Task.sleep(for: Self.linger)
-                if verdicts <= before { break }
-            }
-            verdicts = 0
-            let (outcome, woken): (Signal<Void>, Signal<Void>) = (exchange(&nextCycle, with: Signal()), Signal())
+            let isSaveDue: Bool = saveDue.map { $0 <= .now } ?? true
+            let saves: Bool =
+                isSaveDue || announces || heartbeat.due <= .now || sessions.contains(where: \.needsSavingBeforeRead)
+            if saves { saveDue = nil }
+            let outcome: Signal<Void> = saves ? exchange(&nextSave, with: Signal()) : Signal()
+            let woken: Signal<Void> = Signal()
             wakeUp = woken
             do {
-                let hasWorked: Bool = try await cycle()
+                let hasWorked: Bool = try await cycle(saves: saves)
                 if hasWorked { outage.end() }
                 outcome.send()
                 sessions.removeAll(where: \.isFinished)
@@ -137,7 +186,8 @@ actor ConsumerLoop {
                 let code: MessagingError.Code = error is ResilienceError ? .unavailable : .corrupt
                 let failure: MessagingError = error as? MessagingError ?? MessagingError(code, "\(error)", cause: error)
                 outcome.fail(failure)
-                (heartbeat.due, announces) = (.now, false)
+                heartbeat.noteFailure()
+                announces = false
                 sessions.removeAll { $0.isFinished || $0.members.isEmpty && failure.retry == .never }
                 for session in sessions {
                     session.interrupted = Set(session.members.keys)
@@ -149,30 +199,38 @@ actor ConsumerLoop {
         }
         listener.cancel()
         isRunning = false
-        exchange(&nextCycle, with: Signal()).send()
+        exchange(&nextSave, with: Signal()).send()
     }
 
     private var idleTime: Duration {
         let due: UnixTime = sessions.map(\.dispatcher.nextDue).reduce(heartbeat.delayedDue ?? .max / 2, min)
-        return min(heartbeat.due - .now, .milliseconds(due - heartbeat.now))
+        return min(min(heartbeat.due, saveDue ?? heartbeat.due) - .now, .milliseconds(due - heartbeat.now))
     }
 
     /// Returns false if there was nothing to do.
-    private func cycle() async throws -> Bool {
+    private func cycle(saves: Bool) async throws -> Bool {
         if let due = heartbeat.delayedDue, due <= heartbeat.now {
             try await tables.releaseDelayed(from: due)
-            heartbeat.due = .now
+            heartbeat.hurry()
         }
         var steps: [BrokerStep] = []
         for session in sessions {
             session.dispatcher.advance(to: heartbeat.now)
-            steps += session.writes(in: tables, announces: &announces, logger: logger)
+            if saves { steps += session.writes(in: tables, announces: &announces, logger: logger) }
         }
-        let beats: Bool = announces || heartbeat.due <= .now
-        if exchange(&announces, with: false) { steps.append(BrokerStep(statements: [tables.notify(of: nil)]) { _ in }) }
-        if beats { steps.append(heartbeat.step(for: sessions, in: tables)) }
+        if saves, exchange(&announces, with: false) {
+            steps.append(BrokerStep(statements: [tables.notify(of: nil)]) { _ in })
+            heartbeat.hurry()
+        }
+        let beat: (step: BrokerStep, isFull: Bool)? =
+            saves && heartbeat.due <= .now ? heartbeat.step(for: sessions, in: tables) : nil
+        if let beat { steps.append(beat.step) }
         let writes: Bool = !steps.isEmpty
-        if let step = fetch(assigns: beats) { steps.append(step) }
+        if let step = fetch(assigns: beat?.isFull == true) {
+            steps.append(step)
+            isFetching = true
+        }
+        defer { isFetching = false }
         guard !steps.isEmpty else { return false }
         let statements: [SQLQuery] = steps.flatMap(\.statements)
         var results: ArraySlice<[SQLRow]> = try await Deadline.within(Self.timeout) { [tables] in
@@ -193,7 +251,8 @@ actor ConsumerLoop {
         }
         guard !items.isEmpty else { return nil }
         let query: SQLQuery = tables.fetch(items.map { ($0.session.key, $0.partition, $0.start ?? .max) })
-        return BrokerStep(statements: [query]) { [heartbeat, process = tables.process] all in
+        return BrokerStep(statements: [query]) { [self, heartbeat, process = tables.process] all in
+            if all.contains(where: { $0["end_position"] != SQLValue.null }) { noteMessages() }
             let places: [Int: [SQLRow]] = try Dictionary(grouping: all) { try $0.decode("place") }
             for (index, (session, partition, start)) in items.enumerated() {
                 guard let rows = places[index + 1] else { throw MessagingError.unknown(topic: session.key.topic) }

@@ -1,6 +1,7 @@
 import ApusChannels
 import ApusMessaging
 import ApusPrimitives
+import ApusResilience
 import ApusSQL
 import Logging
 import Metrics
@@ -13,9 +14,6 @@ struct BrokerStep {
 
 /// The members of one group in this process, and the partitions that they share.
 final class GroupSession {
-    /// The verdict that returns a delivery without using an attempt.
-    static let returned: Verdict = Postponement.outage.verdict(delay: .zero, reason: "it was not handled")
-
     let key: GroupKey
     let dispatcher: Dispatcher
     let metrics: BrokerMetrics.Group
@@ -27,8 +25,8 @@ final class GroupSession {
     private(set) var leases: [OwnedPartition?]
     /// Fires, and is replaced, when a member may be able to take a delivery.
     var changed = Signal<Void>()
-    /// The partitions to take over, with the version that was seen.
-    private var claims: [Int: Int] = [:]
+    /// The partitions to take over, with the version that was seen, and the value for `OwnedPartition.suspectEnd`.
+    private var claims: [Int: (version: Int, suspectEnd: Int)] = [:]
 
     init(_ group: ConsumerGroup, of topic: Topic) {
         (key, dispatcher, self.topic) = (group.key, Dispatcher(group), topic)
@@ -38,7 +36,24 @@ final class GroupSession {
 
     var isFinished: Bool { members.isEmpty && leases.allSatisfy { $0 == nil } }
 
-    /// Records the attempts, which must be saved before they begin. The timeouts begin with `restartTimeouts`.
+    /// Whether a heartbeat may have to change an owner although nothing has changed in the tables.
+    var needsAssignment: Bool { leases.contains { $0.map { $0.hasUnreadable || $0.shift > 0 } ?? false } }
+
+    var needsSavingBeforeRead: Bool {
+        leases.contains { $0.map { $0.hasUncheckedRow && ($0.isStale || $0.start < $0.head) } ?? false }
+    }
+
+    /// Returns whether the progress must be saved before a delivery begins.
+    ///
+    /// That is not so for most first attempts. If the process ends before it has saved one, the message gets one attempt
+    /// more, and the next owner saves that first.
+    func needsSaving(before delivery: Delivery) -> Bool {
+        let (lease, position): (OwnedPartition?, Int) = locate(delivery.tag.message)
+        guard let lease, delivery.attempt == 1, dispatcher.group.retry.maxAttempts > 1 else { return true }
+        return position < lease.suspectEnd || delivery.message.key.map(lease.hasUnsavedEnd) == true
+    }
+
+    /// Records the attempts. The timeouts begin with `restartTimeouts`.
     func take(for member: Int) -> [Delivery] {
         shed()
         let taken: [Delivery] = dispatcher.take(for: member, credit: members[member] ?? 0, at: .max / 2)
@@ -112,7 +127,7 @@ final class GroupSession {
     }
 
     private func claim(_ partition: Int, in tables: BrokerTables) -> BrokerStep? {
-        guard let version = claims.removeValue(forKey: partition), !members.isEmpty else { return nil }
+        guard let (version, suspectEnd) = claims.removeValue(forKey: partition), !members.isEmpty else { return nil }
         let update: SQLQuery = """
             UPDATE apus_broker_progress SET version = version + 1, owner = \(tables.process) WHERE topic = \(key.topic)
                 AND group_name = \(key.name) AND partition = \(partition) AND version = \(version) RETURNING *
@@ -120,6 +135,7 @@ final class GroupSession {
         return BrokerStep(statements: [update]) { [self] rows in
             let window: Int = min(4 << 20, (32 << 20) / leases.count)
             leases[partition] = try rows.first.map { try OwnedPartition($0, of: key, window: window) }
+            leases[partition]?.suspectEnd = suspectEnd
         }
     }
 
@@ -144,6 +160,16 @@ final class GroupSession {
         try lease.load(rows.compactMap(LogChunk.init), from: start, expiry: expiry, into: dispatcher)
     }
 
+    /// Loads a row that this process has just appended, and returns false if the partition has to be read instead.
+    func load(appended chunk: LogChunk) throws -> Bool {
+        guard let lease = leases[chunk.partition] else { return true }
+        let start: Int = chunk.positions.lowerBound
+        guard !lease.isDraining, !lease.hasUncheckedRow, lease.room > 0, lease.start == start else { return false }
+        lease.head = max(lease.head, chunk.end)
+        try lease.load([chunk], from: start, expiry: 0, into: dispatcher)
+        return true
+    }
+
     /// Decides whether to claim or release a partition. All processes compute the same owner from the same members.
     ///
     /// - Parameter processes: the group's live processes, sorted.
@@ -154,7 +180,9 @@ final class GroupSession {
         guard let lease = leases[partition] else {
             let owner: String? = try row.decode("owner")
             let isFree: Bool = owner.map { maySteal && !processes.contains($0) } ?? true
-            if owner == process || isMine && isFree { claims[partition] = try row.decode("version", as: Int.self) }
+            if owner == process || isMine && isFree {
+                claims[partition] = try (row.decode("version"), owner == nil ? 0 : row.decode("head"))
+            }
             return
         }
         guard !lease.isDraining else { return }

@@ -25,10 +25,16 @@ final class OwnedPartition {
     var mayHaveExpired: Bool = true
     /// Dead letters that `progress` already counts as finished. They are stored in the same transaction.
     var deadLetters: [Message] = []
+    /// An owner that has not released the partition may have made unsaved attempts of the messages before this position.
+    var suspectEnd: Int = 0
+    /// The keys of the messages that were finished since the last write began, and before that since the last confirmed one.
+    private var finishedKeys: (unwritten: Set<String>, unconfirmed: Set<String>) = ([], [])
     /// The version of the last write, whose outcome may be unknown.
     private var written: Int
     /// The last row of the log that was read and is not covered by a confirmed write.
     private var unsaved: (end: Int, time: UnixTime)?
+    /// The end of the row that the last write has checked.
+    private var writtenRow: Int?
     /// The open messages from this position on come from an earlier owner, and are not loaded yet.
     private var restored: Int = 0
     private var loaded: [Int: (key: String?, weight: Int)] = [:]
@@ -43,6 +49,9 @@ final class OwnedPartition {
         (version, progress) = try (row.decode("version"), PartitionProgress(row))
         written = version
     }
+
+    /// Whether a write has yet to check the last row that was read. It must do so before later rows are loaded.
+    var hasUncheckedRow: Bool { unsaved != nil }
 
     var needsSaving: Bool { isDirty || written > version }
 
@@ -113,13 +122,21 @@ final class OwnedPartition {
         progress.open.remove(position)
         (progress.retries[position], isDirty) = (nil, true)
         guard let (key, weight) = loaded.removeValue(forKey: position) else { return }
+        if let key { finishedKeys.unwritten.insert(key) }
         room += weight
         keyWeights[key] = keyWeights[key].flatMap { $0 > weight ? $0 - weight : nil }
+    }
+
+    /// Returns whether a finished message of a key would be delivered again after a crash, and so after its successor.
+    func hasUnsavedEnd(of key: String) -> Bool {
+        finishedKeys.unwritten.contains(key) || finishedKeys.unconfirmed.contains(key)
     }
 
     /// Returns the statements that store the dead letters and then the progress. The last one has a row unless it was fenced.
     func save(in tables: BrokerTables, deadLetterTopic: String?, releases: Bool) -> [SQLQuery] {
         (written, isDirty) = (written + 1, false)
+        finishedKeys = ([], finishedKeys.unwritten.union(finishedKeys.unconfirmed))
+        writtenRow = unsaved?.end
         // The fence also checks the last row read: a promoted standby may lack it, and reuse its positions.
         let fence: SQLQuery = """
             topic = \(group.topic) AND group_name = \(group.name) AND partition = \(partition)
@@ -137,5 +154,9 @@ final class OwnedPartition {
         return [tables.lock(topic), tables.append(letters, to: topic, partition: 0), update]
     }
 
-    func confirmSave() { (version, unsaved) = (written, nil) }
+    func confirmSave() {
+        version = written
+        finishedKeys.unconfirmed = []
+        if unsaved?.end == writtenRow { unsaved = nil }
+    }
 }

@@ -33,6 +33,8 @@ public final class PostgresBroker: MessageBroker, Service {
         loop = ConsumerLoop(consumed, logger: logger)
     }
 
+    package var address: PostgresAddress { tables.database.address }
+
     /// Applies the retention and samples the gauges every five seconds, or fifteen while nothing changes, until graceful shutdown.
     public func run() async throws {
         let retention = Retention(broker: self)
@@ -86,6 +88,31 @@ public final class PostgresBroker: MessageBroker, Service {
         return PublishReceipt(durability: .synced)
     }
 
+    /// Publishes messages and deletes them from their outbox in one transaction. Returns false if it has done neither.
+    ///
+    /// - Throws: as `publish`.
+    package func take(_ transfer: OutboxTransfer) async throws -> Bool {
+        try MessageLimits.check(transfer.messages)
+        let topic: Topic = try await destination(transfer.topic, only: nil)
+        var chunks: [LogChunk] = []
+        _ = try await transfer.messages.tracingPublish(to: topic.name) { messages in
+            let parts: [BrokerTables.Part] = BrokerTables.parts(of: messages, in: topic)
+            let results: [[SQLRow]] = try await tables.run(tables.take(transfer, as: parts, into: topic), writes: true)
+            guard try results[1][0].decode("is_unchanged", as: Bool?.self) == true else {
+                known.withLock { $0[transfer.topic] = nil }
+                throw MessagingError.unknown(topic: transfer.topic)
+            }
+            chunks = try zip(parts, results.suffix(parts.count).joined()).map { part, row in
+                try LogChunk(part.messages, partition: part.partition, end: row.decode(at: 0), time: row.decode(at: 1))
+            }
+            return PublishReceipt(durability: .synced)
+        }
+        guard !chunks.isEmpty else { return false }
+        BrokerMetrics.published(to: topic.name).increment(by: transfer.messages.count)
+        await loop.notice(appended: chunks, to: topic.name.normalizedName)
+        return true
+    }
+
     /// Returns a topic that accepts messages. Groups are never deleted, so it is cached unless it has `maxBytes`.
     private func destination(_ name: String, only group: String?) async throws -> Topic {
         func receives(_ status: PartitionStatus) -> Bool { status.group.map { $0.name == group ?? $0.name } ?? false }
@@ -128,10 +155,11 @@ public final class PostgresBroker: MessageBroker, Service {
         return try result.get()
     }
 
-    private struct Consumer: MessageConsumer {
+    private struct Consumer: SequenceConsumer {
         let loop: ConsumerLoop
         let member: Int
 
+        func takeSequences() async throws { try await loop.takeSequences(for: member) }
         func receive() async throws -> [Delivery] { try await loop.receive(for: member) }
         func settle(_ tags: [Delivery.Tag], _ verdict: Verdict) async throws {
             try await loop.settle(tags, verdict, by: member)

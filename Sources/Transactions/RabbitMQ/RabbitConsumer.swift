@@ -7,7 +7,7 @@ import Foundation
 /// A member of a group: it prefetches from the partitions that it owns, and a `Dispatcher` keeps their keys in order.
 ///
 /// After a nack, a message with a key waits here unacknowledged, to keep the order. One without waits on the server.
-struct RabbitConsumer: MessageConsumer {
+struct RabbitConsumer: SequenceConsumer {
     /// The number of requeues that cost no attempt, because the server also counts one when a partition moves.
     private static let forgivenReturns = 3
     private static let attemptsHeader = "apus-attempts"
@@ -42,6 +42,8 @@ struct RabbitConsumer: MessageConsumer {
         (self.group, self.credit, self.broker) = (group, credit, broker)
         state = Locked(State(dispatcher: Dispatcher(group, keepsKeylessRetries: false)))
     }
+
+    func takeSequences() { state.withLock { $0.dispatcher.sequenceMembers = [0] } }
 
     func receive() async throws -> [Delivery] {
         // Another call may be waiting too.

@@ -25,8 +25,9 @@ public final class ComponentDatabase: SQLDatabase {
     let logger: Logger
     let schemaState: Locked<SchemaState> = Locked(SchemaState())
     let poll: SharedPoll?
-    /// Wakes the relay after a commit that has added to the outbox, if there is a `poll`.
+    /// Wakes the relay after a commit that has added to the outbox.
     let outboxCommits: Channel<Void> = Channel(capacity: 1)
+    let outboxFeed: OutboxFeed = OutboxFeed()
 
     init(_ stored: StoredDatabase, fence: PartitionFence? = nil, writeCheck: MisplacedWriteCheck? = nil, logger: Logger)
     {
@@ -61,10 +62,10 @@ public final class ComponentDatabase: SQLDatabase {
     public func transaction<T: Sendable>(_ body: @escaping @Sendable (any SQLConnection) throws -> T) async throws -> T
     {
         let body = Self.bindingCaller(body)
-        let end = TransactionEnd()
+        let end = TransactionEnd(outbox: OutboxFeed.Transaction(of: outboxFeed))
         defer {
             end.finish()
-            if poll != nil, end.hasAddedToOutbox.withLock({ $0 }) { wakeRelay() }
+            if end.outbox.needsRelay { wakeRelay() }
         }
         return try await commit { connection in try end.enter { try body(connection) } }
     }

@@ -6,7 +6,7 @@ import ApusPrimitives
 final class TransactionEnd: Sendable {
     @TaskLocal static var current: TransactionEnd?
 
-    let hasAddedToOutbox: Locked<Bool> = Locked(false)
+    let outbox: OutboxFeed.Transaction
     /// Nil after the end, when a discarded run of a body may still be going on.
     private let actions: Locked<[Action]?> = Locked([])
 
@@ -14,10 +14,12 @@ final class TransactionEnd: Sendable {
         let run: @Sendable () -> Void
     }
 
+    init(outbox: OutboxFeed.Transaction) { self.outbox = outbox }
+
     /// Runs a body of this transaction. The bodies that it runs on other threads belong to the transaction too.
     func enter<T>(_ body: () throws -> T) rethrows -> T {
         try Self.$current.withValue(self) {
-            try Outbox.$hasAdded.withValue(hasAddedToOutbox) {
+            try OutboxFeed.Transaction.$current.withValue(outbox) {
                 try SQLBodyContext.$enter.withValue({ [self] in try enter($0) }, operation: body)
             }
         }

@@ -35,12 +35,20 @@ extension AppRuntime {
         -> Subscriber
     {
         let group: ConsumerGroup = handler.subscription.group
+        let crashes: CrashLog? = context.crashLog
         guard let batch = handler.batch else {
             let handle: @Sendable (Delivery) async throws -> Void = context.countingCrashes(of: handler)
-            return Subscriber(group, on: broker, concurrency: handler.concurrency, logger: logger, handler: handle)
-                .probing(with: handler.probe)
+            var subscriber = Subscriber(
+                group, on: broker, concurrency: handler.concurrency, logger: logger, handler: handle)
+            if let sequence = handler.sequence {
+                subscriber.sequenceHandler = { deliveries in
+                    let messages: [Message] = deliveries.map(\.message)
+                    guard let crashes else { return try await sequence(messages) }
+                    return try await crashes.guarding(deliveries, of: group) { try await sequence(messages) }
+                }
+            }
+            return subscriber.probing(with: handler.probe)
         }
-        let crashes: CrashLog? = context.crashLog
         return Subscriber(group, on: broker, maxBatchSize: batch.maxSize, logger: logger) { deliveries in
             let messages: [Message] = deliveries.map(\.message)
             let isRepeated: Bool = deliveries.contains { $0.attempt > 1 }

@@ -1,3 +1,6 @@
+import ApusPostgresBroker
+import ApusPrimitives
+
 extension ComponentContext {
     /// Publishes the outbox of a database, for a component with `ComponentStorage.adopted`.
     ///
@@ -6,7 +9,7 @@ extension ComponentContext {
     ///
     /// - Parameters:
     ///   - database: a database of this component with `Outbox.migrations` and `Outbox.setAsideMigration`.
-    ///   - interval: how long the relay waits once the outbox is empty.
+    ///   - interval: how soon the relay looks for events that no commit of this process has announced.
     public func relayOutbox(of database: any SQLDatabase, every interval: Duration = .milliseconds(100)) {
         guard let runtime = environment.runtime() else { return }
         let partitioning: OutboxRelay.Partitioning? = runtime.partition.map { partition in
@@ -25,14 +28,29 @@ extension ComponentContext {
             try events.checkHasSubscriber(of: topic)
             try await events.publish(messages, to: topic)
         }
-        guard let own = database as? ComponentDatabase, own.sharesPoll else { return run([relay]) }
-        // A partition has only one relay, and a program with its own tables may lack that of the lock.
-        let isShared: Bool =
-            partitioning == nil && own.current?.schema.migrations.contains { $0.group == "apus.app" } == true
-        relay.schedule = { isDue, pass in
-            if !isDue { await own.waitForOutbox() }
-            if isShared { try await own.withRelayLock(pass) } else { try await pass() }
-        }
+        if let own = database as? ComponentDatabase { relay.link = link(to: own, in: runtime) }
         run([relay])
+    }
+
+    private func link(to database: ComponentDatabase, in runtime: AppRuntime) -> OutboxRelay.Link {
+        // A program with its own tables may lack that of the lock.
+        let locks: Bool =
+            database.sharesPoll && database.current?.schema.migrations.contains { $0.group == "apus.app" } == true
+        let shared: SharedBroker? = runtime.events as? SharedBroker
+        let brokerLocation: DataLocation? = (shared?.broker as? PostgresBroker).map { .server($0.address) }
+        return OutboxRelay.Link(
+            feed: database.outboxFeed,
+            wait: { [transients] interval in
+                await database.waitForOutbox(pollingAfter: interval)
+                // An event often announces that a series of transient messages is complete, so it must not overtake them.
+                await transients.withLock { $0 }?.flush()
+            },
+            exclusively: { pass in
+                if locks { return try await database.withRelayLock(pass) }
+                try await pass()
+                return true
+            },
+            sharedSchema: { database.current.flatMap { $0.location == brokerLocation ? $0.namespace : nil } },
+            transfer: { try await shared?.take($0) ?? false })
     }
 }

@@ -37,6 +37,15 @@ struct SharedBroker: EventBrokers {
     }
 
     func publish(_ messages: [Message], to topic: String) async throws {
+        _ = try await declaring(topic) { try await broker.publish(messages, to: topic) }
+    }
+
+    /// Returns false if the broker has not taken the messages from their outbox.
+    func take(_ transfer: OutboxTransfer) async throws -> Bool {
+        try await declaring(transfer.topic) { try await (broker as? PostgresBroker)?.take(transfer) ?? false }
+    }
+
+    private func declaring<Value>(_ topic: String, _ publish: () async throws -> Value) async throws -> Value {
         let groups: [ConsumerGroup] = subscriptions.filter { $0.topic.name == topic }.map(\.group)
         do {
             if !declaredTopics.withLock({ $0.contains(topic) }) {
@@ -46,8 +55,9 @@ struct SharedBroker: EventBrokers {
                     do { try await broker.declare(group) } catch let error as MessagingError { throw error.asOutage }
                 }
             }
-            try await broker.publish(messages, to: topic)
+            let value: Value = try await publish()
             declaredTopics.withLock { _ = $0.insert(topic) }
+            return value
         } catch {
             // The server may have lost its queues.
             declaredTopics.withLock { _ = $0.remove(topic) }

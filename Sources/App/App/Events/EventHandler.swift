@@ -9,6 +9,10 @@ package struct EventHandler: Sendable {
     var isTransactional: Bool = false
     /// Takes the place of `handle` in a real process.
     var batch: (maxSize: Int, handle: @Sendable ([Message]) async throws -> [Int: any Error])?
+    /// Handles consecutive events of one key with one commit; see `Subscriber.SequenceHandler`.
+    var sequence: SequenceHandler?
+
+    typealias SequenceHandler = @Sendable ([Message]) async throws -> Int
 
     /// The most events that are handled at a time. With fewer than there are running requests, a busy process falls behind.
     var concurrency: Int { isTransactional ? HostSettings.applicationConcurrency : 32 }
@@ -19,6 +23,8 @@ private typealias WaitingEvent<Payload> = (payload: Payload, expiry: MonotonicTi
 extension ComponentContext {
     /// An event that has waited this long behind slow ones is postponed, because its timeout would cost it an attempt.
     private static let maxEventDelay: Duration = .seconds(15)
+    /// A transaction takes no further event of a sequence after this time, so that it does not hold up other writers.
+    private static let maxSequenceTime: Duration = .milliseconds(20)
     private static let eventIsLate: HandlerOutage = HandlerOutage("the handler is behind with its events")
 
     /// Handles each event in a transaction with an inbox, so that it takes effect once.
@@ -86,7 +92,10 @@ extension ComponentContext {
             let inboxes: [(topic: String, inbox: Inbox)] = (topic == event.topic ? [topic] : [topic, event.topic]).map {
                 ($0, Inbox(of: EventSubscription(of: instance.component, to: $0).group, in: database))
             }
-            subscribe(to: topic, of: event, isTransactional: true) { [self] payload, message in
+            // The events of a partitioned component go to their owners one by one.
+            let sequence: EventHandler.SequenceHandler? =
+                partitionKey == nil ? sequenceHandler(of: event, inboxes: inboxes.map(\.inbox), handler) : nil
+            subscribe(to: topic, of: event, isTransactional: true, sequence: sequence) { [self] payload, message in
                 let key: String? = try currentKey()
                 let markers: [Marker] = try inboxes.flatMap {
                     try $0.inbox.markers(of: message, topic: $0.topic, key: key, clock: clock)
@@ -107,8 +116,32 @@ extension ComponentContext {
         }
     }
 
+    /// Returns a handler that runs the events one after the other, so that each sees the effects of the one before.
+    ///
+    /// A duplicate makes it fail, and is then recognized by the ordinary handler. Looking for one would cost a round trip.
+    private func sequenceHandler<Payload>(
+        of event: Event<Payload>, inboxes: [Inbox],
+        _ handler: @escaping @Sendable (Payload, any SQLConnection) throws -> Void
+    ) -> EventHandler.SequenceHandler {
+        { [database] messages in
+            let payloads: [Payload] = try messages.map(event.payloadForHandler)
+            return try await database.transaction { sql in
+                let end: ContinuousClock.Instant = .now + Self.maxSequenceTime
+                var count: Int = 0
+                for (message, payload) in zip(messages, payloads) where count == 0 || .now < end {
+                    guard !message.id.isEmpty else { throw PoisonMessage("the message has no ID") }
+                    for inbox in inboxes { try sql.execute(inbox.strictInsertion(of: message)) }
+                    try handler(payload, sql)
+                    count += 1
+                }
+                return count
+            }
+        }
+    }
+
     private func subscribe<Payload>(
         to topic: String, of event: Event<Payload>, isTransactional: Bool,
+        sequence: EventHandler.SequenceHandler? = nil,
         _ handler: @escaping @Sendable (Payload, Message) async throws -> Void
     ) {
         requireKey(in: Payload.self, of: "the event '\(event.name)'", hasCaller: false)
@@ -126,7 +159,7 @@ extension ComponentContext {
                 try await handle(message, of: topic, key: key, maxWait: event.maxWait) {
                     try await handler(payload, message)
                 }
-            }, probe: probe, isTransactional: isTransactional)
+            }, probe: probe, isTransactional: isTransactional, sequence: sequence)
         var declared: EventHandler = handler
         // The generic function would add two calls to each event.
         if Simulation.world != nil {

@@ -148,9 +148,13 @@ public final class EmbeddedBroker: ReplayableBroker, Service {
         try await perform { $0.folder.status }
     }
 
-    private struct Consumer: MessageConsumer {
+    private struct Consumer: SequenceConsumer {
         let broker: EmbeddedBroker
         let number: Int
+
+        func takeSequences() async throws {
+            try await broker.perform { _ = try $0.member(number).reader.dispatcher.sequenceMembers.insert(number) }
+        }
 
         func receive() async throws -> [Delivery] {
             try await Waiter.wait { waiter in

@@ -28,6 +28,8 @@ package final class Dispatcher {
         var due: UnixTime
         /// Whether its last attempt ended without a verdict.
         var wasLost: Bool
+        /// Whether an earlier message with its key has not been removed. It can still be held, as part of a sequence.
+        var isBehind: Bool = false
         let byteCount: Int
 
         init(_ delivery: Delivery, due: UnixTime) {
@@ -45,7 +47,12 @@ package final class Dispatcher {
         var isExclusive = false
     }
 
+    /// The largest number of consecutive messages of one key that a member takes together.
+    private static let maxSequence: Int = 64
+
     package var group: ConsumerGroup
+    /// The members that take sequences; see `SequenceConsumer`.
+    package var sequenceMembers: Set<Int> = []
     /// The new dead letters. The engine must store them, and then call `remove` for each.
     package var deadLetters: [Delivery] = []
     /// The earliest time at which `advance` may have something to do.
@@ -91,7 +98,8 @@ package final class Dispatcher {
         entries[entry.delivery.tag.message] = entry
         bytes[entry.delivery.partition] += entry.byteCount
         if let key = entry.delivery.message.key {
-            if queues[key]?.append(entry) != nil { return }
+            entry.isBehind = queues[key]?.append(entry) != nil
+            if entry.isBehind { return }
             queues[key] = []
         }
         offer(entry)
@@ -101,18 +109,33 @@ package final class Dispatcher {
         var (holding, taken, bytes) = (holdings[member] ?? Holding(), [Delivery](), 0)
         taken.reserveCapacity(min(credit, ready.count))
         let timeout = now + group.ackTimeout.wholeMilliseconds
+        func hold(_ entry: Entry) {
+            deliveries += 1
+            holding.count += 1
+            entry.delivery.attempt += 1
+            (entry.delivery.tag.delivery, entry.stage, entry.due) = (deliveries, .held(member: member), timeout)
+            nextDue = min(nextDue, timeout)
+            taken.append(entry.delivery)
+        }
         while holding.count < credit, !holding.isExclusive, let entry = ready.first {
             bytes += entry.byteCount
             // The last attempt is made alone, so that a message that crashes its consumer does not fail other messages.
             let isSuspect = entry.wasLost && isLast(entry.delivery.attempt + 1)
             if isSuspect && holding.count > 0 || bytes > MessageLimits.maxBatchBytes && !taken.isEmpty { break }
             ready.removeFirst()
-            deliveries += 1
-            holding = Holding(count: holding.count + 1, isExclusive: isSuspect)
-            entry.delivery.attempt += 1
-            (entry.delivery.tag.delivery, entry.stage, entry.due) = (deliveries, .held(member: member), timeout)
-            nextDue = min(nextDue, timeout)
-            taken.append(entry.delivery)
+            holding.isExclusive = isSuspect
+            hold(entry)
+        }
+        // The first message of every key comes before the later ones of any. Retries are made alone.
+        for first in sequenceMembers.contains(member) && !isLast(1) ? taken : [] where first.attempt == 1 {
+            guard let key = first.message.key, let queue = queues[key] else { continue }
+            for entry in queue.prefix(Self.maxSequence - 1) {
+                guard holding.count < credit, entry.stage == .queued, entry.delivery.attempt == 0,
+                    bytes + entry.byteCount <= MessageLimits.maxBatchBytes
+                else { break }
+                bytes += entry.byteCount
+                hold(entry)
+            }
         }
         holdings[member] = holding
         return taken
@@ -122,7 +145,8 @@ package final class Dispatcher {
     package func acknowledge(_ tags: [Delivery.Tag], by member: Int) -> [Int] {
         var finished: [Int] = []
         for tag in tags {
-            guard let index = entries.index(forKey: tag.message), entries[index].value.isHeld(as: tag, by: member)
+            guard let index = entries.index(forKey: tag.message), entries[index].value.isHeld(as: tag, by: member),
+                !entries[index].value.isBehind
             else { continue }
             forget(entries.remove(at: index).value)
             finished.append(tag.message)
@@ -139,6 +163,13 @@ package final class Dispatcher {
     )? {
         guard let entry = entries[tag.message], entry.isHeld(as: tag, by: member) else { return nil }
         release(entry)
+        if entry.isBehind {
+            // It cannot have been handled, so any verdict only returns it.
+            entry.delivery.attempt -= 1
+            entry.stage = .queued
+            entry.due = 0
+            return (entry.delivery, 0)
+        }
         switch verdict {
         case .nack(let delay?, _) where verdict.postponement != nil:
             entry.delivery.attempt -= 1
@@ -192,6 +223,7 @@ package final class Dispatcher {
     package func leave(_ member: Int) {
         for entry in select({ $0.stage == .held(member: member) }) { offerAgain(entry) }
         holdings[member] = nil
+        sequenceMembers.remove(member)
     }
 
     /// Forgets a message that has had its verdict, and releases the next one with its key.
@@ -202,17 +234,22 @@ package final class Dispatcher {
     private func forget(_ entry: Entry) {
         bytes[entry.delivery.partition] -= entry.byteCount
         guard let key = entry.delivery.message.key, let index = queues.index(forKey: key) else { return }
-        if let next = queues.values[index].popFirst() { offer(next) } else { queues.remove(at: index) }
+        guard let next = queues.values[index].popFirst() else { return _ = queues.remove(at: index) }
+        next.isBehind = false
+        if next.stage == .queued { offer(next) }
     }
 
     /// Forgets messages at any stage.
     package func discard(keepingHeld: Bool, where isGone: (Delivery) -> Bool) {
-        for key in Array(queues.keys) { queues[key]?.removeAll { isGone($0.delivery) } }
+        for key in Array(queues.keys) {
+            queues[key]?.removeAll { isGone($0.delivery) && ($0.stage == .queued || !keepingHeld) }
+        }
         ready.removeAll { isGone($0.delivery) }
         deadLetters.removeAll(where: isGone)
         for entry in select({ isGone($0.delivery) }) {
             if case .held = entry.stage, keepingHeld { continue }
-            if entry.stage == .queued {
+            if entry.isBehind {
+                release(entry)
                 entries[entry.delivery.tag.message] = nil
                 bytes[entry.delivery.partition] -= entry.byteCount
             } else {
@@ -244,7 +281,7 @@ package final class Dispatcher {
     private func offerAgain(_ entry: Entry) {
         (entry.wasLost, entry.due) = (entry.stage != .resting, 0)
         release(entry)
-        offer(entry)
+        if entry.isBehind { entry.stage = .queued } else { offer(entry) }
     }
 
     private func release(_ entry: Entry) {

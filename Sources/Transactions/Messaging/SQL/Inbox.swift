@@ -62,10 +62,13 @@ public struct Inbox: Sendable {
     }
 
     /// Returns the statement that records the ID of a message, unless it is already recorded.
-    package func insertion(of message: Message) -> SQLQuery {
+    package func insertion(of message: Message) -> SQLQuery { "\(strictInsertion(of: message)) ON CONFLICT DO NOTHING" }
+
+    /// Returns the statement that records the ID of a message, and fails if it is already recorded.
+    package func strictInsertion(of message: Message) -> SQLQuery {
         """
         INSERT INTO apus_inbox (consumer, id, received_at_ms)
-        VALUES (\(consumer), \(Array(message.id.utf8)), \(Date().unixTime)) ON CONFLICT DO NOTHING
+        VALUES (\(consumer), \(Array(message.id.utf8)), \(Date().unixTime))
         """
     }
 

@@ -1,5 +1,5 @@
 import ApusObservability
-package import ApusPrimitives
+import ApusPrimitives
 public import ApusSQL
 import Foundation
 
@@ -28,9 +28,6 @@ public enum Outbox {
     /// The table `apus_outbox_set_aside`, for a relay that sets messages aside. It is in a group of its own.
     public static let setAsideMigration: SQLMigration = SetAsideTable.migration
 
-    /// Set by `add`. A database binds it around a transaction's body, to learn whether the commit should wake a relay.
-    @TaskLocal package static var hasAdded: Locked<Bool>?
-
     /// Adds a message to the transaction. Messages with the same key are published in the order of their commits.
     ///
     /// - Throws: `SQLError`; `MessagingError` for a message that no broker would take.
@@ -46,12 +43,13 @@ public enum Outbox {
     public static func add(each messages: [Message], to topic: String, in connection: any SQLConnection) throws {
         guard !messages.isEmpty else { return }
         let messages: [Message] = try prepare(messages, for: topic)
+        if try gather(messages, for: topic, in: connection) { return }
         let isBatched: Bool = try batchMigration.isApplied(in: connection)
         // A slow transaction must not keep an early position while others commit events of the same key.
         let insertions: @Sendable () -> [SQLQuery] = {
             let now: Int = lowestPosition
             return isBatched
-                ? rows(of: messages).map { $0.insertion(into: topic, at: now) }
+                ? OutboxRow.rows(of: messages).map { $0.insertion(into: topic, at: now) }
                 : messages.map { insertion(of: $0, into: topic, at: now) }
         }
         try (connection as? any SQLSavepoints)?.executeInCommitOrder(insertions)
@@ -61,6 +59,7 @@ public enum Outbox {
     /// Adds a message with a new ID and no key. It needs no ordering, so its statement reads nothing and can be shared.
     package static func add(body: [UInt8], to topic: String, in connection: any SQLConnection) throws {
         let messages: [Message] = try prepare([Message(body: body)], for: topic)
+        if try gather(messages, for: topic, in: connection) { return }
         let id = Array(messages[0].id.utf8)
         let query: SQLQuery = """
             INSERT INTO apus_outbox (lane, position, topic, id, bytes, message)
@@ -69,14 +68,24 @@ public enum Outbox {
         try (connection as? any SQLSavepoints)?.executeLater(query) ?? connection.execute(each: [query])
     }
 
+    /// Leaves the messages to the feed of the transaction, and returns false if it has none or its engine cannot gather.
+    private static func gather(_ messages: [Message], for topic: String, in connection: any SQLConnection) throws
+        -> Bool
+    {
+        guard let transaction = OutboxFeed.Transaction.current else { return false }
+        transaction.hasAdded.withLock { $0 = true }
+        guard let gathering = connection as? any SQLGathering else { return false }
+        try transaction.feed.add(messages, to: topic, in: gathering)
+        return true
+    }
+
     /// The time makes the relay fair. The order of a key's messages also rests on the positions that are in the table.
-    private static var lowestPosition: Int { Date().unixTime * 1000 }
+    static var lowestPosition: Int { Date().unixTime * 1000 }
 
     /// Checks the messages, and returns them with the active trace.
     private static func prepare(_ messages: [Message], for topic: String) throws -> [Message] {
         try MessageLimits.check(name: topic, of: "topic")
         markKnown(topic: topic)
-        hasAdded?.withLock { $0 = true }
         let span = TraceContext.active
         let messages = span == nil ? messages : messages.map { $0.carrying(span) }
         for message in messages {
@@ -100,14 +109,6 @@ public enum Outbox {
                 try $0 + OutboxRow.count(inLane: $1.decode(at: 0)) * $1.decode(at: 1, as: Int.self)
             }
         }
-    }
-
-    private static func rows(of messages: [Message]) -> [OutboxRow] {
-        var rows = [OutboxRow()]
-        for message in messages {
-            while !rows[rows.count - 1].append(message) { rows.append(OutboxRow()) }
-        }
-        return rows
     }
 
     /// Positions are counted for each key here, so that other keys' transactions do not conflict.

@@ -33,18 +33,34 @@ struct OutboxBatch: Sendable {
 
     var ids: [[UInt8]] { rows.map(\.id) }
 
-    /// - Parameters:
-    ///   - source: the clauses `FROM` and `WHERE`.
-    ///   - column: the integer column that orders the rows.
-    init(of topic: String, _ source: SQLQuery, by column: String, limit: Int, in connection: any SQLConnection) throws {
-        let oldest: SQLQuery = "\(source) ORDER BY \(raw: column), lane LIMIT"
-        var room: Int = MessageLimits.maxBatchBytes
-        let fitting: Int = try connection.query("SELECT bytes \(oldest) \(limit)").prefix { row in
-            room -= try row.decode(at: 0, as: Int.self)
-            return room >= 0
-        }.count
-        let found: [SQLRow] = try connection.query(
-            "SELECT lane, position, id, bytes, message, \(raw: column) AS sequence \(oldest) \(max(1, fitting))")
+    /// Returns a `WITH` clause that deletes the batch from the outbox of a PostgreSQL schema. Its table `gone` has the rows.
+    ///
+    /// It deletes nothing unless the rows are still the oldest of their topic, and no earlier message is set aside.
+    ///
+    /// - Parameter condition: must hold too.
+    func removal(from schema: String, if condition: SQLQuery) -> SQLQuery {
+        let separator: [UInt8] = [0]
+        return """
+            WITH oldest AS (SELECT ctid AS place, id, position, lane FROM \(raw: schema).apus_outbox
+                WHERE topic = \(topic) AND position >= \(rows[0].position) ORDER BY position, lane LIMIT \(rows.count)),
+            gone AS (DELETE FROM \(raw: schema).apus_outbox WHERE ctid = ANY(ARRAY(SELECT place FROM oldest))
+                AND (SELECT string_agg(id, \(separator) ORDER BY position, lane) FROM oldest)
+                    = \(Array(ids.joined(separator: separator)))
+                AND NOT EXISTS (SELECT FROM \(raw: schema).apus_outbox_set_aside WHERE is_rejected = 0 AND topic = \(topic))
+                AND \(condition) RETURNING 1)
+            """
+    }
+
+    /// Creates the batch of one row that this process has written.
+    init(_ row: OutboxRow, of topic: String) {
+        self.topic = topic
+        rows = [row.stored]
+        last = 0
+        isFull = false
+    }
+
+    /// Decodes the result of `query(from:where:by:limit:)`.
+    init(of topic: String, _ found: [SQLRow], limit: Int) throws {
         self.topic = topic
         rows = try found.map {
             try Row(
@@ -52,18 +68,39 @@ struct OutboxBatch: Sendable {
                 message: $0.decode(at: 4))
         }
         last = try found.last?.decode(at: 5, as: Int.self) ?? 0
-        isFull = room < 0 || fitting == limit
+        isFull = try found.count == limit || found.count < found.first?.decode("candidates", as: Int.self) ?? 0
+    }
+
+    /// Returns the query for the oldest rows that fit into a batch, and at least one. It reads no message that does not fit.
+    ///
+    /// - Parameter column: the integer column that orders the rows.
+    static func query(from table: SQLQuery, where condition: SQLQuery, by column: SQLQuery, limit: Int) -> SQLQuery {
+        let sameRow: SQLQuery = """
+            own.lane = sized.lane AND own.position = sized.position AND own.id = sized.id AND own.topic = sized.topic
+            """
+        let query: SQLQuery = """
+            SELECT lane, position, id, bytes, (SELECT message FROM \(table) AS own WHERE \(sameRow) LIMIT 1) AS message,
+                sequence, topic, candidates
+            FROM (SELECT oldest.*, COUNT(*) OVER () AS candidates, SUM(bytes) OVER (ORDER BY sequence, lane) AS total
+                FROM (SELECT lane, position, id, bytes, topic, \(column) AS sequence FROM \(table) WHERE \(condition)
+                    ORDER BY \(column), lane LIMIT \(limit)) AS oldest) AS sized
+            WHERE total <= \(MessageLimits.maxBatchBytes) OR total = bytes ORDER BY sequence, lane
+            """
+        return query.withoutResultLimit
     }
 
     /// Returns the outbox's batch of the first topic after `previous`, or nil if there is none.
-    static func next(after previous: String, in connection: any SQLConnection) throws -> OutboxBatch? {
-        // While PostgreSQL has an old snapshot, deleted rows stay in the index. Only this statement scans them.
-        let oldest: SQLQuery = "FROM apus_outbox WHERE topic > \(previous) ORDER BY topic, position LIMIT 1"
-        return try connection.queryOne("SELECT topic, position \(oldest)").map { row in
-            let (topic, first): (String, Int) = try (row.decode(at: 0), row.decode(at: 1))
-            let source: SQLQuery = "FROM apus_outbox WHERE topic = \(topic) AND position >= \(first)"
-            return try OutboxBatch(of: topic, source, by: "position", limit: maxRows, in: connection)
-        }
+    static func next(after previous: String, in database: any SQLDatabase) async throws -> OutboxBatch? {
+        // While PostgreSQL has an old snapshot, deleted rows stay in the index. Only the first part scans them.
+        let first: SQLQuery = """
+            WITH head AS MATERIALIZED (
+                SELECT topic, position FROM apus_outbox WHERE topic > \(previous) ORDER BY topic, position LIMIT 1)
+            """
+        let condition: SQLQuery = "topic = (SELECT topic FROM head) AND position >= (SELECT position FROM head)"
+        let rest: SQLQuery = query(from: "apus_outbox", where: condition, by: "position", limit: maxRows)
+        let whole: SQLQuery = "\(first) \(rest)"
+        let found: [SQLRow] = try await database.read { try $0.query(whole.withoutResultLimit) }
+        return try found.first.map { try OutboxBatch(of: $0.decode("topic"), found, limit: maxRows) }
     }
 
     func messages() throws -> [Message] {

@@ -33,26 +33,61 @@ public struct OutboxRelay: Service {
         }
     }
 
-    private struct State {
+    /// Connects a relay with the transactions of its process, and with the relays of other replicas.
+    package struct Link: Sendable {
+        let feed: OutboxFeed
+        /// Returns when the outbox may have new messages, or else after about the given time.
+        let wait: @Sendable (Duration) async -> Void
+        /// Runs a body unless the relay of another replica is publishing, and returns whether it has.
+        let exclusively: @Sendable (() async throws -> Void) async throws -> Bool
+        /// Returns the outbox's schema if it is in the broker's database, so that `transfer` can be used.
+        let sharedSchema: @Sendable () -> String?
+        /// Returns false if the messages were not taken.
+        let transfer: @Sendable (OutboxTransfer) async throws -> Bool
+
+        package init(
+            feed: OutboxFeed, wait: @escaping @Sendable (Duration) async -> Void,
+            exclusively: @escaping @Sendable (() async throws -> Void) async throws -> Bool,
+            sharedSchema: @escaping @Sendable () -> String?,
+            transfer: @escaping @Sendable (OutboxTransfer) async throws -> Bool
+        ) {
+            self.feed = feed
+            self.wait = wait
+            self.exclusively = exclusively
+            self.sharedSchema = sharedSchema
+            self.transfer = transfer
+        }
+    }
+
+    struct State {
         var hasMore: Bool = false
         var paused: [String: ContinuousClock.Instant] = [:]
         /// The topics that may have set-aside messages of this partition's keys, as of `version`.
         var waiting: Set<String> = []
         var version: Int?
+        /// Whether the last pass may have left rows behind.
+        var needsRead: Bool = true
+        /// Whether the last pass has found a message.
+        var isActive: Bool = false
+        /// The time to wait before the next pass even if there is work.
+        var rest: Duration = .zero
     }
 
     /// The backoff after one full group has rejected a batch. It is long, as each retry duplicates it for other groups.
-    private static let partialBackoff = Duration.seconds(30)
+    static let partialBackoff = Duration.seconds(30)
+    /// A relay that commits wake polls only for the messages of other processes, and slows down to this interval.
+    static let maxPollInterval: Duration = .seconds(1)
+    /// A read that takes longer for few rows has probably passed the rows that an old snapshot keeps.
+    static let slowRead: Duration = .milliseconds(10)
 
     package let monitor: PartMonitor
-    /// Decides when each pass runs, instead of after every `interval`. It may skip a pass, and must not wait if `isDue`.
-    package var schedule: (@Sendable (_ isDue: Bool, _ pass: () async throws -> Void) async throws -> Void)?
-    private let database: any SQLDatabase
-    private let interval: Duration
-    private let logger: Logger
-    private let publish: Publish
-    private var setAside: SetAsideTable?
-    private var partitioning: Partitioning?
+    package var link: Link?
+    let database: any SQLDatabase
+    let interval: Duration
+    let logger: Logger
+    let publish: Publish
+    private(set) var setAside: SetAsideTable?
+    private(set) var partitioning: Partitioning?
 
     /// - Parameter interval: the polling interval while the outbox is empty.
     public init(
@@ -134,82 +169,6 @@ public struct OutboxRelay: Service {
     /// Returns whether a failed attempt has still delivered its messages to the groups that have room.
     static func reachesOtherGroups(_ error: any Error) -> Bool {
         (error as? MessagingError).map { $0.code == .full && $0.mayHaveHappened } ?? false
-    }
-
-    private func relayUntilCancelled() async {
-        var outage = Outage("relay the outbox", logger: logger)
-        var state = State()
-        var hasFailed: Bool = false
-        while !Task.isCancelled {
-            do {
-                if let schedule {
-                    try await schedule(exchange(&state.hasMore, with: false) || hasFailed) { try await relay(&state) }
-                } else {
-                    try await relay(&state)
-                }
-                hasFailed = false
-                if state.paused.isEmpty { outage.end() }
-            } catch {
-                hasFailed = true
-                if Task.isCancelled { return }
-                if state.hasMore { outage.note(error) } else { try? await outage.pause(after: error) }
-            }
-            if !state.hasMore { try? await Task.sleep(for: interval) }
-        }
-    }
-
-    /// Relays one batch of each topic. A topic that fails does not hold up the others.
-    private func relay(_ state: inout State) async throws {
-        state.hasMore = false
-        state.paused = state.paused.filter { $0.value > .now }
-        var topic: String = ""
-        var failure: (any Error)?
-        while let batch = try await database.read({ [topic] in try OutboxBatch.next(after: topic, in: $0) }) {
-            topic = batch.topic
-            guard state.paused[topic] == nil else { continue }
-            do {
-                if let setAside {
-                    try await publish(batch, orAddTo: setAside, &state)
-                } else {
-                    try await publish(batch.messages(), topic)
-                }
-                // Match IDs too: another relay may have deleted the rows, and a later commit may have a lower position.
-                let range: SQLQuery = "position BETWEEN \(batch.rows[0].position) AND \(batch.last)"
-                try await database.execute(
-                    "DELETE FROM apus_outbox WHERE topic = \(topic) AND \(range) AND id IN (\(list: batch.ids))")
-                state.hasMore = state.hasMore || batch.isFull
-            } catch {
-                failure = error
-                if Self.reachesOtherGroups(error) { state.paused[topic] = .now + Self.partialBackoff }
-            }
-        }
-        if let failure { throw failure }
-    }
-
-    private func publish(_ batch: OutboxBatch, orAddTo table: SetAsideTable, _ state: inout State) async throws {
-        // A moved key's old partition may set messages aside until this returns, so the table is read afterwards.
-        try await partitioning?.waitForEarlierMessages()
-        // The result is cached, because only this relay sets aside the messages of its partition's keys.
-        let version: Int? = partitioning?.version()
-        if version == nil || version != state.version || state.waiting.contains(batch.topic) {
-            state.waiting = Set(try await table.queues().filter { !$0.isRejected }.map(\.topic))
-            state.version = version
-        }
-        if state.waiting.contains(batch.topic) {
-            return try await table.add(batch.rows, of: batch.topic, because: .order, error: nil)
-        }
-        let rejection: OutboxBatch.Rejection
-        do {
-            rejection = try await batch.publishAcceptable(publish)
-        } catch {
-            try Task.checkCancellation()
-            let hasNoSubscriber: Bool = (error as? MessagingError)?.code == .notFound
-            guard hasNoSubscriber || (partitioning != nil && version == nil) else { throw error }
-            state.waiting.insert(batch.topic)
-            return try await table.add(
-                batch.rows, of: batch.topic, because: hasNoSubscriber ? .noSubscriber : .resharding, error: error)
-        }
-        try await table.add(rejection.rows, of: batch.topic, because: .rejected, error: rejection.error)
     }
 }
 

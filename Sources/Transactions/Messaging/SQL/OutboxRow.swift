@@ -17,8 +17,27 @@ struct OutboxRow {
     /// The messages' size as `MessageLimits.maxBatchBytes` counts it.
     private(set) var bytes = 0
     private var writer = ByteWriter()
+    private let id: [UInt8] = Array(Message.uniqueID().utf8)
 
     init() { writer.pack(Self.marker) }
+
+    /// Returns as few rows as hold the messages, in their order.
+    static func rows(of messages: [Message]) -> [OutboxRow] {
+        var rows: [OutboxRow] = [OutboxRow()]
+        for message in messages {
+            while !rows[rows.count - 1].append(message) { rows.append(OutboxRow()) }
+        }
+        return rows
+    }
+
+    /// The row as a relay would read it, apart from its position, which the server chooses.
+    var stored: OutboxBatch.Row {
+        var lane = ByteWriter()
+        lane.write(raw: Self.lanePrefix)
+        lane.write(UInt16(count))
+        lane.write(raw: id)
+        return OutboxBatch.Row(lane: lane.bytes, position: 0, id: id, bytes: bytes, message: writer.bytes)
+    }
 
     /// Returns false, and changes nothing, if the row is full.
     mutating func append(_ message: Message) -> Bool {
@@ -35,17 +54,12 @@ struct OutboxRow {
     /// Its subquery makes concurrent writers of the topic conflict, which orders them. They may compute the same position,
     /// so each row has its own lane: PostgreSQL would report a duplicate key instead of the conflict, and that is not retried.
     func insertion(into topic: String, at now: Int) -> SQLQuery {
-        let id = Array(Message.uniqueID().utf8)
-        var lane = ByteWriter()
-        lane.write(raw: Self.lanePrefix)
-        lane.write(UInt16(count))
-        lane.write(raw: id)
-        return """
-            INSERT INTO apus_outbox (lane, position, topic, id, bytes, message) VALUES (
-                \(lane.bytes),
-                COALESCE((SELECT MAX(position) + 1 FROM apus_outbox WHERE topic = \(topic) AND position >= \(now)), \(now)),
-                \(topic), \(id), \(bytes), \(writer.bytes))
-            """
+        """
+        INSERT INTO apus_outbox (lane, position, topic, id, bytes, message) VALUES (
+            \(stored.lane),
+            COALESCE((SELECT MAX(position) + 1 FROM apus_outbox WHERE topic = \(topic) AND position >= \(now)), \(now)),
+            \(topic), \(id), \(bytes), \(writer.bytes))
+        """
     }
 
     /// Returns the number of messages in a row, from the first three bytes of its lane.

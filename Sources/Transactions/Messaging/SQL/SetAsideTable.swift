@@ -13,9 +13,8 @@ struct SetAsideTable: Sendable {
         let topic: String
         var isRejected: Bool = false
 
-        fileprivate var source: SQLQuery {
-            "FROM apus_outbox_set_aside WHERE is_rejected = \(isRejected ? 1 : 0) AND topic = \(topic)"
-        }
+        fileprivate var condition: SQLQuery { "is_rejected = \(isRejected ? 1 : 0) AND topic = \(topic)" }
+        fileprivate var source: SQLQuery { "FROM apus_outbox_set_aside WHERE \(condition)" }
     }
 
     /// The label `reason` of the metric.
@@ -99,11 +98,10 @@ struct SetAsideTable: Sendable {
 
     /// Returns the oldest rows after `cursor`, which is 0 or the `last` of an earlier batch.
     func batch(of queue: Queue, after cursor: Int = 0, limit: Int) async throws -> OutboxBatch {
-        try await database.read { connection in
-            try OutboxBatch(
-                of: queue.topic, "\(queue.source) AND total_bytes > \(cursor)", by: "total_bytes", limit: limit,
-                in: connection)
-        }
+        let query: SQLQuery = OutboxBatch.query(
+            from: "apus_outbox_set_aside", where: "\(queue.condition) AND total_bytes > \(cursor)", by: "total_bytes",
+            limit: limit)
+        return try await OutboxBatch(of: queue.topic, database.read { try $0.query(query) }, limit: limit)
     }
 
     /// Deletes a batch that was published, except for `rejected` of its messages.

@@ -30,6 +30,9 @@ package enum Postponement: String, Sendable, CaseIterable {
 }
 
 extension Verdict {
+    /// The verdict that returns a delivery without using an attempt.
+    package static let returned: Verdict = Postponement.outage.verdict(delay: .zero, reason: "it was not handled")
+
     /// Nil unless this is a nack that costs no attempt.
     package var postponement: Postponement? {
         guard case .nack(_?, let reason) = self else { return nil }

@@ -106,7 +106,7 @@ import Testing
         try await database.transaction { try $0.note("no event") }
         #expect(database.outboxCommits.count == 0)
         try await database.transaction { try $0.publish(Hotel.left, "ada") }
-        try await Deadline.within(.seconds(60)) { await database.waitForOutbox() }
+        try await Deadline.within(.seconds(60)) { await database.waitForOutbox(pollingAfter: .zero) }
 
         var passes = 0
         let start = ContinuousClock.now
