@@ -15,23 +15,28 @@ public struct TestStream<Output: Decodable & Sendable>: Sendable {
         _ headers: HTTPFields, _ lastEventID: String?, settle: @escaping @Sendable () async throws -> Void,
         send: @escaping @Sendable (HTTPFields) async throws -> TestResponse
     ) async throws {
-        position = Locked(lastEventID ?? headers[.lastEventID] ?? "")
+        let given: String = lastEventID ?? headers[.lastEventID] ?? ""
+        let head: String = try await Self.read(after: "", headers, send).id
+        if !given.isEmpty { _ = try await Self.read(after: given, headers, send) }
+        var fields: HTTPFields = headers
+        fields[.streamConnectedAt] = head
+        position = Locked(given.isEmpty ? head : given)
         self.settle = settle
         self.send = send
-        self.headers = headers
-        let id: String = try await read().id
-        position.withLock { if $0.isEmpty { $0 = id } }
+        self.headers = fields
     }
 
     /// Returns the next message, or nil if the events so far have sent none. It throws the `Problem` of a rejected client.
     public func next() async throws -> Output? {
         try await settle()
-        let (id, data): (String, Substring?) = try await read()
+        let (id, data): (String, Substring?) = try await Self.read(after: lastEventID, headers, send)
         position.withLock { $0 = id }
         return try data.map { try JSONCoding.decode(Output.self, from: $0.utf8) }
     }
 
-    private func read() async throws -> (id: String, data: Substring?) {
+    private static func read(
+        after lastEventID: String, _ headers: HTTPFields, _ send: @Sendable (HTTPFields) async throws -> TestResponse
+    ) async throws -> (id: String, data: Substring?) {
         var fields: HTTPFields = headers
         fields[.prefer] = "wait=0"
         fields[.lastEventID] = lastEventID

@@ -66,6 +66,8 @@ public final class ComponentContext: @unchecked Sendable {
     var component: (any Component.Type)?
     /// False for a stateless component, even where a test or `describe` has given it a database.
     var hasDatabase: Bool = true
+    /// Set when the component's streams are installed. Unlike `parts`, it outlasts `releaseHandlers`.
+    let transients: Locked<TransientSender?> = Locked(nil)
     private var keyedDatabase: KeyedDatabase?
     private var isBuilt: Bool = false
     private let createdRequests: Locked<MarkedTransaction<Void>?> = Locked(nil)

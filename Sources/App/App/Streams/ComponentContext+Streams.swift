@@ -1,3 +1,5 @@
+import ApusPrimitives
+
 /// A value for some clients of a stream. It needs a `key` exactly if the stream has one, and reaches only clients with that key.
 public struct StreamMessage<Output: Codable & Sendable>: Sendable {
     let user: String?
@@ -25,15 +27,55 @@ extension ComponentContext {
     ///     It runs again every few seconds, and the stream ends if it throws or returns another key.
     ///   - messages: returns what an event sends. It runs without a `Caller`, after the component's own handler of the event.
     ///     An event with a message of more than 4 MiB of JSON becomes a dead letter.
+    /// - Returns: the handle for transient messages.
+    @discardableResult
     public func stream<Payload, Input: Codable & Sendable, Output>(
         _ route: String, of event: Event<Payload>, as output: Output.Type = Output.self, to audience: Audience,
         key: (@Sendable (Input) async throws -> String)?,
         messages: @escaping @Sendable (Payload) throws -> [StreamMessage<Output>]
-    ) {
+    ) -> StreamHandle<Output> {
+        declareStream(route, topics: event.topics, to: audience, key: key) {
+            try messages(event.payloadForHandler(of: $0))
+        }
+    }
+
+    /// Declares a stream that has no input and no key.
+    @discardableResult
+    public func stream<Payload, Output>(
+        _ route: String, of event: Event<Payload>, as output: Output.Type = Output.self, to audience: Audience,
+        messages: @escaping @Sendable (Payload) throws -> [StreamMessage<Output>]
+    ) -> StreamHandle<Output> {
+        let key: (@Sendable (NoContent) async throws -> String)? = nil
+        return stream(route, of: event, as: output, to: audience, key: key, messages: messages)
+    }
+
+    /// Declares a stream that has no event, and only the transient messages of its handle. The other parameters are those of
+    /// `stream(_:of:as:to:key:messages:)`.
+    public func stream<Input: Codable & Sendable, Output>(
+        _ route: String, as output: Output.Type, to audience: Audience,
+        key: @escaping @Sendable (Input) async throws -> String
+    ) -> StreamHandle<Output> {
+        declareStream(route, topics: [], to: audience, key: key) { _ in [] }
+    }
+
+    /// Declares a stream that has no event, no input and no key.
+    public func stream<Output>(_ route: String, as output: Output.Type, to audience: Audience) -> StreamHandle<Output> {
+        let key: (@Sendable (NoContent) async throws -> String)? = nil
+        return declareStream(route, topics: [], to: audience, key: key) { _ in [] }
+    }
+
+    private func declareStream<Input: Codable & Sendable, Output>(
+        _ route: String, topics: [String], to audience: Audience, key: (@Sendable (Input) async throws -> String)?,
+        messages: @escaping @Sendable (Message) throws -> [StreamMessage<Output>]
+    ) -> StreamHandle<Output> {
         let subject: String = "the stream '\(route)'"
         let path: String = String(route.dropFirst("GET ".count))
+        let handle = StreamHandle<Output>(
+            path: path, hasKey: key != nil, hasMillisecondDates: environment.hostSettings.hasMillisecondDates,
+            sender: transients)
         guard route.hasPrefix("GET /"), key != nil || !path.contains(where: "{:*".contains) else {
-            return reject(subject, because: AppError("it must begin with 'GET /', and needs a `key` for parameters"))
+            reject(subject, because: AppError("it must begin with 'GET /', and needs a `key` for parameters"))
+            return handle
         }
         var keyMethod: RESTMethod?
         if let key {
@@ -43,35 +85,16 @@ extension ComponentContext {
             if partition != nil { addInternal(service) }
             keyMethod = RESTMethod.all(of: [service]).first
         }
-        let hasMillisecondDates: Bool = environment.hostSettings.hasMillisecondDates
         let stream = DeclaredStream(
-            path: path, audience: audience, input: Input.self, output: output, topics: event.topics, key: keyMethod
+            path: path, audience: audience, input: Input.self, output: Output.self, topics: topics, key: keyMethod
         ) { received in
-            try messages(event.payloadForHandler(of: received)).map { message in
-                guard (message.key == nil) == (key == nil) else {
-                    throw PoisonMessage("a message of \(subject) must have a key exactly if the stream has one")
-                }
-                let json: [UInt8] = try ResponseJSON.$hasMillisecondDates.withValue(hasMillisecondDates) {
-                    try ResponseJSON.encode(message.value)
-                }
-                guard json.count <= StreamLog.maxMessageBytes else {
-                    throw PoisonMessage(
-                        "a message of \(subject) has \(json.count) bytes; the limit is \(StreamLog.maxMessageBytes)")
-                }
-                return (key: message.key, user: message.user, data: String(decoding: json, as: UTF8.self))
+            try messages(received).map {
+                try handle.row(of: $0, maxBytes: StreamLog.maxMessageBytes, error: PoisonMessage.init)
             }
         }
         declare(subject) { $0.streams.append(stream) }
-        document(route, query: Input.self, headers: ["Last-Event-ID"], response: .events(output))
-    }
-
-    /// Declares a stream that has no input and no key.
-    public func stream<Payload, Output>(
-        _ route: String, of event: Event<Payload>, as output: Output.Type = Output.self, to audience: Audience,
-        messages: @escaping @Sendable (Payload) throws -> [StreamMessage<Output>]
-    ) {
-        let key: (@Sendable (NoContent) async throws -> String)? = nil
-        stream(route, of: event, as: output, to: audience, key: key, messages: messages)
+        document(route, query: Input.self, headers: ["Last-Event-ID"], response: .events(Output.self))
+        return handle
     }
 
     /// Adds the routes and event handlers of the streams. Those of a partitioned component run in its fronts, on the database
@@ -81,25 +104,48 @@ extension ComponentContext {
         guard migrations.contains(where: { $0.label == StreamTables.migrations[0].label }) else {
             throw AppError("\(instance.component) has a stream; add `StreamTables.migrations` to its `migrations`")
         }
-        let hub = StreamHub(log: StreamLog(database: database, clock: clock), store: store, time: time, logger: logger)
+        let home: any SQLDatabase = partition == nil ? database : storedDatabases.first ?? database
+        let hub = StreamHub(log: StreamLog(database: home, clock: clock), store: store, time: time, logger: logger)
         declare { $0.streamHub = hub }
-        run(hub.services)
+        transients.withLock { $0 = TransientSender(to: hub, reach: transientReach, logger: logger) }
+        // The owner of a partition has no clients, and only sends.
+        if partition == nil { run(hub.services) }
         endRouteMiddleware()
         for stream in parts.streams {
             router.get(RouterPath(stream.path)) { try await stream.respond(to: $0, $1, from: hub) }
             declare { $0.audiences["GET \(RouterPath(stream.path))"] = stream.audience }
-            for subscription in stream.topics.map({ EventSubscription(of: instance.component, to: $0) }) {
-                let earlier: EventHandler? = parts.handlers.first { $0.subscription == subscription }
-                let handle: @Sendable (Message) async throws -> Void = { message in
-                    try await earlier?.handle(message)
-                    try await hub.log.append(message, to: stream)
-                }
-                let probe: Subscriber.Probe = { _ in _ = try await hub.log.database.query("SELECT 1") }
-                let handler = EventHandler(
-                    subscription: subscription, handle: handle, probe: earlier?.probe ?? probe,
-                    isTransactional: earlier?.isTransactional ?? false)
-                declare { $0.handlers = $0.handlers.filter { $0.subscription != subscription } + [handler] }
+            for topic in stream.topics { subscribe(stream, to: topic, feeding: hub) }
+        }
+    }
+
+    private var transientReach: TransientSender.Reach {
+        guard Simulation.world == nil, let settings = environment.runtime()?.settings else { return .test }
+        let isAlone: Bool = settings.controlPlane == nil && !settings.usesPostgresEngines
+        return isAlone && partition == nil ? .ownHub : .allProcesses
+    }
+
+    /// Makes the handler of a topic store the messages of a stream after its other work.
+    private func subscribe(_ stream: DeclaredStream, to topic: String, feeding hub: StreamHub) {
+        let subscription = EventSubscription(of: instance.component, to: topic)
+        let earlier: EventHandler? = parts.handlers.first { $0.subscription == subscription }
+        let append: @Sendable (ArraySlice<Message>) async throws -> Void = { events in
+            try await hub.feed.append(events.compactMap(stream.addition))
+        }
+        let handle: @Sendable (Message) async throws -> Void = { message in
+            try await earlier?.handle(message)
+            try await append([message])
+        }
+        let probe: Subscriber.Probe = { _ in _ = try await hub.log.database.query("SELECT 1") }
+        var handler = EventHandler(
+            subscription: subscription, handle: handle, probe: earlier?.probe ?? probe,
+            isTransactional: earlier?.isTransactional ?? false)
+        if earlier == nil || earlier?.sequence != nil {
+            handler.sequence = { messages in
+                let count: Int = try await earlier?.sequence?(messages) ?? messages.count
+                try await append(messages[..<count])
+                return count
             }
         }
+        declare { $0.handlers = $0.handlers.filter { $0.subscription != subscription } + [handler] }
     }
 }

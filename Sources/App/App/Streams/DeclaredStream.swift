@@ -23,11 +23,18 @@ struct DeclaredStream: Sendable {
     let topics: [String]
     /// Returns the key of a client. In a partitioned component it calls the owner of the input.
     let key: RESTMethod?
-    let messages: @Sendable (Message) throws -> [(key: String?, user: String?, data: String)]
+    let messages: @Sendable (Message) throws -> [StreamLog.Row]
 
     /// Returns the name under which the log has the messages for a key and user. As a hash, it compares them byte by byte.
-    func channel(_ key: String?, _ user: String?) throws -> String {
+    static func channel(of path: String, _ key: String?, _ user: String?) throws -> String {
         try Fingerprint.of([RequestRules.key("GET", path), key, user] as [String?])
+    }
+
+    /// Returns nil if the event sends nothing.
+    func addition(for event: Message) throws -> StreamLog.Addition? {
+        let rows: [StreamLog.Row] = try messages(event)
+        guard !rows.isEmpty else { return nil }
+        return StreamLog.Addition(source: try event.id.isEmpty ? nil : Fingerprint.of([path, event.id]), rows: rows)
     }
 
     /// Admits a client. The port's timeout and concurrency limit end with this call, before the body is written.
@@ -35,7 +42,8 @@ struct DeclaredStream: Sendable {
         try await AudienceCheck(audience: audience).handle(request, context: context) { request, context in
             let channels: [String] = try await channels(for: request, context)
             let position: Int64? = request.headers[.lastEventID].flatMap { $0.isEmpty ? nil : Int64($0) ?? -1 }
-            guard let first = try await hub.log.page(after: position, of: channels) else {
+            let connectedAt: Int64 = request.headers[.streamConnectedAt].flatMap { Int64($0) } ?? .max
+            guard let first = try await hub.log.page(after: position, of: channels, connectedAt: connectedAt) else {
                 throw Problem("missed-events", status: 410, detail: "Connect without this Last-Event-ID, and reload.")
             }
             var headers: HTTPFields = [.contentType: "text/event-stream", .cacheControl: "no-store, no-transform"]
@@ -55,6 +63,8 @@ struct DeclaredStream: Sendable {
             headers[.endlessStream] = "1"
             headers[HTTPField.Name("x-accel-buffering")!] = "no"
             let body = ResponseBody { writer in
+                var follower: StreamHub.Follower = follower
+                follower.direct = DirectBodyWriter(beside: writer)
                 // After any failure the client connects again, and then gets its status.
                 try? await hub.follow(follower, from: first) { try await writer.write($0) }
                 try await writer.finish(nil)
@@ -69,7 +79,7 @@ struct DeclaredStream: Sendable {
             path: key?.pathNames.map { context.parameters.get($0) ?? "" } ?? [], query: request.uri.query ?? "",
             body: request.body.collect(upTo: context.maxUploadSize))
         let chosen: String? = try json.map { try JSONCoding.decode(String.self, from: $0.readableBytesView) }
-        return try Set([nil, Caller.current.subject]).map { try channel(chosen, $0) }.sorted()
+        return try Set([nil, Caller.current.subject]).map { try Self.channel(of: path, chosen, $0) }.sorted()
     }
 
     /// Takes a client's request through all that admitted it: its token, `App.middleware`, the audience and the key
@@ -105,6 +115,8 @@ struct DeclaredStream: Sendable {
 extension HTTPField.Name {
     package static let lastEventID: Self = Self("last-event-id")!
     package static let prefer: Self = Self("prefer")!
+    /// Lets the client of a test, which only pretends to stay connected, read the transient messages after a position.
+    package static let streamConnectedAt: Self = Self("apus-connected-at")!
     /// Marks a response whose body does not end, so that a test does not wait for it.
     package static let endlessStream: Self = Self("apus-stream")!
 }

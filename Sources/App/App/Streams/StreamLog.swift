@@ -29,6 +29,26 @@ struct StreamLog: Sendable {
         let channel: String
     }
 
+    typealias Row = (channel: String, data: String)
+
+    /// The messages of one event for one stream.
+    struct Addition: Sendable {
+        /// The source of the messages that only connected clients get.
+        static let transientSource: String = "transient"
+
+        /// Identifies the event and the stream; nil for an event without an ID.
+        let source: String?
+        let rows: [Row]
+
+        static func transient(_ rows: [Row]) -> Addition { Addition(source: transientSource, rows: rows) }
+
+        /// The source, if a second addition with it is a duplicate.
+        var uniqueSource: String? { source == Self.transientSource ? nil : source }
+    }
+
+    /// New entries with their JSON, and the position before them.
+    typealias Appended = (previous: Int64, new: [(entry: Entry, data: String)])
+
     /// The entries up to the position `end`, of a log that ends at `head`.
     typealias Page = (entries: [Entry], end: Int64, head: Int64)
 
@@ -36,32 +56,59 @@ struct StreamLog: Sendable {
     static let maxPageBytes: Int = 1 << 20
     static let maxMessageBytes: Int = 4 << 20
     private static let retention: Duration = .seconds(86_400)
-    private static let pageRows: Int = 100
+    static let pageRows: Int = 100
     private static let readHead: SQLQuery = "SELECT head FROM apus_stream_head"
 
     let database: any SQLDatabase
-    let clock: WallClock
+    let notifications: StreamNotifications
+    /// Stores additions, except those that an earlier delivery has. Concurrent calls share their statements.
+    let append: SQLBatch<[Addition], Appended>
+    private let clock: WallClock
 
-    /// Adds the messages of an event, unless an earlier delivery has.
-    func append(_ event: Message, to stream: DeclaredStream) async throws {
-        let rows: [(String, String)] = try stream.messages(event).map { try (stream.channel($0.key, $0.user), $0.data) }
-        guard !rows.isEmpty else { return }
-        let source: String? = try event.id.isEmpty ? nil : Fingerprint.of([stream.path, event.id])
-        try await database.transaction { [clock] sql in
-            guard try sql.query("SELECT 1 FROM apus_stream_log WHERE source = \(source)").isEmpty else { return }
-            var head: Int64 = try sql.queryValue(Self.readHead, as: Int64.self) ?? 0
-            for (channel, data) in rows {
-                let id: Int64 = max(head + 1, clock.milliseconds * 1_000)
-                try sql.execute("INSERT INTO apus_stream_log VALUES (\(id), \(head), \(source), \(channel), \(data))")
-                head = id
-            }
-            try sql.execute(
-                "INSERT INTO apus_stream_head VALUES (1, \(head)) ON CONFLICT (id) DO UPDATE SET head = \(head)")
+    init(database: any SQLDatabase, clock: WallClock) {
+        let notifications = StreamNotifications(of: database)
+        self.database = database
+        self.clock = clock
+        self.notifications = notifications
+        append = database.batched { calls, sql in
+            try Self.write(calls, at: clock.milliseconds * 1_000, announcedBy: notifications.announcement, in: sql)
         }
     }
 
+    private static func write(
+        _ calls: [[Addition]], at now: Int64, announcedBy announcement: SQLQuery?, in sql: any SQLConnection
+    )
+        throws -> [Appended]
+    {
+        let sources: [String] = calls.joined().compactMap(\.uniqueSource)
+        let found: [[SQLRow]] = try sql.query(
+            each: [readHead] + sources.map { "SELECT 1 FROM apus_stream_log WHERE source = \($0) LIMIT 1" })
+        var head: Int64 = try found[0].first?.decode(at: 0) ?? 0
+        var known: Set<String> = Set(zip(sources, found.dropFirst()).filter { !$1.isEmpty }.map(\.0))
+        var writes: [SQLQuery] = []
+        let results: [Appended] = calls.map { additions in
+            var appended: Appended = (head, [])
+            for addition in additions where addition.uniqueSource.map({ known.insert($0).inserted }) ?? true {
+                for (channel, data) in addition.rows {
+                    let id: Int64 = max(head + 1, now)
+                    writes.append(
+                        "INSERT INTO apus_stream_log VALUES (\(id), \(head), \(addition.source), \(channel), \(data))")
+                    appended.new.append((Entry(id: id, channel: channel), data))
+                    head = id
+                }
+            }
+            return appended
+        }
+        guard !writes.isEmpty else { return results }
+        writes.append("INSERT INTO apus_stream_head VALUES (1, \(head)) ON CONFLICT (id) DO UPDATE SET head = \(head)")
+        try sql.execute(each: writes + [announcement].compactMap(\.self))
+        return results
+    }
+
     /// Returns the next entries of some or all channels, and none without a position; nil if it is too old or unknown.
-    func page(after position: Int64?, of channels: [String]?) async throws -> Page? {
+    ///
+    /// - Parameter connectedAt: the head when the client has connected. Transient messages up to it are left out.
+    func page(after position: Int64?, of channels: [String]?, connectedAt: Int64 = .max) async throws -> Page? {
         try await database.read { sql -> Page? in
             let head: Int64 = try sql.queryValue(Self.readHead, as: Int64.self) ?? 0
             guard let position, position != head else { return ([], head, head) }
@@ -69,8 +116,10 @@ struct StreamLog: Sendable {
             let previous: Int64? = try sql.queryValue("SELECT previous \(later) ORDER BY id LIMIT 1", as: Int64.self)
             guard previous == position else { return nil }
             let filter: SQLQuery = channels.map { "AND channel IN (\(list: $0))" } ?? ""
+            let isWanted: SQLQuery = "(id > \(connectedAt) OR COALESCE(source, '') <> \(Addition.transientSource))"
             let entries: [Entry] = try sql.query(
-                "SELECT id, channel \(later) \(filter) ORDER BY id LIMIT \(Self.pageRows)", as: Entry.self)
+                "SELECT id, channel \(later) \(filter) AND \(isWanted) ORDER BY id LIMIT \(Self.pageRows)",
+                as: Entry.self)
             return (entries, entries.count == Self.pageRows ? entries[entries.count - 1].id : head, head)
         }
     }

@@ -49,17 +49,39 @@ struct StreamMessages: Sendable {
         let missing: [Int64] = cache.withLock { cache in ids.filter { cache[$0] == nil } }
         guard !missing.isEmpty else { return [:] }
         var loaded: [Int64: [ByteBuffer]] = [:]
-        for (id, data) in try await log.data(of: missing) {
-            // The data is compact JSON, which has no line ends.
-            var text: ByteBuffer = ByteBuffer(string: "id: \(id)\ndata: \(data)\n\n")
-            var chunks: [ByteBuffer] = []
-            while text.readableBytes > 0, let slice = text.readSlice(length: min(text.readableBytes, Self.chunkBytes)) {
-                chunks.append(slice.withUnsafeReadableBytes { ByteBuffer(bytes: $0) })
-            }
-            cache.withLock { $0.insert(chunks, for: id) }
-            loaded[id] = chunks
-        }
+        for (id, data) in try await log.data(of: missing) { loaded[id] = add(data, id: id) }
         return loaded
+    }
+
+    /// Encodes a message into the cache, and returns its chunks.
+    @discardableResult
+    func add(_ data: String, id: Int64) -> [ByteBuffer] {
+        // The data is compact JSON, which has no line ends.
+        var text: ByteBuffer = ByteBuffer(string: "id: \(id)\ndata: \(data)\n\n")
+        var chunks: [ByteBuffer] = []
+        while text.readableBytes > 0, let slice = text.readSlice(length: min(text.readableBytes, Self.chunkBytes)) {
+            chunks.append(slice.withUnsafeReadableBytes { ByteBuffer(bytes: $0) })
+        }
+        cache.withLock { $0.insert(chunks, for: id) }
+        return chunks
+    }
+
+    /// Returns the text of some items, if all are in memory and fit into one chunk.
+    func text(of items: [StreamClient.Item]) -> ByteBuffer? {
+        var text: ByteBuffer = ByteBuffer()
+        for item in items {
+            let chunks: [ByteBuffer]? =
+                switch item {
+                case .stored(let id): cache.withLock { $0[id] }
+                case .transient(let own): [own]
+                case .heartbeat: nil
+                }
+            guard let chunks, chunks.count == 1, text.readableBytes + chunks[0].readableBytes <= Self.chunkBytes else {
+                return nil
+            }
+            text.writeImmutableBuffer(chunks[0])
+        }
+        return text
     }
 
     /// Writes messages in chunks, until one brings the total to `maxBytes`. Returns the number of messages.

@@ -38,7 +38,7 @@ struct PacedWriter: ResponseBodyWriter {
     private static let maxUnsentKernelBytes: SocketOptionValue = 32 << 10
 
     private var parent: any ResponseBodyWriter
-    private let channel: any Channel
+    let channel: any Channel
     private var unconfirmedBytes: Int = 0
 
     /// Returns the body of a response, paced if its length is unknown.

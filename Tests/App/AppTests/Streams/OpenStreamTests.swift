@@ -26,7 +26,7 @@ struct OpenStreamTests {
         {
             let parts = try app.harness.process(of: "board").context.parts
             let hub = try #require(parts.streamHub)
-            let channels = [try parts.streams[0].channel(course, nil)]
+            let channels = [try DeclaredStream.channel(of: parts.streams[0].path, course, nil)]
             let page = try await hub.log.page(after: id.flatMap { Int64($0) }, of: channels)
             let first = try #require(page)
             let text = Locked("")
@@ -58,11 +58,11 @@ struct OpenStreamTests {
 
             let gate = Signal<Void>()
             let slow = try await Follower.start("run", in: app, gate: gate)
-            try await app.post("flood", course: "run", copies: (StreamHub.maxBufferedPages + 1) * 100)
+            try await app.post("flood", course: "run", copies: StreamClient.maxQueuedMessages + 100)
             try await app.post("last")
             try await eventually { fast.messages.last == "last" }
             gate.send()
-            try await slow.task.value
+            _ = await slow.task.result
             #expect(slow.messages.isEmpty && fast.messages.count == 252)
             let id = slow.text.withLock { $0 }.streamedIDs.last
             #expect(try await app.posts("run", after: id).next() == "flood")
