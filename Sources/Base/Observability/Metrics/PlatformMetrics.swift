@@ -68,7 +68,6 @@ enum PlatformMetrics {
         "apus_messages_delivered_total": "Deliveries to a group, including redeliveries.",
         "apus_messages_disk_free_bytes": "Free space on the file system of the message log.",
         "apus_messages_lag": "Messages that a consumer group has not yet processed.",
-            "Transient messages of streams that could not be sent to other processes.",
         "apus_messages_postponed_total": "Deliveries that cost no attempt: unreadable ones, and those in an outage.",
         "apus_messages_published_total": "Messages that a topic accepted.",
         "apus_messages_redelivered_total": "Deliveries after the first attempt.",
@@ -132,6 +131,7 @@ enum PlatformMetrics {
         "apus_stock_losses_total":
             "Losses of stock records that a partition has detected after a failover or a restore.",
         "apus_stream_dropped_messages_total":
+            "Transient messages of streams that could not be sent to other processes.",
         "apus_telemetry_dropped_total": "Spans, log lines and series dropped before they reached a collector.",
         "apus_telemetry_sent_total": "Spans, log lines and series accepted by a collector.",
         "apus_two_phase_duration_seconds": "Duration of two-phase commits.",

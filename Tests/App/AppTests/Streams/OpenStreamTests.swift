@@ -89,7 +89,8 @@ struct OpenStreamTests {
 
             let small = StreamMessages(of: hub.log)
             small.setCapacity(bytes: 1)
-            let channel = try app.harness.process(of: "board").context.parts.streams[0].channel("swim", nil)
+            let channel = try DeclaredStream.channel(
+                of: app.harness.process(of: "board").context.parts.streams[0].path, "swim", nil)
             let own = try #require(page).entries.filter { $0.channel == channel }.map(\.id)
             let received = Locked("")
             try await small.send(own) { chunk in received.withLock { $0 += String(buffer: chunk) } }
