@@ -213,6 +213,16 @@ struct Orders: Component {
     }
 }
 
+struct Token: Codable {
+    let number: Int
+    let sentAt: Int
+}
+
+struct TokenRange: Codable {
+    let first: Int
+    let count: Int
+}
+
 struct Live: Component {
     static let migrations: [SQLMigration] =
         StreamTables.migrations + [
@@ -224,6 +234,8 @@ struct Live: Component {
                 ])
         ]
     static let subscriptions: [any AnyEvent] = [Orders.placed, Orders.ticked]
+    static let generate: RPCMethod<TokenRange, NoContent> = .init("Live.Generate", rest: "POST /tokens")
+    static let tokenInterval: Duration = .milliseconds(5)
 
     static func build(_ app: ComponentContext) {
         app.on(Orders.placed) { order, sql in
@@ -235,5 +247,15 @@ struct Live: Component {
             }
         }
         app.stream("GET /ticks", of: Orders.ticked, as: Stamp.self, to: .anyone) { stamp in [.toEveryone(stamp)] }
+        let tokens: StreamHandle<Token> = app.stream("GET /tokens", as: Token.self, to: .anyone)
+        app.expose(generate, to: .users) { range in
+            let start = ContinuousClock.now
+            for index in 0..<range.count {
+                try await Task.sleep(until: start + tokenInterval * (index + 1))
+                let sentAt = Int(Date().timeIntervalSince1970 * 1e6)
+                try await tokens.send(.toEveryone(Token(number: range.first + index, sentAt: sentAt)))
+            }
+            return NoContent()
+        }
     }
 }
