@@ -37,18 +37,18 @@ final class OwnedPartition {
     private var writtenRow: Int?
     /// The open messages from this position on come from an earlier owner, and are not loaded yet.
     private var restored: Int = 0
-    private var loaded: [Int: (key: String?, weight: Int)] = [:]
-    private var keyWeights: [String?: Int] = [:]
-    /// The bytes that may still be read ahead.
-    private(set) var room: Int
-    private let reserve: Int
+    private var window: ReadAheadWindow
 
     init(_ row: SQLRow, of group: GroupKey, window: Int) throws {
-        (self.group, room, reserve) = (group, window, window / 2)
+        self.group = group
+        self.window = ReadAheadWindow(bytes: window, minWeight: Self.minWeight)
         (partition, shift) = try (row.decode("partition"), row.decode("shift"))
         (version, progress) = try (row.decode("version"), PartitionProgress(row))
         written = version
     }
+
+    /// The bytes that may still be read ahead.
+    var room: Int { window.room }
 
     /// Whether a write has yet to check the last row that was read. It must do so before later rows are loaded.
     var hasUncheckedRow: Bool { unsaved != nil }
@@ -57,7 +57,7 @@ final class OwnedPartition {
 
     /// The position of the next read. A parked key is resumed when none of its messages is loaded.
     var start: Int {
-        let resumed: Int? = progress.parked.lazy.filter { self.keyWeights[$0.key] == nil }.map(\.value).min()
+        let resumed: Int? = progress.parked.lazy.filter { !self.window.contains(key: $0.key) }.map(\.value).min()
         return min(progress.open.first(from: restored) ?? progress.next, resumed ?? progress.next)
     }
 
@@ -79,10 +79,7 @@ final class OwnedPartition {
                         deadLetters.append(delivery.message.dead(because: "it is older than the topic's maxAge"))
                         finish(end)
                     } else {
-                        let weight: Int = max(delivery.message.byteCount, Self.minWeight)
-                        loaded[end] = (delivery.message.key, weight)
-                        keyWeights[delivery.message.key, default: 0] += weight
-                        room -= weight
+                        window.insert(delivery.message, at: end)
                         dispatcher.admit(delivery, due: retry.due)
                     }
                 }
@@ -106,8 +103,7 @@ final class OwnedPartition {
         if position >= progress.next { progress.parkedCount += 1 }
         if let key {
             if stopped.contains(key) { return false }
-            // A key's share of the window shrinks as that fills, and the reserve is only for each key's first message.
-            if let weight = keyWeights[key], weight >= (room - reserve) / 8 {
+            if window.isFull(for: key) {
                 progress.parked[key] = position
                 stopped.insert(key)
                 return false
@@ -121,10 +117,7 @@ final class OwnedPartition {
     func finish(_ position: Int) {
         progress.open.remove(position)
         (progress.retries[position], isDirty) = (nil, true)
-        guard let (key, weight) = loaded.removeValue(forKey: position) else { return }
-        if let key { finishedKeys.unwritten.insert(key) }
-        room += weight
-        keyWeights[key] = keyWeights[key].flatMap { $0 > weight ? $0 - weight : nil }
+        if let key = window.remove(at: position) { finishedKeys.unwritten.insert(key) }
     }
 
     /// Returns whether a finished message of a key would be delivered again after a crash, and so after its successor.

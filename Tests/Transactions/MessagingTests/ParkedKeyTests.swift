@@ -58,8 +58,11 @@ import Testing
 
     private func endBackoffs() throws { try directory.advance(to: directory.now + 61_000) }
 
-    @Test(arguments: [1000, 4000])
-    func `a parked key catches up in order, with reads in proportion to its backlog`(backlog: Int) throws {
+    @Test(arguments: [1000, 4000], [false, true])
+    func `a parked key catches up in order, with reads in proportion to its backlog`(backlog: Int, inSequences: Bool)
+        throws
+    {
+        if inSequences { reader.dispatcher.sequenceMembers = [1] }
         try publish((0..<2 * backlog).map { $0 % 2 == 0 ? "stuck" : "other \($0)" })
         #expect(try consume { $0 != "stuck" }.count == backlog)
         #expect(reader.cursor.parked.count == 1)

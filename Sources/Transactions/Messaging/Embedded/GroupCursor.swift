@@ -77,6 +77,7 @@ struct GroupCursor {
 
     /// Frees the room of a loaded message.
     mutating func finish(_ offset: Int) {
-        if let key = window.remove(at: offset), parked[key] != nil { resumable.insert(key) }
+        guard let key = window.remove(at: offset), parked[key] != nil, !window.contains(key: key) else { return }
+        resumable.insert(key)
     }
 }

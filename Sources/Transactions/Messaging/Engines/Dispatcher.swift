@@ -57,8 +57,6 @@ package final class Dispatcher {
     package var deadLetters: [Delivery] = []
     /// The earliest time at which `advance` may have something to do.
     package private(set) var nextDue = UnixTime.max
-    /// The bytes that are read ahead, by partition.
-    @exclusivity(unchecked) private(set) var bytes = [Int](repeating: 0, count: MessageLimits.maxPartitions)
     @exclusivity(unchecked) private var entries: [Int: Entry] = [:]
     /// The messages that wait behind the current one of each key.
     @exclusivity(unchecked) private var queues: [String: Deque<Entry>] = [:]
@@ -96,7 +94,6 @@ package final class Dispatcher {
     package func admit(_ delivery: consuming Delivery, due: UnixTime = 0) {
         let entry = Entry(delivery, due: due)
         entries[entry.delivery.tag.message] = entry
-        bytes[entry.delivery.partition] += entry.byteCount
         if let key = entry.delivery.message.key {
             entry.isBehind = queues[key]?.append(entry) != nil
             if entry.isBehind { return }
@@ -232,7 +229,6 @@ package final class Dispatcher {
     }
 
     private func forget(_ entry: Entry) {
-        bytes[entry.delivery.partition] -= entry.byteCount
         guard let key = entry.delivery.message.key, let index = queues.index(forKey: key) else { return }
         guard let next = queues.values[index].popFirst() else { return _ = queues.remove(at: index) }
         next.isBehind = false
@@ -251,7 +247,6 @@ package final class Dispatcher {
             if entry.isBehind {
                 release(entry)
                 entries[entry.delivery.tag.message] = nil
-                bytes[entry.delivery.partition] -= entry.byteCount
             } else {
                 release(entry)
                 remove(entry.delivery.tag.message)

@@ -32,13 +32,13 @@ package struct ReadAheadWindow {
         if let key = message.key { keyWeights[key, default: 0] += weight }
     }
 
-    /// - Returns: the message's key, if the window now has no message with that key.
-    @discardableResult
+    /// - Returns: the message's key; nil if it has none, or is not in the window.
     package mutating func remove(at position: Int) -> String? {
         guard let (key, weight) = messages.removeValue(forKey: position) else { return nil }
         room += weight
         guard let key, let index = keyWeights.index(forKey: key) else { return nil }
         keyWeights.values[index] -= weight
-        return keyWeights.values[index] > 0 ? nil : keyWeights.remove(at: index).key
+        if keyWeights.values[index] == 0 { keyWeights.remove(at: index) }
+        return key
     }
 }
