@@ -53,12 +53,8 @@ import Testing
         try await store.put("lost", "", lease: other.grantLease(ttlSeconds: 14).id)
         var changes = try await store.watch(.key("lost")).makeAsyncIterator()
         try await store.running {
-            let renewing = Task {
-                while true {
-                    _ = try await store.keepAlive(kept)
-                    try await Task.sleep(for: .seconds(3))
-                }
-            }
+            // Each renewal waits half a second for others.
+            let renewing = Task { while true { _ = try await store.keepAlive(kept) } }
             defer { renewing.cancel() }
             _ = try await changes.next()
         }
@@ -75,7 +71,6 @@ import Testing
         var expirer = LeaseExpirer(log)
         try await eventually {
             try await expirer.poll()
-            try await Task.sleep(for: LeaseExpirer.delay(of: log))
             return log.isQuiet
         }
         try await expirer.poll()

@@ -38,7 +38,6 @@ import Testing
                 return cost.transactions <= Self.windowSeconds * Self.maxTransactionsPerSecond
                     && (isPooled || cost.bytes <= Self.windowSeconds * Self.maxBytesPerSecond)
             }
-            try await Task.sleep(for: .milliseconds(500))
             return expensive.isEmpty
         }
         let excessiveCosts = expensive.map { $0.cost(ofLast: Self.windowSeconds) }
