@@ -94,25 +94,24 @@ import Testing
         try await bench.database.transaction { sql in
             for id in ids { try worker.replace(id, with: "job", input: 0, delay: .zero, in: sql) }
         }
-        try await worker.running { worker in
-            try await eventually { bench.calls.count == ids.count }
-            try await tick(1)
-            try await time.waitForSleeper(until: .milliseconds(400))
-            let before = database.reads.withLock { $0 }
-            for number in 2...4 { try await tick(number) }
-            try await time.waitForSleeper(until: .seconds(1))
-            #expect(database.reads.withLock { $0 } - before == 3)
-            try await bench.database.transaction { sql in
-                for id in ids { _ = try worker.cancel(id, reason: "test", in: sql) }
-            }
-            worker.queue.checkStops()
-            try await eventually { worker.queue.claims.isEmpty }
-            let afterEnd = database.reads.withLock { $0 }
-            for _ in 1...5 {
-                time.advance(by: .milliseconds(200))
-                await Task.yield()
-            }
-            #expect(database.reads.withLock { $0 } == afterEnd)
+        // The rest of the runner does not run, because its maintenance reads too.
+        _ = try await worker.startDue(in: bench.database) { _, run in Task { await run() } }
+        try await eventually { bench.calls.count == ids.count }
+        database.reads.withLock { $0 = 0 }
+        async let _ = worker.queue.watchCancellations()
+        for number in 1...3 { try await tick(number) }
+        try await time.waitForSleeper(until: .milliseconds(800))
+        #expect(database.reads.withLock { $0 } == 3)
+        try await bench.database.transaction { sql in
+            for id in ids { _ = try worker.cancel(id, reason: "test", in: sql) }
         }
+        try await tick(4)
+        try await eventually { worker.queue.claims.isEmpty }
+        try await eventually {
+            guard time.sleeperCount > 0 else { return true }
+            time.advance(by: .milliseconds(200))
+            return false
+        }
+        #expect(database.reads.withLock { $0 } == 4)
     }
 }
