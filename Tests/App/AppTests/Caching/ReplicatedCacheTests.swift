@@ -44,9 +44,9 @@ import Testing
         try await server.sql("CREATE EXTENSION pg_stat_statements")
         let replica = try await Replica.start(Guild.self, server.url())
         func calls(matching pattern: String) async throws -> Int {
-            let condition = "query ~ '\(pattern)' AND query !~ 'pg_stat_statements'"
+            let condition: SQLQuery = "query ~ \(pattern) AND query !~ 'pg_stat_statements'"
             let query: SQLQuery = "SELECT COALESCE(SUM(calls), 0)::bigint FROM public.pg_stat_statements"
-            return try await replica["roster"].database.query("\(query) WHERE \(raw: condition)")[0].decode(at: 0)
+            return try await replica["roster"].database.query("\(query) WHERE \(condition)")[0].decode(at: 0)
         }
         _ = try await roles(of: replica).value(for: "ada")
         // Time is counted in the polls of the process. The purge at the start may fall into the first attempt.
