@@ -1,3 +1,4 @@
+import ApusResilience
 import ApusSQL
 import Logging
 
@@ -5,7 +6,8 @@ extension OutboxRelay {
     func relayUntilCancelled() async {
         var outage = Outage("relay the outbox", logger: logger)
         var state = State()
-        var pause: Duration = interval
+        let fresh = Backoff(from: interval, to: max(interval, Self.maxPollInterval))
+        var backoff: Backoff = fresh
         while !Task.isCancelled {
             do {
                 try await relay(&state)
@@ -21,8 +23,8 @@ extension OutboxRelay {
                 continue
             }
             if state.rest > .zero { try? await Task.sleep(for: state.rest) }
-            pause = state.isActive ? interval : max(interval, min(pause * 2, Self.maxPollInterval))
-            await link.wait(pause)
+            if state.isActive { backoff = fresh }
+            await link.wait(backoff.next())
         }
     }
 

@@ -8,7 +8,7 @@ import Testing
 
 /// The way of an event from its commit to its handler and its stream, on PostgreSQL.
 @Suite(.tags(.system), .serialized) struct EventPathTests {
-    init() { Newsroom.Archive.hook.withLock { $0 = nil } }
+    init() { Newsroom.Archive.hook.withLock { $0 = .init() } }
 
     @Test(arguments: [false, true]) func `two commits precede a handler`(isRemote: Bool) async throws {
         let server = try await PostgresServer(["fsync = off", "shared_preload_libraries = 'pg_stat_statements'"])
@@ -19,7 +19,7 @@ import Testing
             isRemote ? try await Replica.start(Newsroom.self, server.url(), running: ["archive"]) : publisher
         let counts = Locked<[Int]>([])
         Newsroom.Archive.hook.withLock {
-            $0 = { sql in
+            $0.run = { sql in
                 let begun: Int? = try sql.queryValue(
                     "SELECT CAST(SUM(calls) AS BIGINT) FROM public.pg_stat_statements WHERE query LIKE 'BEGIN READ WRITE%'"
                 )
@@ -47,7 +47,7 @@ import Testing
         let replica = try await Replica.start(Newsroom.self, PostgresServer.shared.newDatabase())
         let transactions = Locked<Set<String>>([])
         Newsroom.Archive.hook.withLock {
-            $0 = { sql in
+            $0.run = { sql in
                 let id: String? = try sql.queryValue("SELECT CAST(pg_current_xact_id() AS TEXT)")
                 transactions.withLock { _ = $0.insert(id ?? "") }
             }
@@ -84,7 +84,7 @@ import Testing
         try await eventually { try await replicas[0].stories().count >= 240 }
         #expect(try await replicas[0].stories() == Array(1...240))
         let stored: SQLQuery =
-            "SELECT CAST(SUM(head) AS BIGINT) FROM newsroom_apus.apus_broker_heads WHERE topic = 'filed'"
+            "SELECT CAST(SUM(head) AS BIGINT) FROM newsroom__apus.apus_broker_heads WHERE topic = 'filed'"
         #expect(try await replicas[0]["reporters"].database.query(stored, as: Int.self) == [240])
         for replica in replicas { try await replica.stop() }
     }

@@ -24,12 +24,16 @@ struct Newsroom: App {
             SQLMigration("1", statements: ["CREATE TABLE stories (place BIGINT NOT NULL, number BIGINT NOT NULL)"])
         ]
         static let subscriptions: [any AnyEvent] = [filed]
+        static let hook = Locked(Hook())
+
         /// Runs in the handler, before its write.
-        static let hook = Locked<(@Sendable (any SQLConnection) throws -> Void)?>(nil)
+        struct Hook {
+            var run: @Sendable (any SQLConnection) throws -> Void = { _ in }
+        }
 
         static func build(_ app: ComponentContext) {
             app.on(filed) { number, sql in
-                try hook.withLock { $0 }?(sql)
+                try hook.withLock { $0 }.run(sql)
                 try sql.execute("INSERT INTO stories SELECT COUNT(*), CAST(\(number) AS BIGINT) FROM stories")
                 if number < 0 { throw Problem.notFound("There is no such story.") }
             }
