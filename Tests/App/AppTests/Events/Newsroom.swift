@@ -74,6 +74,7 @@ extension Replica {
     /// Runs `body` with a function that returns the messages of a client of the ticker.
     func followingTicker(_ body: (() -> [String]) async throws -> Void) async throws {
         let hub = try #require(self["ticker"].parts.streamHub)
+        hub.port.withLock { $0.maxClients = 8 }
         let channels = [try DeclaredStream.channel(of: "/ticker", nil, nil)]
         let page = try await hub.log.page(after: nil, of: channels)
         let first = try #require(page)
