@@ -84,7 +84,7 @@ final class SharedPoll: Sendable {
         // In a constant order, the text repeats, and its prepared statement is used again.
         let rows: [(condition: SQLQuery, answer: Signal<Bool>)] =
             questions.map { ($0.condition($0.subject.namespace), $0.answer) }.sorted { $0.0.sql < $1.0.sql }
-        let values: [SQLQuery] = rows.enumerated().map { "(\(raw: String($0)), (\($1.condition)) IS TRUE)" }
+        let values: [SQLQuery] = rows.enumerated().map { "(CAST(\($0) AS BIGINT), (\($1.condition)) IS TRUE)" }
         // Only the true conditions have a row, because hosted servers bill the bytes that they send.
         let query: SQLQuery =
             "SELECT n FROM (VALUES \(SQLQuery(joining: values, with: ", "))) AS conditions (n, holds) WHERE holds"

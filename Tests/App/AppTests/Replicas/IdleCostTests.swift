@@ -14,8 +14,14 @@ import Testing
     private static let maxTransactionsPerSecond = 2
     private static let maxBytesPerSecond = 1_000_000_000 / (30 * 86_400)
 
-    @Test(arguments: [false, true])
-    func `idle replicas make two transactions a second at most, and still notice work`(isPooled: Bool) async throws {
+    @Test func `idle replicas make two transactions a second at most, and still notice work`() async throws {
+        // Both mostly wait, so they share their time.
+        async let direct: Void = checkReplicas(isPooled: false)
+        try await checkReplicas(isPooled: true)
+        try await direct
+    }
+
+    private func checkReplicas(isPooled: Bool) async throws {
         let server = try await PostgresServer.shared
         let pooler = isPooled ? try await PgBouncer(before: server) : nil
         defer { pooler?.stop() }
@@ -41,7 +47,7 @@ import Testing
             return expensive.isEmpty
         }
         let excessiveCosts = expensive.map { $0.cost(ofLast: Self.windowSeconds) }
-        #expect(excessiveCosts.isEmpty, "\(excessiveCosts)")
+        #expect(excessiveCosts.isEmpty, "behind a pooler: \(isPooled)")
 
         var changes = try await replicas[1]["rooms"].store.watch(.key("news")).makeAsyncIterator()
         try await replicas[0]["rooms"].store.put("news", "on")
