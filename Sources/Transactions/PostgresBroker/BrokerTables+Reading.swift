@@ -111,7 +111,7 @@ extension BrokerTables {
             SELECT hashtextextended(concat(
                 (SELECT string_agg(concat(w, h.head, ' ', p.version), ' ' ORDER BY w.topic, w.group_name, w.partition)
                     FROM \(Self.partitions(where: "true"))),
-                (SELECT string_agg(entry, ';' ORDER BY entry) FROM unnest(string_to_array((\(Self.members)), ';')) AS entry)
+                (\(Self.members))
             ), 0) AS digest
             """
         return try await run([query], writes: false)[0][0].decode(at: 0)

@@ -1,6 +1,5 @@
 import ApusMessaging
 import ApusPostgres
-import ApusPostgresBroker
 import ApusPrimitives
 import ApusResilience
 import ApusSQL
@@ -9,6 +8,8 @@ import Logging
 import TestSupport
 import TestTiers
 import Testing
+
+@testable import ApusPostgresBroker
 
 @Suite(.serialized, .tags(.system), .timeLimit(.minutes(10))) struct PostgresBrokerTests {
     private let group = ConsumerGroup(
@@ -97,6 +98,32 @@ import Testing
                 }
             }
             #expect(seen.withLock { $0.count == 16 && $0.values.allSatisfy { $0 == $0.sorted() && $0.last == 1_002 } })
+        }
+    }
+
+    @Test func `retention that has found no change notices later messages, their end and their expiry`() async throws {
+        try await with { bench, database, _ in
+            let broker = try #require(bench.broker as? PostgresBroker)
+            let retention = Retention(broker: broker)
+            /// Returns the group's status after enough rounds to have read a change, and to skip further ones.
+            func settle(_ topic: String) async throws -> TopicStatus.Group? {
+                for _ in 0..<4 { _ = try await retention.apply() }
+                return try await retention.apply().first { $0.name == topic }?.groups.first
+            }
+            let empty = try await settle("t")
+            #expect(empty?.lag == 0)
+            try await bench.publish("1")
+            let waiting = try await settle("t")
+            #expect(waiting?.lag == 1)
+            _ = try await bench.drain(1)
+            _ = try await settle("t")
+            let stored = try await number("SELECT count(*) FROM apus_broker_log", in: database)
+            #expect(stored == 0)
+
+            try await broker.declare(Topic("brief", partitions: 1, maxAge: .seconds(1)))
+            try await broker.declare(ConsumerGroup("g", topic: "brief"))
+            try await broker.publish(Message("old"), to: "brief")
+            try await eventually { try await settle("brief")?.deadLetters == 1 }
         }
     }
 
