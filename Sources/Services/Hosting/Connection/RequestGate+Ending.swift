@@ -67,14 +67,22 @@ extension RequestGate {
     private func schedule(at moment: NIODeadline, _ context: ChannelHandlerContext) {
         if timer != nil, timerFires <= moment { return }
         guard context.channel.isActive else { return }
-        timer?.cancel()
+        cancelTimer()
         timerFires = moment
         timer = context.eventLoop.assumeIsolated().scheduleTask(deadline: moment) {
+            guard self.timer != nil, self.timerFires == moment else { return }
             self.timer = nil
             guard let expires = self.expires else { return }
             if expires > .now() { return self.schedule(at: expires, context) }
             self.expired(context)
         }
+    }
+
+    /// NIO searches all timers of the event loop for a cancelled one. When a server stops, all its connections end together,
+    /// and that would take quadratic time. So the timer of a draining connection is left to fire without an effect.
+    func cancelTimer() {
+        let old: Scheduled<Void>? = timer.take()
+        if !isDraining { old?.cancel() }
     }
 
     private func expired(_ context: ChannelHandlerContext) {

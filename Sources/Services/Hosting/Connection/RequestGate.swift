@@ -152,7 +152,7 @@ final class RequestGate: ChannelDuplexHandler {
     }
 
     func handlerRemoved(context: ChannelHandlerContext) {
-        timer?.cancel()
+        cancelTimer()
     }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
@@ -293,7 +293,7 @@ final class RequestGate: ChannelDuplexHandler {
     }
 
     func channelInactive(context: ChannelHandlerContext) {
-        timer?.cancel()
+        cancelTimer()
         control.clientDisconnected()
         if reading == .body { context.fireErrorCaught(ClientDisconnected()) }
         reading = .discarding
