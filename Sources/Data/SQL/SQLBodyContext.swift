@@ -1,11 +1,16 @@
-/// Carries the task-local values of a transaction to the bodies that it runs on other threads, with `SQLSavepoints.runEach`.
+/// The task-local values of a transaction, which the bodies that it runs with `SQLSavepoints.runEach` need on their threads.
+package protocol SQLTaskLocals: AnyObject, Sendable {
+    /// Runs `body` with these values.
+    func enter<Value>(_ body: () throws -> Value) rethrows -> Value
+}
+
 package enum SQLBodyContext {
-    /// Calls its argument with the task-local values of the current transaction.
-    @TaskLocal package static var enter: (@Sendable (() throws -> Void) throws -> Void)?
+    /// This is an object and not a closure, because Swift 6.3 miscompiles a task-local closure in an optimized build.
+    @TaskLocal package static var current: (any SQLTaskLocals)?
 
     /// Returns a body that sees the values of the current transaction on any thread.
     package static func binding(_ body: @escaping SQLBody) -> SQLBody {
-        guard let enter else { return body }
-        return { connection in try enter { try body(connection) } }
+        guard let current else { return body }
+        return { connection in try current.enter { try body(connection) } }
     }
 }

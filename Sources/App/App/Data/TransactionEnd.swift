@@ -3,8 +3,8 @@ import ApusPrimitives
 /// The work that the bodies of a component's transaction leave for its end, whether it commits or not.
 ///
 /// Other transactions can commit between a body and its commit, so a body must not assume that they see its writes.
-final class TransactionEnd: Sendable {
-    @TaskLocal static var current: TransactionEnd?
+final class TransactionEnd: SQLTaskLocals {
+    static var current: TransactionEnd? { SQLBodyContext.current as? TransactionEnd }
 
     let outbox: OutboxFeed.Transaction
     /// Nil after the end, when a discarded run of a body may still be going on.
@@ -18,10 +18,8 @@ final class TransactionEnd: Sendable {
 
     /// Runs a body of this transaction. The bodies that it runs on other threads belong to the transaction too.
     func enter<T>(_ body: () throws -> T) rethrows -> T {
-        try Self.$current.withValue(self) {
-            try OutboxFeed.Transaction.$current.withValue(outbox) {
-                try SQLBodyContext.$enter.withValue({ [self] in try enter($0) }, operation: body)
-            }
+        try SQLBodyContext.$current.withValue(self) {
+            try OutboxFeed.Transaction.$current.withValue(outbox, operation: body)
         }
     }
 
