@@ -63,7 +63,7 @@ extension BrokerTables {
 
     /// Returns the statements of a transaction that takes messages from an outbox. The second returns `is_unchanged`,
     /// which is true unless `topic` is outdated. Each further one returns a row if it has stored the messages of its part.
-    func take(_ transfer: OutboxTransfer, as parts: [Part], into topic: Topic) -> [SQLQuery] {
+    func take(_ transfer: OutboxTransfer, as parts: [Part], into topic: Topic, notifies: Bool) -> [SQLQuery] {
         let name: String = topic.name.normalizedName
         let isUnchanged: SQLQuery =
             "(SELECT partitions FROM apus_broker_topics WHERE name = \(name)) = \(topic.partitions)"
@@ -72,7 +72,7 @@ extension BrokerTables {
         let removal: SQLQuery = """
             \(transfer.removal(isUnchanged))
             SELECT set_config('apus.transfers', (count(*) > 0)::text, true), set_config('synchronous_commit', 'off', true),
-                CASE WHEN count(*) > 0 THEN (\(notify(of: name)))::text END, \(isUnchanged) AS is_unchanged
+                CASE WHEN count(*) > 0 AND \(notifies ? 1 : 0) = 1 THEN (\(notify(of: name)))::text END, \(isUnchanged) AS is_unchanged
             FROM gone
             """
         let appends: [SQLQuery] = parts.map {

@@ -9,8 +9,10 @@ import Metrics
 
 /// Serves all consumers of a process while it has any. Each cycle batches their writes and reads into one transaction.
 actor ConsumerLoop {
-    /// How long verdicts wait for others to share their commit. Nothing else waits for them.
-    private static let verdictDelay: Duration = .milliseconds(2)
+    /// How long verdicts wait for others to share their commit. They use up their member's credit meanwhile, so the delay is
+    /// shorter for a member that has little.
+    private static let maxVerdictDelay: Duration = .milliseconds(10)
+    private static let verdictDelayPerCredit: Duration = .microseconds(50)
     /// How long first attempts stay unsaved, so that those of quick handlers share the commit of their verdicts.
     private static let attemptDelay: Duration = .milliseconds(10)
     private static let pollInterval: Duration = .milliseconds(250)
@@ -19,6 +21,9 @@ actor ConsumerLoop {
     /// The timeout of a cycle, in case its connection hangs.
     private static let timeout: Duration = .seconds(15)
 
+    /// Whether the last heartbeat has found no consumer in another process, so that nobody needs a notification. One that
+    /// joins announces itself, and its own heartbeats find the messages until then.
+    nonisolated let isAlone: Locked<Bool> = Locked(false)
     private let tables: BrokerTables
     private let logger: Logger
     private let heartbeat = Heartbeat()
@@ -95,9 +100,10 @@ actor ConsumerLoop {
 
     func settle(_ tags: [Delivery.Tag], _ verdict: Verdict, by member: Int) async throws {
         try verdict.validate()
-        try session(of: member).settle(tags, verdict, by: member, at: heartbeat.now)
+        let session: GroupSession = try session(of: member)
+        session.settle(tags, verdict, by: member, at: heartbeat.now)
         // A message that has waited for this one saves the verdict sooner.
-        try await saved(within: Self.verdictDelay)
+        try await saved(within: min(Self.maxVerdictDelay, Self.verdictDelayPerCredit * (session.members[member] ?? 0)))
     }
 
     /// Returns when all changes so far are committed.
@@ -120,7 +126,10 @@ actor ConsumerLoop {
 
     /// Handles a notification of new messages in `topic`, or in any topic if nil. An empty name means any other change.
     func notice(_ topic: String?) {
-        if topic == "" { heartbeat.hurry() }
+        if topic == "" {
+            isAlone.withLock { $0 = false }
+            heartbeat.hurry()
+        }
         for session in sessions where topic == nil || topic == session.key.topic {
             for lease in session.leases { lease?.isStale = true }
         }
@@ -168,8 +177,7 @@ actor ConsumerLoop {
         var outage = Outage("reach the broker's tables", logger: logger)
         while !sessions.isEmpty || announces {
             let isSaveDue: Bool = saveDue.map { $0 <= .now } ?? true
-            let saves: Bool =
-                isSaveDue || announces || heartbeat.due <= .now || sessions.contains(where: \.needsSavingBeforeRead)
+            let saves: Bool = isSaveDue || announces || heartbeat.due <= .now
             if saves { saveDue = nil }
             let outcome: Signal<Void> = saves ? exchange(&nextSave, with: Signal()) : Signal()
             let woken: Signal<Void> = Signal()
@@ -198,6 +206,7 @@ actor ConsumerLoop {
             }
         }
         listener.cancel()
+        isAlone.withLock { $0 = false }
         isRunning = false
         exchange(&nextSave, with: Signal()).send()
     }
@@ -239,6 +248,10 @@ actor ConsumerLoop {
         for step in steps {
             results.removeFirst(step.statements.count - 1)
             try step.apply(results.removeFirst())
+        }
+        if beat != nil {
+            let hasOthers: Bool = heartbeat.processes.values.joined().contains { $0 != tables.process }
+            isAlone.withLock { $0 = !hasOthers }
         }
         return true
     }

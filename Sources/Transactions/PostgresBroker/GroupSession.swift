@@ -39,10 +39,6 @@ final class GroupSession {
     /// Whether a heartbeat may have to change an owner although nothing has changed in the tables.
     var needsAssignment: Bool { leases.contains { $0.map { $0.hasUnreadable || $0.shift > 0 } ?? false } }
 
-    var needsSavingBeforeRead: Bool {
-        leases.contains { $0.map { $0.hasUncheckedRow && ($0.isStale || $0.start < $0.head) } ?? false }
-    }
-
     /// Returns whether the progress must be saved before a delivery begins.
     ///
     /// That is not so for most first attempts. If the process ends before it has saved one, the message gets one attempt
@@ -164,7 +160,7 @@ final class GroupSession {
     func load(appended chunk: LogChunk) throws -> Bool {
         guard let lease = leases[chunk.partition] else { return true }
         let start: Int = chunk.positions.lowerBound
-        guard !lease.isDraining, !lease.hasUncheckedRow, lease.room > 0, lease.start == start else { return false }
+        guard !lease.isDraining, lease.room > 0, lease.start == start else { return false }
         lease.head = max(lease.head, chunk.end)
         try lease.load([chunk], from: start, expiry: 0, into: dispatcher)
         return true

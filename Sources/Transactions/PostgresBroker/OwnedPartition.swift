@@ -31,10 +31,10 @@ final class OwnedPartition {
     private var finishedKeys: (unwritten: Set<String>, unconfirmed: Set<String>) = ([], [])
     /// The version of the last write, whose outcome may be unknown.
     private var written: Int
-    /// The last row of the log that was read and is not covered by a confirmed write.
-    private var unsaved: (end: Int, time: UnixTime)?
-    /// The end of the row that the last write has checked.
-    private var writtenRow: Int?
+    /// The last row of each read of the log that is not covered by a confirmed write.
+    private var unsaved: [(end: Int, time: UnixTime)] = []
+    /// The number of those that the last write has checked.
+    private var writtenCount: Int = 0
     /// The open messages from this position on come from an earlier owner, and are not loaded yet.
     private var restored: Int = 0
     private var window: ReadAheadWindow
@@ -50,9 +50,6 @@ final class OwnedPartition {
     /// The bytes that may still be read ahead.
     var room: Int { window.room }
 
-    /// Whether a write has yet to check the last row that was read. It must do so before later rows are loaded.
-    var hasUncheckedRow: Bool { unsaved != nil }
-
     var needsSaving: Bool { isDirty || written > version }
 
     /// The position of the next read. A parked key is resumed when none of its messages is loaded.
@@ -66,10 +63,11 @@ final class OwnedPartition {
         // Once a key's message is skipped, its later ones must be skipped too.
         var stopped: Set<String> = Set(progress.parked.filter { $0.value < start }.keys)
         var end: Int = start
+        var last: LogChunk?
         for chunk in chunks where room > 0 && chunk.positions.contains(end) {
-            (unsaved, isDirty, mayHaveExpired) = (
-                (chunk.end, chunk.time), true, chunk.time < expiry || !chunk.isFor(group)
-            )
+            last = chunk
+            isDirty = true
+            mayHaveExpired = chunk.time < expiry || !chunk.isFor(group)
             if !chunk.isFor(group) { end = chunk.end }
             while end < chunk.end, room > 0 {
                 if opens(end, key: chunk.message(at: end).key, stopped: &stopped) {
@@ -86,6 +84,7 @@ final class OwnedPartition {
                 end += 1
             }
         }
+        if let last { unsaved.append((last.end, last.time)) }
         guard end > start || start >= head else {
             throw MessagingError(
                 .corrupt, "partition \(partition) of '\(group.topic)' lacks the messages from \(start) on")
@@ -129,13 +128,18 @@ final class OwnedPartition {
     func save(in tables: BrokerTables, deadLetterTopic: String?, releases: Bool) -> [SQLQuery] {
         (written, isDirty) = (written + 1, false)
         finishedKeys = ([], finishedKeys.unwritten.union(finishedKeys.unconfirmed))
-        writtenRow = unsaved?.end
-        // The fence also checks the last row read: a promoted standby may lack it, and reuse its positions.
+        writtenCount = unsaved.count
+        let ends: String = unsaved.map { "\($0.end)" }.joined(separator: ",")
+        let times: String = unsaved.map { "\($0.time)" }.joined(separator: ",")
+        // The fence also checks the rows that were read: a server that has crashed, or a promoted standby, may lack them and
+        // reuse their positions.
         let fence: SQLQuery = """
             topic = \(group.topic) AND group_name = \(group.name) AND partition = \(partition)
             AND version BETWEEN \(version) AND \(written) AND owner = \(tables.process)
-            AND (\(unsaved?.end ?? 0) = 0 OR EXISTS (SELECT FROM apus_broker_log WHERE topic = \(group.topic)
-                AND partition = \(partition) AND end_position = \(unsaved?.end ?? 0) AND time_ms = \(unsaved?.time ?? 0)))
+            AND NOT EXISTS (
+                SELECT FROM unnest(string_to_array(\(ends), ',')::bigint[], string_to_array(\(times), ',')::bigint[]) AS r (e, t)
+                WHERE t IS DISTINCT FROM (SELECT time_ms FROM apus_broker_log
+                    WHERE topic = \(group.topic) AND partition = \(partition) AND end_position = e))
             """
         let update: SQLQuery = """
             UPDATE apus_broker_progress SET version = \(written), owner = NULLIF(\(releases ? "" : tables.process), ''),
@@ -150,6 +154,6 @@ final class OwnedPartition {
     func confirmSave() {
         version = written
         finishedKeys.unconfirmed = []
-        if unsaved?.end == writtenRow { unsaved = nil }
+        unsaved.removeFirst(exchange(&writtenCount, with: 0))
     }
 }

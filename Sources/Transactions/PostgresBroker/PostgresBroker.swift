@@ -97,7 +97,9 @@ public final class PostgresBroker: MessageBroker, Service {
         var chunks: [LogChunk] = []
         _ = try await transfer.messages.tracingPublish(to: topic.name) { messages in
             let parts: [BrokerTables.Part] = BrokerTables.parts(of: messages, in: topic)
-            let results: [[SQLRow]] = try await tables.run(tables.take(transfer, as: parts, into: topic), writes: true)
+            let statements: [SQLQuery] = tables.take(
+                transfer, as: parts, into: topic, notifies: !loop.isAlone.withLock { $0 })
+            let results: [[SQLRow]] = try await tables.run(statements, writes: true)
             guard try results[1][0].decode("is_unchanged", as: Bool?.self) == true else {
                 known.withLock { $0[transfer.topic] = nil }
                 throw MessagingError.unknown(topic: transfer.topic)
