@@ -4,11 +4,12 @@ import NIOCore
 
 /// The open streams of a hub, by their channels.
 struct StreamClients: Sendable {
-    private typealias Delivery = (client: StreamClient, parcel: StreamClient.Parcel)
+    /// Clients by their event loops, which is nil for those without a direct writer.
+    private typealias ByLoop = [ObjectIdentifier?: [ObjectIdentifier: StreamClient]]
 
     private struct State {
         var all: [ObjectIdentifier: StreamClient] = [:]
-        var byChannel: [String: [ObjectIdentifier: StreamClient]] = [:]
+        var byChannel: [String: ByLoop] = [:]
         var countsByCaller: [String: Int] = [:]
     }
 
@@ -33,7 +34,9 @@ struct StreamClients: Sendable {
         let id = ObjectIdentifier(client)
         return state.withLock { state in
             state.all[id] = client
-            for channel in client.follower.channels { state.byChannel[channel, default: [:]][id] = client }
+            for channel in client.follower.channels {
+                state.byChannel[channel, default: [:]][client.loopID, default: [:]][id] = client
+            }
             state.countsByCaller[client.follower.caller, default: 0] += 1
             return state.all.count == 1
         }
@@ -45,7 +48,10 @@ struct StreamClients: Sendable {
         state.withLock { state in
             state.all[id] = nil
             for channel in client.follower.channels {
-                state.byChannel[channel]?[id] = nil
+                state.byChannel[channel]?[client.loopID]?[id] = nil
+                if state.byChannel[channel]?[client.loopID]?.isEmpty == true {
+                    state.byChannel[channel]?[client.loopID] = nil
+                }
                 if state.byChannel[channel]?.isEmpty == true { state.byChannel[channel] = nil }
             }
             state.countsByCaller[caller] = state.countsByCaller[caller].flatMap { $0 > 1 ? $0 - 1 : nil }
@@ -54,45 +60,49 @@ struct StreamClients: Sendable {
 
     func sendHeartbeat() {
         let parcel = StreamClient.Parcel(items: [.heartbeat], text: Self.heartbeat)
-        deliver(all.map { ($0, parcel) })
+        for group in Dictionary(grouping: all, by: \.loopID).values { offer(to: group) { _ in parcel } }
     }
 
     /// Gives each client the messages of its channels, in the order in which they are passed.
     ///
     /// - Parameter text: returns the whole text of some items, or nil if the tasks of the clients must send them.
-    func send(_ messages: [(channel: String, item: StreamClient.Item)], text: ([StreamClient.Item]) -> ByteBuffer?) {
+    func send(
+        _ messages: [(channel: String, item: StreamClient.Item)],
+        text: @escaping @Sendable ([StreamClient.Item]) -> ByteBuffer?
+    ) {
         let places: [String: [Int]] = Dictionary(grouping: messages.indices) { messages[$0].channel }
-        func parcel(of places: [Int]) -> StreamClient.Parcel {
+        let parcel: @Sendable ([Int]) -> StreamClient.Parcel = { places in
             let items: [StreamClient.Item] = places.map { messages[$0].item }
             return StreamClient.Parcel(items: items, text: text(items))
         }
-        var deliveries: [Delivery] = []
         for (channel, own) in places {
-            guard let clients = state.withLock({ $0.byChannel[channel] }) else { continue }
-            let shared: StreamClient.Parcel = parcel(of: own)
-            for client in clients.values {
-                let served: [String] = places.count == 1 ? [] : client.follower.channels.filter { places[$0] != nil }
-                if served.count < 2 {
-                    deliveries.append((client, shared))
-                } else if served[0] == channel {
-                    deliveries.append((client, parcel(of: served.flatMap { places[$0] ?? [] }.sorted())))
+            guard let byLoop = state.withLock({ $0.byChannel[channel] }) else { continue }
+            let shared: StreamClient.Parcel = parcel(own)
+            for group in byLoop.values {
+                offer(to: group.values) { client in
+                    let served: [String] =
+                        places.count == 1 ? [] : client.follower.channels.filter { places[$0] != nil }
+                    guard served.count > 1 else { return shared }
+                    // A client with messages in several channels gets them all with those of its first.
+                    return served[0] == channel ? parcel(served.flatMap { places[$0] ?? [] }.sorted()) : nil
                 }
             }
         }
-        deliver(deliveries)
     }
 
-    /// Makes one call on each event loop, which costs much less than waking a task for each client.
-    private func deliver(_ deliveries: [Delivery]) {
-        let byLoop: [ObjectIdentifier?: [Delivery]] = Dictionary(grouping: deliveries) {
-            $0.client.follower.direct.map { ObjectIdentifier($0.eventLoop) }
+    /// Makes one call on the event loop of some clients, which costs much less than waking a task for each.
+    private func offer(
+        to clients: some Collection<StreamClient> & Sendable,
+        parcel: @escaping @Sendable (StreamClient) -> StreamClient.Parcel?
+    ) {
+        let offer: @Sendable () -> Void = { [time] in
+            let now: MonotonicTime = time.now()
+            for client in clients { if let own = parcel(client) { client.offer(own, at: now) } }
         }
-        for group in byLoop.values {
-            let offer: @Sendable () -> Void = { [time] in
-                let now: MonotonicTime = time.now()
-                for (client, parcel) in group { client.offer(parcel, at: now) }
-            }
-            if let direct = group[0].client.follower.direct { direct.eventLoop.execute(offer) } else { offer() }
-        }
+        if let direct = clients.first?.follower.direct { direct.eventLoop.execute(offer) } else { offer() }
     }
+}
+
+extension StreamClient {
+    fileprivate var loopID: ObjectIdentifier? { follower.direct.map { ObjectIdentifier($0.eventLoop) } }
 }
