@@ -9,12 +9,10 @@ import Metrics
 
 /// Serves all consumers of a process while it has any. Each cycle batches their writes and reads into one transaction.
 actor ConsumerLoop {
-    /// How long verdicts wait for others to share their commit. They use up their member's credit meanwhile, so the delay is
-    /// shorter for a member that has little.
-    private static let maxVerdictDelay: Duration = .milliseconds(10)
-    private static let verdictDelayPerCredit: Duration = .microseconds(50)
+    /// How long verdicts wait for others to share their commit, unless they use up half of a member's credit meanwhile.
+    private static let verdictDelay: Duration = .milliseconds(10)
     /// How long first attempts stay unsaved, so that those of quick handlers share the commit of their verdicts.
-    private static let attemptDelay: Duration = .milliseconds(10)
+    private static let attemptDelay: Duration = .milliseconds(20)
     private static let pollInterval: Duration = .milliseconds(250)
     /// Without notifications, polls become rarer the longer no message has come, and end after this time. The heartbeat remains.
     private static let pollingTime: Duration = .seconds(12)
@@ -32,6 +30,7 @@ actor ConsumerLoop {
     private var lastMember: Int = 0
     /// The time until which changes may stay unsaved; nil if the next cycle saves them.
     private var saveDue: ContinuousClock.Instant?
+    private var unsavedVerdicts: Int = 0
     private var lastMessage: ContinuousClock.Instant = .now
     private var lastPoll: ContinuousClock.Instant = .now
     /// Whether a read of partitions is under way.
@@ -102,8 +101,10 @@ actor ConsumerLoop {
         try verdict.validate()
         let session: GroupSession = try session(of: member)
         session.settle(tags, verdict, by: member, at: heartbeat.now)
+        unsavedVerdicts += tags.count
+        let isUrgent: Bool = 2 * unsavedVerdicts >= session.members[member] ?? 0
         // A message that has waited for this one saves the verdict sooner.
-        try await saved(within: min(Self.maxVerdictDelay, Self.verdictDelayPerCredit * (session.members[member] ?? 0)))
+        try await saved(within: isUrgent ? .zero : Self.verdictDelay)
     }
 
     /// Returns when all changes so far are committed.
@@ -178,7 +179,10 @@ actor ConsumerLoop {
         while !sessions.isEmpty || announces {
             let isSaveDue: Bool = saveDue.map { $0 <= .now } ?? true
             let saves: Bool = isSaveDue || announces || heartbeat.due <= .now
-            if saves { saveDue = nil }
+            if saves {
+                saveDue = nil
+                unsavedVerdicts = 0
+            }
             let outcome: Signal<Void> = saves ? exchange(&nextSave, with: Signal()) : Signal()
             let woken: Signal<Void> = Signal()
             wakeUp = woken

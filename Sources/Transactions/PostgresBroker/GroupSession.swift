@@ -69,7 +69,7 @@ final class GroupSession {
                 if verdict.postponement == .unreadable { leases[delivery.partition]?.hasUnreadable = true }
             }
         }
-        exchange(&changed, with: Signal()).send()
+        if dispatcher.readyCount > 0 { exchange(&changed, with: Signal()).send() }
     }
 
     private func locate(_ number: Int) -> (lease: OwnedPartition?, position: Int) {

@@ -30,6 +30,8 @@ struct OutboxBatch: Sendable {
     /// The value of the ordering column in the last row.
     let last: Int
     let isFull: Bool
+    /// Whether the outbox had no later topic when `next` read the batch.
+    private(set) var isLastTopic: Bool = false
 
     var ids: [[UInt8]] { rows.map(\.id) }
 
@@ -73,14 +75,18 @@ struct OutboxBatch: Sendable {
 
     /// Returns the query for the oldest rows that fit into a batch, and at least one. It reads no message that does not fit.
     ///
-    /// - Parameter column: the integer column that orders the rows.
-    static func query(from table: SQLQuery, where condition: SQLQuery, by column: SQLQuery, limit: Int) -> SQLQuery {
+    /// - Parameters:
+    ///   - column: the integer column that orders the rows.
+    ///   - more: further columns, each with a comma before it.
+    static func query(
+        from table: SQLQuery, where condition: SQLQuery, by column: SQLQuery, limit: Int, selecting more: SQLQuery = ""
+    ) -> SQLQuery {
         let sameRow: SQLQuery = """
             own.lane = sized.lane AND own.position = sized.position AND own.id = sized.id AND own.topic = sized.topic
             """
         let query: SQLQuery = """
             SELECT lane, position, id, bytes, (SELECT message FROM \(table) AS own WHERE \(sameRow) LIMIT 1) AS message,
-                sequence, topic, candidates
+                sequence, topic, candidates\(more)
             FROM (SELECT oldest.*, COUNT(*) OVER () AS candidates, SUM(bytes) OVER (ORDER BY sequence, lane) AS total
                 FROM (SELECT lane, position, id, bytes, topic, \(column) AS sequence FROM \(table) WHERE \(condition)
                     ORDER BY \(column), lane LIMIT \(limit)) AS oldest) AS sized
@@ -97,10 +103,15 @@ struct OutboxBatch: Sendable {
                 SELECT topic, position FROM apus_outbox WHERE topic > \(previous) ORDER BY topic, position LIMIT 1)
             """
         let condition: SQLQuery = "topic = (SELECT topic FROM head) AND position >= (SELECT position FROM head)"
-        let rest: SQLQuery = query(from: "apus_outbox", where: condition, by: "position", limit: maxRows)
+        let rest: SQLQuery = query(
+            from: "apus_outbox", where: condition, by: "position", limit: maxRows,
+            selecting: ", (SELECT MIN(topic) FROM apus_outbox WHERE topic > (SELECT topic FROM head)) AS next_topic")
         let whole: SQLQuery = "\(first) \(rest)"
         let found: [SQLRow] = try await database.read { try $0.query(whole.withoutResultLimit) }
-        return try found.first.map { try OutboxBatch(of: $0.decode("topic"), found, limit: maxRows) }
+        guard let row = found.first else { return nil }
+        var batch = try OutboxBatch(of: row.decode("topic"), found, limit: maxRows)
+        batch.isLastTopic = row["next_topic"] == SQLValue.null
+        return batch
     }
 
     func messages() throws -> [Message] {

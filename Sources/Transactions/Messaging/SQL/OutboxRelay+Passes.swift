@@ -45,8 +45,10 @@ extension OutboxRelay {
         state.needsRead = true
         var previous: String = ""
         var failure: (any Error)?
-        while let batch = try await read(after: previous, &state) {
+        var isAtEnd: Bool = false
+        while !isAtEnd, let batch = try await read(after: previous, &state) {
             defer { previous = batch.topic }
+            isAtEnd = batch.isLastTopic
             state.isActive = true
             guard state.paused[batch.topic] == nil else { continue }
             do {
