@@ -28,6 +28,7 @@ public struct OutboundStream: Sendable {
     public struct Elements<Element: Sendable>: AsyncSequence, AsyncIteratorProtocol, Sendable {
         fileprivate let read: @Sendable () async throws -> Element?
 
+        /// Returns the sequence itself, so all of its loops consume the same body.
         public func makeAsyncIterator() -> Self { self }
 
         /// Waits for the next element, and returns nil at the end of the body.
