@@ -287,7 +287,10 @@ house.platform(
     on: [
         "Primitives", "Channels", "Resilience", "Placement", "Text", "Observability", "GRPC", "Coordination", "HTTP",
         "Patterns", "JSON", "Net",
-    ], using: [.asyncHTTPClient, .deque, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioPosix, .protobuf])
+    ],
+    using: [
+        .asyncHTTPClient, .deque, .httpTypes, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioPosix, .protobuf,
+    ])
 house.platform(
     "OTLP", on: ["Primitives", "Resilience", "Text", "Observability", "GRPC", "HTTP", "JSON", "Net"],
     using: [.asyncHTTPClient, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1, .nioPosix, .nioSSL, .protobuf])

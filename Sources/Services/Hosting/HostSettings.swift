@@ -66,6 +66,8 @@ public struct HostSettings: Sendable {
     /// Whether the host carries out a gateway's mirrored copies of writes, which otherwise get 403. Set it only for an
     /// instance that shares no data with those that get the originals.
     public var acceptsMirroredWrites: Bool = false
+    /// The body of the error responses on `port`.
+    public var errorFormat: ErrorFormat = .problem
     package var gatewayReach: GatewayReach = .outsideInternal
 
     /// The maximum size of a request body. A longer one is rejected with 413, without reading the rest.

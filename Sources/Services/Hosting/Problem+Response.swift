@@ -8,15 +8,18 @@ import NIOCore
 extension Problem {
     /// The HTTP response that carries this problem.
     public var response: Response {
-        var fields: HTTPFields = [.contentType: Self.contentType]
+        // Try the faster encoder first, as an overloaded host sends many error responses. Both give the same bytes.
+        response(contentType: Self.contentType, body: (try? JSONCoding.encodeQuickly(self)) ?? encoded())
+    }
+
+    func response(contentType: String, body: [UInt8]) -> Response {
+        var fields: HTTPFields = [.contentType: contentType]
         for (name, value) in headers {
             if let name = HTTPField.Name(name) { fields[name] = value }
         }
-        // Try the faster encoder first, as an overloaded host sends many error responses. Both give the same bytes.
-        let json: [UInt8] = (try? JSONCoding.encodeQuickly(self)) ?? encoded()
         return Response(
             status: HTTPResponse.Status(code: status), headers: fields,
-            body: ResponseBody(byteBuffer: ByteBuffer(bytes: json)))
+            body: ResponseBody(byteBuffer: ByteBuffer(bytes: body)))
     }
 
     /// Converts a handler's error to the problem for the caller; nil for an internal error, which is only logged.

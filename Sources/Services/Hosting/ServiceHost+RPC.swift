@@ -35,19 +35,7 @@ extension ServiceHost {
     static func addRoutes(of services: [RPCService], to router: Router<ServiceContext>, describesProto: Bool) {
         for method in RESTMethod.all(of: services) {
             guard let verb = HTTPRequest.Method(rawValue: method.method) else { continue }
-            router.on(RouterPath(method.path), method: verb) { request, context in
-                let path = method.pathNames.map { context.parameters.get($0) ?? "" }
-                if method.hasBody { try ServiceJSON.checkMediaType(of: request) }
-                let body: ByteBuffer = try await request.body.collect(upTo: context.maxUploadSize)
-                // The gateway may restrict `/admin` but leave its catch-all route `/` open. A request that spells
-                // `/admin` in an unusual way could then bypass the restriction. So if a request came through a
-                // catch-all route, check the access rules here too. The gateway sends them in a header.
-                return try await GatewayRules.applying(GatewayRules(request)?.forREST) {
-                    try await context.runningCalls {
-                        jsonResponse(try await method.answer(path: path, query: request.uri.query ?? "", body: body))
-                    }
-                }
-            }
+            router.on(RouterPath(method.path), method: verb) { try await method.response(to: $0, context: $1) }
         }
         // Serve the .proto files, if they can be generated from the services' types.
         for (name, text) in describesProto ? (try? ProtoFiles(services))?.texts ?? [:] : [:] {
@@ -83,7 +71,7 @@ extension ServiceHost {
         return try await request.body.collect(upTo: context.maxUploadSize)
     }
 
-    private static func jsonResponse(_ json: ByteBuffer?) -> Response {
+    static func jsonResponse(_ json: ByteBuffer?) -> Response {
         guard let json else { return Response(status: .noContent) }
         return Response(
             status: .ok, headers: [.contentType: "application/json"], body: ResponseBody(byteBuffer: json))

@@ -33,7 +33,7 @@ final class ServiceResponder: Sendable {
     let time: TimeSource
     let crossSite: CrossSiteGuard
     private let hasLongPolls: Bool
-    let authenticate: Caller.Authenticate?
+    let authenticator: RequestAuthenticator?
     let trustedProxies: Int
     private let hasRouteLimits: Bool
     /// Whether direct requests are known to match no route with limits of its own.
@@ -63,8 +63,7 @@ final class ServiceResponder: Sendable {
         hasRouteLimits = host.settings.limitsBodiesInRouter
         hasDirectRoutes = host.directRoutes != nil
         let verifiesBeforeAdmission: Bool = !admissions.isEmpty && mesh == nil
-        authenticate =
-            verifiesBeforeAdmission ? host.settings.authenticate : CallerKey.remembering(host.settings.authenticate)
+        authenticator = RequestAuthenticator(host.settings, remembersCallers: !verifiesBeforeAdmission)
         trustedProxies = host.settings.trustedProxies
         self.metrics = metrics
         if host.settings.servesJSONRPC {
@@ -238,12 +237,11 @@ final class ServiceResponder: Sendable {
     /// - Parameter caller: the request's caller, if it has been verified already.
     @inline(__always)
     func routed(_ request: Request, _ context: ServiceContext, as caller: Caller? = nil) async throws -> Response {
-        guard let authenticate, !Self.isHealthOrMetrics(request) else {
+        guard let authenticator, !Self.isHealthOrMetrics(request) else {
             return try await router.respond(to: request, context: context)
         }
         if let caller { return try await routed(request, context, for: caller) }
-        let fields: [String] = request.headers[values: .authorization]
-        return try await routed(request, context, for: Caller.authenticated(fields, by: authenticate))
+        return try await routed(request, context, for: authenticator.caller(of: request.head))
     }
 
     @inline(never)
@@ -302,7 +300,7 @@ final class ServiceResponder: Sendable {
                 "method": "\(request.method)", "route": "\(context.endpointPath ?? "-")",
                 "status": .stringConvertible(problem.status), "detail": "\(problem.detail ?? "")",
             ])
-        let response = problem.response
+        let response: Response = settings.current.errorFormat.response(for: problem, to: request.head)
         return request.method == .head ? response.createHeadResponse() : response
     }
 }

@@ -31,6 +31,8 @@ public protocol App: SendableMetatype {
     static func services(_ app: AppContext) throws -> [any Service]
     /// The middleware around all requests to the public HTTP port. The default is none.
     static var middleware: [any MiddlewareProtocol<Request, Response, ServiceContext>] { get }
+    /// The body of the public port's errors. The default is `.problem`, which is RFC 9457.
+    static var errorFormat: ErrorFormat { get }
     /// Whether the exposed methods are also served by JSON-RPC 2.0, at `POST /rpc` and on `APUS_RPC_PORT`. The default is false.
     ///
     /// Audiences and limits hold for each call. But `middleware` and proxies see only `/rpc`, so do not guard methods by path.
@@ -57,6 +59,8 @@ extension App {
     public static func services(_ app: AppContext) throws -> [any Service] { [] }
     /// No middleware.
     public static var middleware: [any MiddlewareProtocol<Request, Response, ServiceContext>] { [] }
+    /// Errors are sent as `application/problem+json`.
+    public static var errorFormat: ErrorFormat { .problem }
     /// False, so the methods have no JSON-RPC.
     public static var servesJSONRPC: Bool { false }
     /// False, so a date in a response has as many digits as its fraction needs.

@@ -31,6 +31,7 @@ package enum PublicPort {
         // A partitioned component holds each request in memory while it forwards it.
         settings.streamedRoutes = Set(components.filter { $0.partitionKey == nil }.flatMap(\.parts.uploads))
         settings.hasMillisecondDates = app.hasMillisecondDates
+        settings.errorFormat = app.errorFormat
         settings.servesJSONRPC = app.servesJSONRPC
         settings.gatewayReach = .all
         settings.servesMethodsDirectly = app.middleware.isEmpty

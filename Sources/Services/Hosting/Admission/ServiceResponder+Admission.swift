@@ -129,9 +129,7 @@ extension ServiceResponder {
         -> (caller: Caller?, key: Int)
     {
         var caller: Caller?
-        if let authenticate, mesh == nil {
-            caller = try await Caller.authenticated(head.headerFields[values: .authorization], by: authenticate)
-        }
+        if let authenticator, mesh == nil { caller = try await authenticator.caller(of: head) }
         let key: Int = CallerKey.of(caller, head, from: peer, trustedProxies: trustedProxies)
         control.slot?.setCaller(key)
         return (caller, key)

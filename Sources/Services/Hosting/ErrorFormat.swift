@@ -1,0 +1,36 @@
+public import ApusRPC
+package import HTTPTypes
+package import Hummingbird
+import NIOCore
+
+/// The body that an HTTP port sends for an error.
+///
+/// It applies to every error: those that handlers throw, and those of the host, such as 401, 404, 405, 413 and 422. The
+/// status and the headers of the `Problem` stay as they are.
+///
+///     static let errorFormat: ErrorFormat = .json { problem in Failure(message: problem.detail ?? problem.title) }
+public struct ErrorFormat: Sendable {
+    /// The content type and the bytes of an error.
+    package typealias Body = (contentType: String, bytes: [UInt8])
+
+    /// The type of the JSON body, or nil if that is the `Problem` itself.
+    package let bodyType: (any Decodable.Type)?
+    /// Returns the body of an error, or nil to send the `Problem`. The request is nil if its head could not be read.
+    package var body: @Sendable (Problem, HTTPRequest?) -> Body?
+
+    /// Sends the `Problem` as `application/problem+json` (RFC 9457).
+    public static let problem: ErrorFormat = ErrorFormat(bodyType: nil) { _, _ in nil }
+
+    /// Sends the result of `body` as `application/json`. If it cannot be encoded, the `Problem` is sent.
+    public static func json<Value: Codable>(_ body: @escaping @Sendable (Problem) -> Value) -> ErrorFormat {
+        ErrorFormat(bodyType: Value.self) { problem, _ in
+            (try? ResponseJSON.encode(body(problem))).map { ("application/json", $0) }
+        }
+    }
+
+    /// Returns the response that carries `problem` in this format.
+    package func response(for problem: Problem, to request: HTTPRequest?) -> Response {
+        guard let body = body(problem, request) else { return problem.response }
+        return problem.response(contentType: body.contentType, body: body.bytes)
+    }
+}
