@@ -503,7 +503,7 @@ house.adapter(
     on: [
         "Primitives", "Channels", "Coordination", "Etcd", "HTTP", "Hosting", "JSON", "KV", "Messaging", "Net", "OTLP",
         "Observability", "Postgres", "RPC", "RabbitMQ", "Resilience", "Runtime", "SQL", "Security", "Storage", "Text",
-        "Transactions", "Placement", "PostgresStore", "PostgresBroker", "Cache", "Redis",
+        "Transactions", "Placement", "PostgresStore", "PostgresBroker", "Cache", "Redis", "Mail",
     ],
     using: [
         .argumentParser, .asyncHTTPClient, .crypto, .httpTypes, .hummingbird, .lifecycle, .logging, .metrics, .nioCore,
