@@ -14,7 +14,7 @@ public struct ErrorFormat: Sendable {
     package typealias Body = (contentType: String, bytes: [UInt8])
 
     /// The type of the JSON body, or nil if that is the `Problem` itself.
-    package let bodyType: (any Decodable.Type)?
+    package let bodyType: (any (Decodable & Sendable).Type)?
     /// Returns the body of an error, or nil to send the `Problem`. The request is nil if its head could not be read.
     package var body: @Sendable (Problem, HTTPRequest?) -> Body?
 
@@ -22,7 +22,7 @@ public struct ErrorFormat: Sendable {
     public static let problem: ErrorFormat = ErrorFormat(bodyType: nil) { _, _ in nil }
 
     /// Sends the result of `body` as `application/json`. If it cannot be encoded, the `Problem` is sent.
-    public static func json<Value: Codable>(_ body: @escaping @Sendable (Problem) -> Value) -> ErrorFormat {
+    public static func json<Value: Codable & Sendable>(_ body: @escaping @Sendable (Problem) -> Value) -> ErrorFormat {
         ErrorFormat(bodyType: Value.self) { problem, _ in
             (try? ResponseJSON.encode(body(problem))).map { ("application/json", $0) }
         }
