@@ -35,7 +35,7 @@ SERVER_SETTINGS: list[str] = [
     "shared_preload_libraries=pg_stat_statements", "log_min_messages=panic",
 ]
 PSQL_SETTINGS: list[str] = [
-    "search_path = features_catalog, features_bank, features_work, features_orders, features_live, dbos, public",
+    "search_path = features_catalog, features_bank, features_work, features_orders, features_live, features_accounts, dbos, public",
     "pg_stat_statements.track = none", "max_parallel_workers_per_gather = 0", "client_min_messages = warning",
 ]
 
@@ -192,20 +192,35 @@ class Bench:
         }
         if has_middleware:
             variables["FEATURES_MIDDLEWARE"] = "1"
+        if row.variant:
+            variables["FEATURES_VARIANT"] = row.variant
         return [self.arguments.application, "run"], variables | dict(self.arguments.set)
 
     @contextlib.contextmanager
-    def replica(self, name: str, row: Row, log: Path) -> Iterator[Replica]:
+    def replica(self, name: str, row: Row, log: Path, *arguments: str) -> Iterator[Replica]:
         """Starts one process of a side on a new data directory, and waits until it is ready."""
         port = free_port()
         # Any other variable could replace a default of the application.
         inherited = {key: os.environ[key] for key in ("PATH", "LD_LIBRARY_PATH") if key in os.environ}
         with tempfile.TemporaryDirectory() as data, log.open("a") as output:
             command, variables = self.invocation(name, row, port, data)
-            with running(command, cwd=data, env=inherited | variables, stdout=output, stderr=output) as server:
+            with running([*command, *arguments], cwd=data, env=inherited | variables, stdout=output, stderr=output) as server:
                 threading.Thread(target=limit_memory, args=[server], daemon=True).start()
                 wait_until(lambda: is_ready(server, port), "it is not ready", MAX_WAIT_SECONDS, POLL_SECONDS)
                 yield Replica(server.pid, port)
+
+    def start_replicas(self, name: str, row: Row, log: Path, stack: contextlib.ExitStack) -> list[Replica]:
+        """Returns the processes of a side, of which the first gets the requests. They last as long as `stack`."""
+        def start(*arguments: str) -> Replica:
+            return stack.enter_context(self.replica(name, row, log, *arguments))
+
+        if row.variant != "peer":
+            return [start() for _ in range(row.replicas)]
+        if name == "go":
+            prices = start()
+            return [start("-prices", f"http://127.0.0.1:{prices.port}"), prices]
+        prices = start("prices")
+        return [start("checkout"), prices]
 
     @contextlib.contextmanager
     def serving(self, name: str, row: Row) -> Iterator[Side]:
@@ -215,9 +230,9 @@ class Bench:
         log.write_text("")
         try:
             with contextlib.ExitStack() as stack:
-                replicas = [stack.enter_context(self.replica(name, row, log)) for _ in range(row.replicas)]
+                replicas = self.start_replicas(name, row, log, stack)
                 sql = stack.enter_context(psql(with_database(self.direct_url, "bench")))
-                if name != "dbos":
+                if name != "dbos" and not row.variant:
                     sql.run(SEED + "VACUUM ANALYZE items, accounts")
                 yield Side(name, replicas, sql)
         except RuntimeError as error:
@@ -247,7 +262,7 @@ class Bench:
         stored_before = side.sql.number(stored)
         command = [self.generator, "-to", f"127.0.0.1:{side.replicas[0].port}",
                    "-streams", f"127.0.0.1:{side.replicas[-1].port}", "-operation", row.operation, "-mode", row.mode,
-                   "-clients", row.clients, "-for", f"{seconds}s", *row.options]
+                   "-clients", row.clients, "-for", f"{seconds}s", "-seed", self.arguments.seed, *row.options]
         with running(command, cwd=self.directory, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as generator:
             assert generator.stdout
             if not generator.stdout.readline():

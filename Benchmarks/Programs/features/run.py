@@ -7,6 +7,7 @@ The exit status is 1 if a row fails, or is below its ratio in --least. README.md
 import argparse
 import contextlib
 import os
+import random
 import resource
 import signal
 import statistics
@@ -96,6 +97,8 @@ def parse_arguments() -> argparse.Namespace:
                         help=f"all, or some of these, separated by commas: {', '.join(ROWS)}")
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--seconds", type=float, default=2, help="the length of each side's load in each round")
+    parser.add_argument("--seed", type=int, default=random.randrange(2**32),
+                        help="determines the generated inputs, and differs in each run by default")
     add_latency_option(parser)
     parser.add_argument("--pool", type=int, default=16, help="the connections of the Go peer")
     parser.add_argument("--set", type=assignment, action="append", default=[], metavar="NAME=VALUE",
@@ -127,7 +130,7 @@ def main() -> int:
     with contextlib.ExitStack() as stack:
         bench = Bench(arguments, stack)
         version = bench.admin.run("SHOW server_version")[0].split()[0]
-        print(f"{os.cpu_count()} cores with a load of {os.getloadavg()[0]:.1f}; PostgreSQL {version}.")
+        print(f"{os.cpu_count()} cores with a load of {os.getloadavg()[0]:.1f}; PostgreSQL {version}; seed {arguments.seed}.")
         print(f"A round trip takes {bench.probe_ms('SELECT 1')} ms,",
               f"and a commit {bench.probe_ms('INSERT INTO probe VALUES (1)')} ms.")
         print_head("row", "side", "per s", "p50 ms", "p99 ms", "application µs", "PostgreSQL µs", "statements", "MiB",

@@ -5,7 +5,20 @@ import ApusPrimitives
 import Foundation
 
 @main struct Features: App {
-    static let components: [any Component.Type] = [Catalog.self, Bank.self, Work.self, Orders.self, Live.self]
+    /// Some rows have their own components, so that their limits and background work do not affect the other rows.
+    static let variant: String? = ProcessInfo.processInfo.environment["FEATURES_VARIANT"]
+
+    static let components: [any Component.Type] =
+        switch variant {
+        case "json": [Prices.self, Shipments.self]
+        case "upload": [Albums.self]
+        case "login": [Accounts.self]
+        case "rate-limit": [LimitedPrices.self]
+        case "peer": [Checkout.self, Prices.self]
+        default: [Catalog.self, Bank.self, Work.self, Orders.self, Live.self]
+        }
+
+    static let login: [LoginProvider] = variant == "login" ? [.sessions(of: Accounts.self, userPrefix: "own:")] : []
 
     static var middleware: [any MiddlewareProtocol<Request, Response, ServiceContext>] {
         ProcessInfo.processInfo.environment["FEATURES_MIDDLEWARE"] == nil ? [] : [NoStore()]

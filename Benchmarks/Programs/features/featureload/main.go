@@ -33,8 +33,8 @@ const (
 var (
 	address       = flag.String("to", "127.0.0.1:27001", "")
 	streamAddress = flag.String("streams", "127.0.0.1:27001", "in the mode transient, the replica that serves the stream")
-	mode          = flag.String("mode", "requests", "requests, http2, backlog, delay, stream, transient or keys")
-	operation     = flag.String("operation", "get", "get, get-read, page, insert, transfer, job, workflow, event or keyed-event")
+	mode          = flag.String("mode", "requests", "requests, http2, backlog, delay, stream, transient, samples or keys")
+	operation     = flag.String("operation", "get", "a name that nextCall knows, or sampled in the mode samples")
 	clientCount   = flag.Int("clients", 64, "")
 	duration      = flag.Duration("for", 3*time.Second, "")
 	batch         = flag.Int64("batch", 1, "the jobs of one request")
@@ -42,6 +42,7 @@ var (
 	window        = flag.Int64("window", 1_000, "in the mode backlog, the most work that may wait for its handler")
 	hasMiddleware = flag.Bool("middleware", false, "expect the header of the middleware")
 	isAnonymous   = flag.Bool("anonymous", false, "read the stream without tokens")
+	seed          = flag.Int64("seed", 1, "in the mode samples, determines the inputs")
 	tokens        []string
 )
 
@@ -70,7 +71,7 @@ func main() {
 
 	modes := map[string]func() result{
 		"requests": requests, "http2": multiplexed, "backlog": backlog, "delay": delays, "stream": fanOut,
-		"transient": transient,
+		"transient": transient, "samples": sampled,
 	}
 	outcome := modes[*mode]()
 	slices.Sort(outcome.Micros)
@@ -140,7 +141,9 @@ func (c call) verify(status int, body []byte) {
 }
 
 // closedLoop lets each client send its next request when it has the last response, and `admit` has returned true.
-func closedLoop(admit func(end time.Time) bool) result {
+func closedLoop[Request any](
+	admit func(end time.Time) bool, choose func(client int) Request, do func(*connection, Request) []byte,
+) result {
 	connections := make([]*connection, *clientCount)
 	for client := range connections {
 		connections[client] = connect(client)
@@ -153,8 +156,8 @@ func closedLoop(admit func(end time.Time) bool) result {
 		go func(client int) {
 			defer group.Done()
 			for admit(end) {
-				next, start := nextCall(client), time.Now()
-				connections[client].do(next)
+				next, start := choose(client), time.Now()
+				do(connections[client], next)
 				micros[client] = append(micros[client], time.Since(start).Microseconds())
 			}
 		}(client)
@@ -164,7 +167,9 @@ func closedLoop(admit func(end time.Time) bool) result {
 	return result{int64(len(all)) * *batch, all}
 }
 
-func requests() result { return closedLoop(func(end time.Time) bool { return time.Now().Before(end) }) }
+func isBefore(end time.Time) bool { return time.Now().Before(end) }
+
+func requests() result { return closedLoop(isBefore, nextCall, (*connection).do) }
 
 // backlog submits background work as fast as it reaches its handler, and returns when all of it has.
 func backlog() result {
@@ -182,8 +187,8 @@ func backlog() result {
 	}()
 	outcome := closedLoop(func(end time.Time) bool {
 		<-permits
-		return time.Now().Before(end)
-	})
+		return isBefore(end)
+	}, nextCall, (*connection).do)
 	for handled.Load() < outcome.Operations {
 		time.Sleep(time.Millisecond)
 	}

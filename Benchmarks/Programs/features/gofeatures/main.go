@@ -1,6 +1,6 @@
 //go:debug httpmuxgo121=0
 
-// The routes of App.swift with net/http and pgx.
+// The routes of the application in Program, with net/http and pgx.
 package main
 
 import (
@@ -69,19 +69,23 @@ func main() {
 	url := flag.String("database", "", "the URL of PostgreSQL, with pool_max_conns")
 	keys := flag.String("keys", "", "the issuer's JWKS file")
 	hasMiddleware := flag.Bool("middleware", false, "add a header to every response")
+	pricesURL := flag.String("prices", "", "the URL of the process from which the checkout gets its quotes")
 	flag.Parse()
 
 	ctx := context.Background()
 	pool, err := pgxpool.Connect(ctx, *url)
 	check(err)
-	_, err = pool.Exec(ctx, schema+queueSchema+streamSchema)
+	_, err = pool.Exec(ctx, schema+queueSchema+streamSchema+accountSchema)
 	check(err)
 	auth, err := newAuthenticator(*keys)
+	check(err)
+	members, err := newAccounts(pool)
 	check(err)
 
 	s := &server{pool: pool, queue: newQueue(pool)}
 	ticks := &stream{pool: pool}
 	tokens := &transientStream{pool: pool}
+	batches := &batchStore{}
 	s.queue.handlers = map[string]func(context.Context, *job) error{
 		"nothing": s.doNothing, "steps": s.runSteps, "placed": s.addReceipt,
 	}
@@ -105,6 +109,16 @@ func main() {
 	mux.Handle("GET /ticks", auth.allow(ticks))
 	mux.Handle("POST /tokens", auth.require(accept(tokens.generate)))
 	mux.Handle("GET /tokens", auth.allow(tokens))
+	mux.Handle("POST /quotes", auth.require(accept(quoteFor)))
+	mux.Handle("POST /limited/quotes", auth.require(limited(accept(quoteFor))))
+	mux.Handle("POST /checkout/quotes", auth.require(checkout(*pricesURL)))
+	mux.Handle("POST /totals", auth.require(accept(total)))
+	mux.Handle("POST /batches", auth.require(accept(batches.store)))
+	mux.Handle("GET /batches/{name}", auth.require(respond(batches.batch)))
+	mux.Handle("POST /albums", auth.require(respond(addAlbum)))
+	mux.Handle("POST /accounts", accept(members.signUp))
+	mux.Handle("POST /auth/login", accept(members.logIn))
+	mux.Handle("GET /.well-known/jwks.json", respond(members.publicKeys))
 	mux.Handle("GET /tally", respond(s.currentTally))
 	mux.Handle("GET /readyz", respond(func(r *http.Request) (any, error) { return nil, pool.Ping(r.Context()) }))
 
