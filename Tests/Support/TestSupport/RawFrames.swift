@@ -22,9 +22,25 @@ public enum RawFrames {
 
     public static func ping(flags: UInt8 = 0) -> [UInt8] { frame(6, flags: flags, [UInt8](repeating: 1, count: 8)) }
 
-    /// A literal field without indexing; names and values of less than 127 bytes.
-    public static func field(_ name: String, _ value: String) -> [UInt8] {
-        [0, UInt8(name.utf8.count)] + name.utf8 + [UInt8(value.utf8.count)] + value.utf8
+    /// Returns a literal field without indexing.
+    public static func field(_ name: String, _ value: String) -> [UInt8] { [0] + literal(name) + literal(value) }
+
+    /// Returns a literal field that the receiver adds to its dynamic table.
+    public static func indexedField(_ name: String, _ value: String) -> [UInt8] {
+        [0x40] + literal(name) + literal(value)
+    }
+
+    /// Returns a text after its length, which is an integer with a prefix of 7 bits (RFC 7541, section 5.1).
+    private static func literal(_ text: String) -> [UInt8] {
+        guard text.utf8.count >= 127 else { return [UInt8(text.utf8.count)] + text.utf8 }
+        var length: [UInt8] = [127]
+        var rest: Int = text.utf8.count - 127
+        while rest >= 128 {
+            length.append(UInt8(rest & 127) | 128)
+            rest >>= 7
+        }
+        length.append(UInt8(rest))
+        return length + text.utf8
     }
 
     /// - Parameter more: fields after those of a call.

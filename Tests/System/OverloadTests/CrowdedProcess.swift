@@ -30,11 +30,13 @@ final class CrowdedProcess: Sendable {
     ///   - variables: further environment variables.
     ///   - onPostgres: whether to use a new PostgreSQL database. The test then needs the tag `system` or `engines`.
     ///   - directory: holds the data, for a test that starts the program twice.
+    ///   - hasSecondUser: false runs only `body`, without the memory cap, for a test that counts the work of its requests.
     /// - Throws: an error with the end of the program's log if `body` throws, if a request of the second user fails, or
     ///   if the program ends or its resident memory passes the cap.
     static func run(
         maxFiles: Int? = nil, variables: [String: String] = [:], onPostgres: Bool = false,
-        in directory: TemporaryDirectory? = nil, _ body: @escaping @Sendable (CrowdedProcess) async throws -> Void
+        in directory: TemporaryDirectory? = nil, hasSecondUser: Bool = true,
+        _ body: @escaping @Sendable (CrowdedProcess) async throws -> Void
     ) async throws {
         let directory = try directory ?? TemporaryDirectory()
         defer { withExtendedLifetime(directory) {} }
@@ -46,7 +48,7 @@ final class CrowdedProcess: Sendable {
         let process = try CrowdedProcess(words: words, port: port, maxFiles: maxFiles)
         do {
             try await process.program.wait(for: "is ready at")
-            try await process.supervise(body)
+            if hasSecondUser { try await process.supervise(body) } else { try await body(process) }
         } catch {
             try await process.program.end(SIGKILL)
             throw ForeignProgram.Failed(description: "\(error)\n\(process.program.output.suffix(4_000))")
