@@ -20,6 +20,7 @@ final class CallResponder: MethodMiddleware {
     private let settings: LiveSettings
     private let ownTimeout: Duration?
     private let policy: ResiliencePolicy
+    private let errors: ErrorMapper
     private let admission: Admission?
     private let metrics: RequestMetrics
     private let logger: Logger
@@ -28,11 +29,12 @@ final class CallResponder: MethodMiddleware {
 
     init(
         _ method: RPCSignature, wire: String, settings: LiveSettings, policy: ResiliencePolicy, admission: Admission?,
-        metrics: RequestMetrics, logger: Logger
+        errors: ErrorMapper, metrics: RequestMetrics, logger: Logger
     ) {
         self.method = method
         self.admission = admission
-        ownTimeout = settings.current.routeLimits[RequestRules.key(method.restMethod, method.restPath)]?.timeout
+        self.errors = errors
+        ownTimeout = settings.current.routeRules[RequestRules.key(method.restMethod, method.restPath)]?.timeout
         (self.wire, self.settings, self.policy, self.metrics, self.logger) = (wire, settings, policy, metrics, logger)
     }
 
@@ -176,10 +178,6 @@ final class CallResponder: MethodMiddleware {
     }
 
     private func problem(of error: any Error) -> Problem {
-        if let rejection = error as? ResilienceError, let problem = Problem(rejection: rejection, of: policy) {
-            return problem
-        }
-        if let error = error as? GRPCError { return error.receivedProblem }
-        return ServiceHost.problem(of: error, thrownBy: method, logger)
+        (error as? GRPCError)?.receivedProblem ?? errors.problem(of: error, thrownBy: method, logger: logger)
     }
 }

@@ -30,7 +30,8 @@ public struct ErrorFormat: Sendable {
 
     /// Returns the response that carries `problem` in this format.
     package func response(for problem: Problem, to request: HTTPRequest?) -> Response {
-        guard let body = body(problem, request) else { return problem.response }
-        return problem.response(contentType: body.contentType, body: body.bytes)
+        problem.response(with: encoded(problem, for: request))
     }
+
+    func encoded(_ problem: Problem, for request: HTTPRequest?) -> Body { body(problem, request) ?? problem.body }
 }

@@ -28,26 +28,23 @@ struct GatewayGuard: GRPCServerMiddleware {
 
     private let reach: HostSettings.GatewayReach
     private let acceptsMirroredWrites: Bool
-    /// The `RequestRules.key` of each safe method, which only reads even if its route is a POST.
-    private let safeRoutes: Set<String>
-    /// The gRPC paths of the other methods.
+    /// The gRPC paths of the methods that are not safe.
     private let writingPaths: Set<String>
 
     init(_ settings: HostSettings, services: [RPCService]) {
         let methods: [RPCSignature] = services.flatMap(\.signatures)
         reach = settings.gatewayReach
         acceptsMirroredWrites = settings.acceptsMirroredWrites
-        safeRoutes = Set(methods.filter { $0.effect == .safe }.map { RequestRules.key($0.restMethod, $0.restPath) })
         writingPaths = Set(methods.filter { $0.effect != .safe }.map { "\($0.service)/\($0.method)" })
     }
 
     /// Throws `Problem` 404 for a private route, and 403 for a mirrored write.
-    func check(_ request: Request, _ context: ServiceContext) throws(Problem) {
-        if reach != .all, isPrivate(context.endpointPath ?? ""), GatewayRules(request)?.isFromGateway == true {
+    func check(_ request: Request, for route: Route) throws(Problem) {
+        if reach != .all, isPrivate(route), GatewayRules(request)?.isFromGateway == true {
             throw .notFound("There is no resource at this path.")
         }
-        guard !acceptsMirroredWrites, request.headers.contains(Self.mark), !ServiceResponder.isRead(request.head),
-            !safeRoutes.contains(RequestRules.key(request.method.rawValue, context.endpointPath ?? ""))
+        guard !acceptsMirroredWrites, !ServiceResponder.isRead(request.head), !route.isSafeMethod,
+            request.headers.contains(Self.mark)
         else { return }
         throw Self.mirroredWrite
     }
@@ -57,8 +54,9 @@ struct GatewayGuard: GRPCServerMiddleware {
         throw GRPCError(Self.mirroredWrite)
     }
 
-    private func isPrivate(_ route: String) -> Bool {
-        if reach == .probes { return !ServiceResponder.unlimitedPaths.contains(route) }
-        return route == "/internal" || route.utf8.starts(with: "/internal/".utf8)
+    private func isPrivate(_ route: Route) -> Bool {
+        if reach == .probes { return !route.isProbe }
+        let path: String = route.pattern ?? ""
+        return path == "/internal" || path.utf8.starts(with: "/internal/".utf8)
     }
 }

@@ -33,9 +33,8 @@ public struct HostSettings: Sendable {
     /// For a handler that starts this way:
     /// - The task-local values of `ServiceHost.run` are not inherited.
     /// - A response body with a known length of at most 64 KiB is collected before it is sent.
-    /// - Hummingbird's `consumeWithInboundCloseHandler` and `consumeWithCancellationOnInboundClose` falsely report a
-    ///   disconnect. Handlers of server-sent events may need them, so requests that accept `text/event-stream` never
-    ///   start this way.
+    /// - Hummingbird's `consumeWithInboundCloseHandler` and `consumeWithCancellationOnInboundClose` trap, so do not set
+    ///   this for a host with a route that calls them. The host cancels a handler when its client disconnects.
     public var requestsOnEventLoop = false
     /// The host name or address that is registered for callers to connect to; nil to use `host`.
     public var advertisedHost: String?
@@ -150,20 +149,19 @@ public struct HostSettings: Sendable {
     /// A custom message for the 403 response that rejects a cross-origin request.
     package var foreignOriginDetail: String?
 
-    /// The body size limits and timeouts of individual routes, keyed by `RequestRules.key` (such as `GET /users/*`).
-    /// This setting does not work together with `requestsOnEventLoop`.
-    package var routeLimits: [String: (maxBodyBytes: Int?, timeout: Duration?)] = [:]
-    /// The keys of those `routeLimits` whose handlers read the body in chunks, and do not hold it in memory.
-    package var streamedRoutes: Set<String> = []
-    /// Whether HTTP/1 requests for RPC methods go straight from the connection to their handler. This saves the cost of
-    /// the request loop that Hummingbird otherwise runs for each connection. Middleware must then not use
-    /// `consumeWithInboundCloseHandler`, which works only inside that loop.
-    package var servesMethodsDirectly: Bool = false
+    /// The audiences and limits of individual routes, keyed by `RequestRules.key` (such as `GET /users/*`).
+    package var routeRules: [String: RouteRules] = [:]
+    /// Whether handlers can read `RequestRules.clientAddress`, by which anonymous callers are counted.
+    package var recordsClientAddresses: Bool = false
+    /// Returns the `Problem` for an error that only the application knows, and any other error unchanged.
+    package typealias ErrorTranslation = @Sendable (any Error, Logger) -> any Error
+    /// Applies to the errors of all handlers, and already before the middleware of `RouteDeclarations` sees them.
+    package var translateError: ErrorTranslation?
     package var hasMillisecondDates: Bool = false
-    /// Whether body sizes are checked by the `RequestRules` middleware instead of the connection. This is needed if the
-    /// limit depends on the route, or if the 413 response needs CORS headers.
-    var limitsBodiesInRouter: Bool { !routeLimits.isEmpty || corsHeaders != nil }
-    var needsRequestRules: Bool { hasMillisecondDates || limitsBodiesInRouter }
+    /// Whether body sizes are checked by the `ServiceResponder` instead of the connection. This is needed if the limit
+    /// depends on the route, or if the 413 response needs CORS headers.
+    var limitsBodiesByRoute: Bool { routeRules.values.contains { $0.maxBodyBytes != nil } || corsHeaders != nil }
+    var needsRequestRules: Bool { hasMillisecondDates || recordsClientAddresses }
 
     /// The environment variables that are not specific to one service, such as `PORT`.
     var processVariables: ProcessVariables = ProcessVariables()

@@ -1,25 +1,41 @@
 import ApusCoordination
 public import ApusRPC
 public import ApusResilience
-import HTTPTypes
+public import HTTPTypes
 public import Hummingbird
 import NIOCore
 
 extension Problem {
     /// The HTTP response that carries this problem.
-    public var response: Response {
+    public var response: Response { response(with: body) }
+
+    var body: ErrorFormat.Body {
         // Try the faster encoder first, as an overloaded host sends many error responses. Both give the same bytes.
-        response(contentType: Self.contentType, body: (try? JSONCoding.encodeQuickly(self)) ?? encoded())
+        (Self.contentType, (try? JSONCoding.encodeQuickly(self)) ?? encoded())
     }
 
-    func response(contentType: String, body: [UInt8]) -> Response {
-        var fields: HTTPFields = [.contentType: contentType]
+    func response(with body: ErrorFormat.Body) -> Response {
+        var fields: HTTPFields = [.contentType: body.contentType]
         for (name, value) in headers {
             if let name = HTTPField.Name(name) { fields[name] = value }
         }
         return Response(
             status: HTTPResponse.Status(code: status), headers: fields,
-            body: ResponseBody(byteBuffer: ByteBuffer(bytes: body)))
+            body: ResponseBody(byteBuffer: ByteBuffer(bytes: body.bytes)))
+    }
+
+    /// Creates the problem that has the status and the headers of a response.
+    init(emptyResponse response: Response) {
+        self.init(status: response.status.code)
+        for field in response.headers where field.name != .contentLength && field.name != .contentType {
+            headers[field.name.canonicalName] = field.value
+        }
+    }
+
+    /// Returns whether `init(thrown:)` takes more from this error than its status.
+    static func knows(_ error: any HTTPResponseError) -> Bool {
+        error is Problem || error is ResilienceError || error is NIOTooManyBytesError
+            || error is HTTPError
     }
 
     /// Converts a handler's error to the problem for the caller; nil for an internal error, which is only logged.
@@ -58,7 +74,7 @@ extension Problem {
         headers[ServiceResponse.unprocessedHeader] = "1"
     }
 
-    private init(_ error: ResilienceError) {
+    fileprivate init(_ error: ResilienceError) {
         if error.code == .deadlineExceeded {
             self = .timeout("The deadline passed before there was a response.")
         } else {
@@ -67,4 +83,24 @@ extension Problem {
                 retryAfter: error.retryAfter ?? .seconds(1))
         }
     }
+}
+
+// With these conformances, Hummingbird's middleware sees the status of these errors, and can add headers to them.
+
+extension Problem: HTTPResponseError {
+    /// The same as `status`, whose name the protocol needs for another type.
+    @_disfavoredOverload
+    @_implements(HTTPResponseError,status)
+    public var responseStatus: HTTPResponse.Status { HTTPResponse.Status(code: status) }
+
+    /// Returns `response`.
+    public func response(from request: Request, context: some RequestContext) -> Response { response }
+}
+
+extension ResilienceError: HTTPResponseError {
+    /// The status with which a handler that throws this error responds: 504 after a deadline, and otherwise 503.
+    public var status: HTTPResponse.Status { Problem(self).responseStatus }
+
+    /// Returns the response of a handler that throws this error.
+    public func response(from request: Request, context: some RequestContext) -> Response { Problem(self).response }
 }

@@ -4,22 +4,21 @@ import ApusRPC
 import ApusResilience
 import HTTPTypes
 
-/// The time at which a request arrived, together with the deadline, trace and priority from its headers.
+/// What a request's head says about it: its route, and its deadline, trace and priority.
 struct RequestArrival: Sendable {
+    let match: RouteMatch
     let start: MonotonicTime
     let deadline: Deadline
     /// Whether the caller set a very short timeout. If so, missing the deadline does not count as a sign of overload.
     let isHurried: Bool
-    /// Whether the request takes the fast path, which bypasses the Hummingbird framework's request loop. On that path,
-    /// the connection itself cancels the request's task at the deadline.
-    let isDirect: Bool
+    /// Whether the request bypasses Hummingbird's request loop. It then has a task of its own, which the connection
+    /// cancels at the deadline, and its whole body.
+    var isDirect: Bool = false
     let priority: RequestPriority
     var trace: TraceContext
-    /// The caller that was verified for `Admission`, or the error that rejected the request; only if `isDirect` is true.
-    var admission: Result<Caller?, any Error> = .success(nil)
 
     /// - Parameter timeout: the host's limit for handling the request. A deadline header can only shorten it.
-    init(_ fields: HTTPFields, at start: MonotonicTime, timeout: Duration, isDirect: Bool) {
+    init(_ match: RouteMatch, _ fields: HTTPFields, at start: MonotonicTime, timeout: Duration) {
         var (parent, parents, states) = ("", 0, [String]())
         var (milliseconds, priority) = (String?.none, String?.none)
         for field in fields {
@@ -37,7 +36,7 @@ struct RequestArrival: Sendable {
         self.start = start
         deadline = milliseconds.flatMap { Deadline(headerValue: $0, at: start) }.map { min($0, own) } ?? own
         isHurried = deadline.remaining(at: start) < min(ServiceResponder.minFairTimeout, timeout)
-        self.isDirect = isDirect
+        self.match = match
         self.priority = priority.flatMap { RequestPriority(headerValue: $0.lowercased()) } ?? .normal
         // Continue the caller's trace, or start a new one. This does what `TraceContext.received` does, but faster.
         trace = (parents == 1 ? TraceContext(traceparent: parent, tracestate: states)?.child() : nil) ?? .root()

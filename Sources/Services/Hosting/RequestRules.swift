@@ -3,50 +3,38 @@ import ApusNet
 package import ApusPrimitives
 package import ApusRPC
 import HTTPTypes
-package import Hummingbird
+import Hummingbird
 import NIOCore
 
-/// A middleware that limits request bodies to `ServiceContext.maxUploadSize`. It also sets two task-local values for
-/// the handler: the client's address, and whether JSON dates include milliseconds.
-package struct RequestRules: RouterMiddleware, RPCMiddleware {
+/// Sets two task-local values for the handler of a request or a call: the client's address, and whether JSON dates
+/// include milliseconds.
+package struct RequestRules: RPCMiddleware {
     /// The IP address of the client of the current HTTP request or RPC call.
     @TaskLocal package static var clientAddress: IPAddress?
     static let forwardedFor: HTTPField.Name = HTTPField.Name("x-forwarded-for")!
 
-    let settings: HostSettings
+    private let trustedProxies: Int
+    private let hasMillisecondDates: Bool
     /// The connection's remote address, for protocols whose calls do not carry one (frames, net/rpc and JSON-RPC).
-    var peer: SocketAddress?
+    private let peer: SocketAddress?
 
-    /// Returns a route's key in `HostSettings.routeLimits`. For example, `HEAD /users/{id}` becomes `GET /users/*`.
+    init(settings: HostSettings, peer: SocketAddress? = nil) {
+        trustedProxies = settings.trustedProxies
+        hasMillisecondDates = settings.hasMillisecondDates
+        self.peer = peer
+    }
+
+    /// Returns a route's key in `HostSettings.routeRules`. For example, `HEAD /users/{id}` becomes `GET /users/*`.
     package static func key(_ method: String, _ path: String) -> String {
         let parts: [String] = RouterPath(path).components.map(\.description)
         let pattern: String = parts.map { $0.first == "{" && $0.last == "}" ? "*" : $0 }.joined(separator: "/")
         return "\(method == "HEAD" ? "GET" : method) /\(pattern)"
     }
 
-    package func handle(
-        _ request: Request, context: ServiceContext,
-        next: @concurrent (Request, ServiceContext) async throws -> Response
-    ) async throws -> Response {
-        var request: Request = request
-        let limit: Int = context.maxUploadSize
-        let length: Int? = request.declaredLength
-        guard length ?? 0 <= limit else { throw Problem.payloadTooLarge(limit: limit) }
-        if length == nil, request.method == .get {
-            // Read the body now instead of wrapping it in `counting`. Wrapping would break Hummingbird's detection of a
-            // disconnect, on which a GET handler that streams its response may rely.
-            _ = try await request.collectBody(upTo: limit)
-        } else if length == nil {
-            let count: Locked<Int> = Locked(0)
-            let counting: @Sendable (ByteBuffer) throws -> ByteBuffer = { chunk in
-                count.withLock { $0 += chunk.readableBytes }
-                guard count.withLock({ $0 }) <= limit else { throw Problem.payloadTooLarge(limit: limit) }
-                return chunk
-            }
-            request.body = RequestBody(asyncSequence: request.body.map(counting))
-        }
-        let fields: [String] = settings.trustedProxies > 0 ? request.headers[values: Self.forwardedFor] : []
-        return try await run(for: context.remoteAddress, fields) { try await next(request, context) }
+    func run(for request: Request, from peer: SocketAddress?, _ body: () async throws -> Response) async throws
+        -> Response
+    {
+        try await run(for: peer, trustedProxies > 0 ? request.headers[values: Self.forwardedFor] : [], body)
     }
 
     package func run<T: Sendable>(_: RPCSignature, _ call: @escaping @Sendable () async throws -> T) async throws -> T {
@@ -68,9 +56,9 @@ package struct RequestRules: RouterMiddleware, RPCMiddleware {
     }
 
     private func run<T>(for peer: SocketAddress?, _ fields: [String], _ body: () async throws -> T) async throws -> T {
-        let address: IPAddress? = Self.address(of: peer, fields, trustedProxies: settings.trustedProxies)
+        let address: IPAddress? = Self.address(of: peer, fields, trustedProxies: trustedProxies)
         return try await Self.$clientAddress.withValue(address) {
-            try await ResponseJSON.$hasMillisecondDates.withValue(settings.hasMillisecondDates) { try await body() }
+            try await ResponseJSON.$hasMillisecondDates.withValue(hasMillisecondDates) { try await body() }
         }
     }
 }

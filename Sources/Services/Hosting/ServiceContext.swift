@@ -18,35 +18,41 @@ public struct ServiceContext: RequestContext, RemoteAddressRequestContext {
     public var identity: Identity?
     public let remoteAddress: SocketAddress?
     public let maxUploadSize: Int
-    /// Applies the service mesh's authorization policy to the RPC calls of this request.
-    var meshCheck: CallPath.Check?
+    /// Nil for a context that no host has created.
+    let served: ServedRequest?
 
     public var requestDecoder: ServiceJSON { ServiceJSON() }
     public var responseEncoder: ServiceJSON { ServiceJSON() }
 
     public init(source: ApplicationRequestContextSource) {
-        self.init(
-            source: source, trace: TraceContext.current ?? .root(), deadline: Deadline.current,
-            maxUploadSize: HostSettings().maxBodyBytes)
-    }
-
-    init(source: ApplicationRequestContextSource, trace: TraceContext, deadline: Deadline?, maxUploadSize: Int) {
         coreContext = CoreRequestContextStorage(source: source)
         remoteAddress = source.channel.remoteAddress
-        self.maxUploadSize = maxUploadSize
-        self.trace = trace
-        self.deadline = deadline
+        maxUploadSize = HostSettings().maxBodyBytes
+        trace = TraceContext.current ?? .root()
+        deadline = Deadline.current
+        served = nil
     }
 
-    /// Runs `body`, which invokes RPC handlers, and applies `meshCheck` to each RPC call. If `Caller.current` is
+    init(_ served: ServedRequest) {
+        coreContext = CoreRequestContextStorage(source: served.source)
+        coreContext.parameters = served.match.parameters
+        coreContext.endpointPath.value = served.route.pattern
+        remoteAddress = served.source.channel.remoteAddress
+        maxUploadSize = served.maxBodyBytes
+        trace = served.arrival.trace
+        deadline = served.arrival.deadline
+        self.served = served
+    }
+
+    /// Runs `body`, which invokes RPC handlers, and applies the mesh's policy to each RPC call. If `Caller.current` is
     /// anonymous, the handlers see `identity` as the caller instead.
     @inline(__always)
     package func runningCalls(_ body: () async throws -> Response) async throws -> Response {
         guard let identity, Caller.current.subject == nil else {
-            return try await CallPath.checking(by: meshCheck, body)
+            return try await CallPath.checking(by: served?.meshCheck, body)
         }
         return try await Caller.$current.withValue(Caller(user: identity.subject, claims: identity.attributes)) {
-            try await CallPath.checking(by: meshCheck, body)
+            try await CallPath.checking(by: served?.meshCheck, body)
         }
     }
 }

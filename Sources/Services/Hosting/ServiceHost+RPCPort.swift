@@ -23,7 +23,7 @@ extension ServiceHost {
             service.withinEach(method: { method in
                 CallResponder(
                     method, wire: wire, settings: live, policy: policy, admission: admission(of: .call(method.name)),
-                    metrics: metrics, logger: logger)
+                    errors: errors, metrics: metrics, logger: logger)
             })
         }
     }
@@ -81,13 +81,13 @@ extension ServiceHost {
             server: GRPCServer(
                 services: try grpcServices(grpc, logger), settings: server,
                 middleware: middleware,
-                otherwise: { [live] channel in
+                otherwise: { [live, errors] channel in
                     let settings = live.current
                     let chooser = PlainWireChooser(maxBytes: settings.maxBodyBytes) { wire, channel in
                         switch wire {
                         case .frames: try frames(channel).serve(channel)
                         case .netRPC: try netRPC(channel).serve(channel)
-                        case .jsonRPC: try Self.serve(jsonRPC(channel), on: channel, settings, logger)
+                        case .jsonRPC: try Self.serve(jsonRPC(channel), on: channel, settings, errors, logger)
                         }
                     }
                     try channel.pipeline.syncOperations.addHandler(chooser)
@@ -137,7 +137,8 @@ extension ServiceHost {
     }
 
     static func serve(
-        _ responder: JSONRPCResponder, on channel: any NIOCore.Channel, _ settings: HostSettings, _ logger: Logger
+        _ responder: JSONRPCResponder, on channel: any NIOCore.Channel, _ settings: HostSettings, _ errors: ErrorMapper,
+        _ logger: Logger
     ) throws {
         // Allow half-closure, because tools like `nc` close their sending side before they read the response.
         try channel.syncOptions?.setOption(.allowRemoteHalfClosure, value: true)
@@ -146,10 +147,7 @@ extension ServiceHost {
             JSONRPCConnection(
                 responder, maxBytes: settings.maxBodyBytes, timeout: settings.requestTimeout,
                 onEventLoop: settings.callsOnEventLoop
-            ) {
-                error, method in
-                problem(of: error, thrownBy: method, logger)
-            })
+            ) { errors.problem(of: $0, thrownBy: $1, logger: logger) })
     }
 }
 

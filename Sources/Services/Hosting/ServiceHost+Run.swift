@@ -144,17 +144,10 @@ extension ServiceHost {
         recorder.begin(PolicyMetrics(policy.name, logger: logger, factory: metrics))
         let responder = ServiceResponder(self, metrics: requestMetrics)
         let tls = try tlsFront(logger: logger)
-        // Some requests may bypass Hummingbird's per-connection request loop. This factory builds their `Request`
-        // values. If the factory is nil (not needed, or its setup failed), Hummingbird handles every request.
-        let requestFactory =
-            settings.requestsOnEventLoop || directRoutes != nil ? await DirectRequestFactory(logger: logger) : nil
-        let channel = ServiceChannel(
-            responder: responder, tls: tls, requestFactory: requestFactory, directRoutes: directRoutes,
-            startsOnEventLoop: settings.requestsOnEventLoop, connections: connections, logger: logger)
+        let channel = ServiceChannel(responder: responder, tls: tls, connections: connections, logger: logger)
         // A gateway in this process can connect in memory instead of through a socket. Offer that only if TLS and the
         // mesh are off, and if handlers may start on the event loop.
-        let offersMemory: Bool =
-            requestFactory != nil && channel.startsOnEventLoop && tls == nil && settings.mesh == nil
+        let offersMemory: Bool = channel.startsOnEventLoop && tls == nil && settings.mesh == nil
         let inProcess: InProcessListener? =
             offersMemory || share != nil ? InProcessListener(channel, all: connections, logger: logger) : nil
         if let share, let inProcess {

@@ -36,10 +36,8 @@ public struct ServiceHost: Service {
     let live: LiveSettings
     let store: any CoordinationStore
     let ownStore: EmbeddedStore?
-    let router: RouterResponder<ServiceContext>
-    let table: AllowedMethods
-    let directRoutes: DirectRoutes?
-    let spelling: TargetSpelling
+    let table: RouteTable
+    let errors: ErrorMapper
     let metrics: MetricsSource
     let metadata: [String: String]
     let rpc: [RPCService]
@@ -74,6 +72,18 @@ public struct ServiceHost: Service {
         health: HealthRegistry = HealthRegistry(), metadata: [String: String] = [:], logger: Logger? = nil,
         services: [any Service] = [], rpc: [RPCService] = [], routes: (Router<ServiceContext>) throws -> Void
     ) rethrows {
+        self.init(
+            name, declarations: try RouteDeclarations(settings, declare: routes), id: id, store: store,
+            settings: settings, metrics: metrics, health: health, metadata: metadata, logger: logger,
+            services: services, rpc: rpc)
+    }
+
+    /// Creates a host whose routes and middleware are declared already. It adds its own routes to `declarations`.
+    package init(
+        _ name: String, declarations: RouteDeclarations, id: String?, store: (any CoordinationStore)?,
+        settings: HostSettings, metrics: PrometheusRegistry? = nil, health: HealthRegistry,
+        metadata: [String: String] = [:], logger: Logger?, services: [any Service] = [], rpc: [RPCService]
+    ) {
         self.name = name
         claim = HostClaim(service: name, id: id, settings: settings)
         self.id = claim.id
@@ -95,23 +105,14 @@ public struct ServiceHost: Service {
         config.identify(as: self.id)
         ownStore = store == nil ? EmbeddedStore() : nil
         self.store = store ?? ownStore!
-        let router = Router(context: ServiceContext.self, options: .autoGenerateHeadEndpoints)
-        router.add(middleware: ProblemMiddleware(gatewayGuard: GatewayGuard(settings, services: rpc)))
-        if settings.needsRequestRules { router.add(middleware: RequestRules(settings: settings)) }
-        StandardRoutes(health: health, metrics: self.metrics, settings: settings).add(to: router)
-        try routes(router)
-        let undeclared: [String] = router.routes.map { RequestRules.key($0.method.rawValue, $0.path.description) }
-        directRoutes =
-            settings.servesMethodsDirectly && !settings.requestsOnEventLoop
-            ? DirectRoutes(excluding: undeclared + settings.routeLimits.keys) : nil
-        if !rpc.isEmpty { Self.addRoutes(of: rpc, to: router, describesProto: settings.rpcPort != nil) }
-        if !rpc.isEmpty, settings.servesJSONRPC { Self.addJSONRPCRoute(of: rpc, further: batchResponder, to: router) }
+        errors = ErrorMapper(settings, policy: policy)
+        StandardRoutes(health: health, metrics: self.metrics, settings: settings).add(to: declarations)
+        if !rpc.isEmpty { declarations.addMethods(of: rpc, describesProto: settings.rpcPort != nil) }
+        if !rpc.isEmpty, settings.servesJSONRPC { declarations.addJSONRPC(of: rpc, further: batchResponder, errors) }
         if settings.openAPIDocument != nil || !rpc.isEmpty {
-            Self.addRoute(ofOpenAPI: settings.openAPIDocument ?? OpenAPIDocument.encode(name, rpc), to: router)
+            declarations.addOpenAPI(settings.openAPIDocument ?? OpenAPIDocument.encode(name, rpc))
         }
-        self.router = router.buildResponder()
-        table = AllowedMethods(router.routes)
-        spelling = TargetSpelling(router.routes)
+        table = declarations.table()
         settings.partition?.set(.starting, of: name)
         watchOwnParts()
     }

@@ -1,4 +1,5 @@
 import ApusHTTP
+import ApusRPC
 import HTTPTypes
 import Hummingbird
 import NIOCore
@@ -17,15 +18,24 @@ extension Request {
 }
 
 extension ServiceResponder {
-    func crossSiteRejection(of request: Request, on channel: any Channel) -> CrossSiteGuard.Rejection? {
+    func crossSiteRejection(of served: ServedRequest) -> CrossSiteGuard.Rejection? {
+        let request: Request = served.request
+        // A browser has no certificate of the mesh.
+        guard served.peer?.identity == nil || request.isBehindOwnGateway else { return nil }
         let head = request.head
         return crossSite.rejection(
             authority: head.authority ?? "", isRead: head.method == .get || head.method == .head,
-            checksHost: head.scheme == "http" && channel.localAddress?.isLoopback == true && !request.isBehindOwnGateway
+            checksHost: head.scheme == "http" && served.source.channel.localAddress?.isLoopback == true
+                && !request.isBehindOwnGateway
         ) { name in
             name == "via" && request.isBehindOwnGateway
                 ? nil : head.headerFields.first { $0.name.canonicalName == name }?.value
         }
+    }
+
+    func problem(for rejection: CrossSiteGuard.Rejection, of request: Request) -> Problem {
+        let isOrigin: Bool = rejection == .crossSite && request.headers.contains(.origin)
+        return .forbidden((isOrigin ? settings.current.foreignOriginDetail : nil) ?? rejection.detail)
     }
 
     /// Adds CORS headers to an error response, so that the calling web page may read it. The CORS middleware cannot add
@@ -41,8 +51,9 @@ extension ServiceResponder {
     }
 
     /// Returns the CORS headers for the request's origin, or nil if the origin is not allowed. The headers come from
-    /// `HostSettings.corsHeaders` or, if that gives nil, from a synthetic preflight request sent through the router.
-    func corsHeaders(for request: Request, _ context: ServiceContext) async -> HTTPFields? {
+    /// `HostSettings.corsHeaders` or, if that gives nil, from a synthetic preflight request sent through the middleware.
+    func corsHeaders(for served: ServedRequest) async -> HTTPFields? {
+        let request: Request = served.request
         guard let origin = request.headers[.origin] else { return nil }
         if let headers = settings.current.corsHeaders?(origin) { return headers.isEmpty ? nil : headers }
         var head = request.head
@@ -51,8 +62,10 @@ extension ServiceResponder {
             .origin: origin,
             .accessControlRequestMethod: request.headers[.accessControlRequestMethod] ?? request.method.rawValue,
         ]
-        let preflight = Request(head: head, body: RequestBody(buffer: ByteBuffer()))
-        let response = try? await router.respond(to: preflight, context: context)
+        let preflight = ServedRequest(
+            Request(head: head, body: RequestBody(buffer: ByteBuffer())), arrival(of: head), from: served.source,
+            control: served.control, peer: served.peer, maxBodyBytes: 0)
+        let response: Response? = try? await preflight.route.respond(preflight.request, ServiceContext(preflight))
         return [origin, "*"].contains(response?.headers[.accessControlAllowOrigin]) ? response?.headers : nil
     }
 }

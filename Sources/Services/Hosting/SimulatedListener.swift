@@ -29,7 +29,7 @@ extension ServiceHost {
         let responder: ServiceResponder = ServiceResponder(self, metrics: requestMetrics, time: time)
         return { [logger, settings] request, channel in
             await responder.respond(
-                to: request, responder.arrival(of: request.head, isDirect: false),
+                to: request, responder.arrival(of: request.head),
                 from: ApplicationRequestContextSource(channel: channel, logger: logger),
                 control: ConnectionControl(maxBodyBytes: settings.maxBodyBytes), peer: nil)
         }

@@ -24,10 +24,10 @@ struct StandardRoutes: Sendable {
         knowsCallers = settings.privatePort != nil && !settings.servesOperators
     }
 
-    func add(to router: Router<ServiceContext>) {
-        router.get("/livez") { request, context in await report(.liveness, to: request, context.logger) }
-        router.get("/readyz") { request, context in await report(.readiness, to: request, context.logger) }
-        router.get("/metrics") { request, _ in
+    func add(to routes: RouteDeclarations) {
+        routes.append(.get, "/livez", kind: .probe) { await report(.liveness, to: $0, $1.logger) }
+        routes.append(.get, "/readyz", kind: .probe) { await report(.readiness, to: $0, $1.logger) }
+        routes.append(.get, "/metrics", kind: .probe) { request, _ in
             try GatewayRules.requireNamedRoute(request)
             guard isAuthorized(request) else { throw Problem.unauthorized(MetricsToken.rejection) }
             let (type, text) = metrics.registry.exposition(accepting: request.headers[.accept])

@@ -7,7 +7,7 @@ import Testing
 
 @testable import ApusHosting
 
-/// Requests that bypass Hummingbird's loop on the global pool, with `HostSettings.servesMethodsDirectly`.
+/// Requests for methods, which bypass Hummingbird's loop and run on the global pool.
 @Suite(.timeLimit(.minutes(2))) struct DirectMethodTests {
     @TaskLocal private static var owner = "nobody"
     private static let wait = HostBench.text("GET", "/wait")
@@ -26,13 +26,14 @@ import Testing
                 texts.withLock { $0 += 1 }
                 return String(repeating: "x", count: count)
             }
+            service.on(RPCMethod<String, String>("Test.Echo", rest: "POST /echo")) { $0 }
             service.on(RPCMethod<NoContent, String>("Test.Owner", .safe, rest: "GET /owner")) { _ in Self.owner }
         }
         try await HostBench.run(
             rpc: [service],
             changing: { settings in
                 (settings.requestTimeout, settings.readTimeout) = (.seconds(120), .seconds(100))
-                (settings.servesMethodsDirectly, settings.requestsOnEventLoop) = (true, false)
+                settings.requestsOnEventLoop = false
                 (settings.maxConcurrentRequests, settings.maxWaitingRequests) = (1, 2)
                 changing(&settings)
             },
@@ -53,17 +54,30 @@ import Testing
         try await eventually { try await bench.scrape().bodyText.contains(line) }
     }
 
-    @Test(arguments: [
-        ("GET /files/a", false), ("HEAD /files/a?b=/c", false), ("GET //files//a/", false), ("GET /%66iles/a", false),
-        ("GET /a.jpg", false), ("PUT /all", false), ("PUT /all/a/b", false), ("GET http://demo/files/a", false),
-        ("GET /files/a/b", true), ("GET /other/a", true), ("POST /files/a", true), ("PUT /a/b", true),
-    ])
-    func `a request is direct only if no other route can match it`(line: String, isDirect: Bool) throws {
-        let others = [("GET", "/files/:name"), ("GET", "/{name}.jpg"), ("PUT", "/all/**")]
-        let routes = DirectRoutes(excluding: others.map { RequestRules.key($0.0, $0.1) })
-        let words = line.split(separator: " ").map(String.init)
-        let method = try #require(HTTPRequest.Method(words[0]))
-        #expect(routes.contains(HTTPRequest(method: method, scheme: nil, authority: nil, path: words[1])) == isDirect)
+    private func curl(_ bench: HostBench, _ path: String, _ more: String...) -> ForeignProgram {
+        let url = "http://127.0.0.1:\(bench.port)\(path)"
+        return ForeignProgram(["curl", "-sS", "--noproxy", "*", "--http2-prior-knowledge", url] + more)
+    }
+
+    @Test(arguments: [1, ServiceResponder.maxSmallBodyBytes - 2, DirectReply.maxBodyBytes * 4])
+    func `HTTP 2 carries small and large bodies of a method`(length: Int) async throws {
+        let json = "\"\(String(repeating: "x", count: length))\""
+        try await run { bench async throws in
+            let echo = curl(bench, "/echo", "-H", "Content-Type: application/json", "--data-binary", "@-")
+            #expect(try await echo.run(input: json) == json)
+            #expect(try await curl(bench, "/text/\(length)").run() == json)
+            #expect(try await curl(bench, "/text/\(length)", "-I").run().contains("content-length: \(length + 2)"))
+        }
+    }
+
+    @Test func `a method on HTTP 2 is cancelled at its deadline, and when its client leaves`() async throws {
+        try await run { bench async throws in
+            let late = try await curl(bench, "/wait", "-H", "apus-timeout-ms: 1000", "-w", "%{http_code}").run()
+            #expect(late.hasSuffix("504"))
+            #expect(latch.cancelled == 1)
+            _ = try? await curl(bench, "/wait", "--max-time", "1").run()
+            try await eventually { latch.cancelled == 2 }
+        }
     }
 
     @Test func `methods, long responses and a route that watches the connection share it in any order`() async throws {

@@ -59,13 +59,6 @@ import Testing
                     try await writer.finish(nil)
                 })
         }
-        router.get("/watch") { request, _ in
-            let result = try? await request.body.consumeWithCancellationOnInboundClose { _ in
-                try await latch.wait()
-                return "open"
-            }
-            return result ?? "closed"
-        }
         router.get("/fields") { request, _ in request.headers.map(\.description).joined(separator: ";") }
         router.get("/broken") { _, _ in
             Response(status: .ok, body: .init(contentLength: 1) { _ in throw CancellationError() })
@@ -187,18 +180,6 @@ import Testing
             latch.open()
             try await bench.waitUntilEnded()
             #expect(handled.withLock { $0 } == 1)
-            await connection.close()
-        }
-    }
-
-    @Test func `watching the connection does not trap, and works for server-sent events`() async throws {
-        try await run { bench in
-            let connection = try await bench.connect()
-            try await connection.send(String(repeating: HostBench.text("GET", "/watch"), count: 2))
-            for _ in 0..<2 { #expect(try await connection.response().bodyText == "closed") }
-            latch.open()
-            try await connection.send(HostBench.text("GET", "/watch", headers: "Accept: text/event-stream\r\n"))
-            #expect(try await connection.response().bodyText == "open")
             await connection.close()
         }
     }

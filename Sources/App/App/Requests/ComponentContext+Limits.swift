@@ -46,8 +46,7 @@ extension ComponentContext {
         var exposed: [RPCService] = parts.exposed.map { $0.mappingErrors(problems.problem) }
         for limit in parts.limits {
             let (name, bytes): (String, Int?) = (limit.rule.name, limit.rule.maxBodyBytes)
-            if let route = plainRoutes.first(where: { RequestRules.key($0.method, $0.path) == limit.route }) {
-                limit.needsToken.withLock { $0 = route.needsToken && environment.isFront }
+            if plainRoutes.contains(where: { RequestRules.key($0.method, $0.path) == limit.route }) {
                 limitRoute(by: limit)
             } else if parts.audiences[name] == nil {
                 throw AppError("\(instance.component) has no exposed method or plain route '\(name)'")

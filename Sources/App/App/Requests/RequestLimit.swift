@@ -22,8 +22,6 @@ final class RequestLimit: MethodMiddleware, RouterMiddleware {
     let rule: Rule
     /// The `RequestRules.key` of the route.
     let route: String
-    /// It is set in a front, which would otherwise buffer a body that the owner then rejects.
-    let needsToken: Locked<Bool> = Locked(false)
     private let environment: ComponentEnvironment
     /// A client is known by its hash, so that a long name takes no more memory than a short one.
     private let limiter: Locked<KeyedRateLimiter<Int>>?
@@ -61,7 +59,6 @@ final class RequestLimit: MethodMiddleware, RouterMiddleware {
     ) async throws -> Response {
         let key: String = RequestRules.key(request.method.rawValue, context.endpointPath ?? "")
         if key == route { try await admit(Caller.current.subject ?? context.identity?.subject) }
-        if key == route, needsToken.withLock({ $0 }) { _ = try Caller.current.user }
         return try await next(request, context)
     }
 

@@ -21,20 +21,13 @@ package enum PublicPort {
         try checkDistinctRoutes(of: components)
         var settings: HostSettings = settings
         settings.openAPIDocument = settings.openAPIDocument ?? app.openAPIDocument(of: components)
-        // A route with an entry has the address of its client, by which the streams of anonymous callers are counted.
-        for stream in components.flatMap(\.parts.streams) {
-            settings.routeLimits[RequestRules.key("GET", stream.path)] = (nil, nil)
-        }
-        for limit in components.flatMap(\.parts.limits) {
-            settings.routeLimits[limit.route] = (limit.rule.maxBodyBytes, limit.timeout)
-        }
-        // A partitioned component holds each request in memory while it forwards it.
-        settings.streamedRoutes = Set(components.filter { $0.partitionKey == nil }.flatMap(\.parts.uploads))
+        settings.routeRules = routeRules(of: components)
+        // Rates and streams count an anonymous caller by its address.
+        settings.recordsClientAddresses = components.contains { !$0.parts.limits.isEmpty || !$0.parts.streams.isEmpty }
         settings.hasMillisecondDates = app.hasMillisecondDates
         settings.errorFormat = app.errorFormat
         settings.servesJSONRPC = app.servesJSONRPC
         settings.gatewayReach = .all
-        settings.servesMethodsDirectly = app.middleware.isEmpty
         let hubs: [StreamHub] = components.compactMap(\.parts.streamHub)
         for hub in hubs { hub.configure(settings, middleware: app.middleware, sharedBy: hubs.count) }
         let logger = components[0].logger
@@ -61,19 +54,41 @@ package enum PublicPort {
         settings.foreignOriginDetail = "To allow pages of other origins, list them in App.cors or APUS_CORS_ORIGINS."
         let peerProblems = PeerProblems(detail: "A part of the application is unavailable.", logger: logger)
         let methods = RPCService.merged(components.flatMap(\.parts.exposed)).map(peerProblems.around)
-        return try ServiceHost(
-            name ?? app.name, id: id, store: components[0].store, settings: settings, health: health, logger: logger,
-            rpc: methods
-        ) { router in
-            if !cors.origins.isEmpty { router.add(middleware: try CORSHandler(cors)) }
-            if !hubs.isEmpty, !app.middleware.isEmpty { router.add(middleware: DeclaredStream.OriginalHead()) }
-            // Each has its own mapping, because a CORS middleware further out would wrap its errors.
-            for middleware in app.middleware + innermost {
-                router.add(middleware: CallerProblems(logger: logger)).add(middleware: middleware)
+        settings.translateError = { CallerProblems(logger: $1).problem(for: $0) }
+        let routes = RouteDeclarations(settings)
+        if !cors.origins.isEmpty { routes.add(middleware: try CORSHandler(cors)) }
+        if !hubs.isEmpty, !app.middleware.isEmpty { routes.add(middleware: DeclaredStream.OriginalHead()) }
+        for middleware in app.middleware + innermost { routes.add(middleware: middleware) }
+        let plain = routes.group().add(middleware: peerProblems).add(middleware: DatabaseProblems(logger: logger))
+        for component in components { plain.addRoutes(component.router) }
+        return ServiceHost(
+            name ?? app.name, declarations: routes, id: id, store: components[0].store, settings: settings,
+            health: health, logger: logger, rpc: methods)
+    }
+
+    private static func routeRules(of components: [ComponentContext]) -> [String: RouteRules] {
+        var rules: [String: RouteRules] = [:]
+        for component in components {
+            // The audience of a plain route is checked inside the component's middleware, which may supply the caller.
+            // A front runs none of that, and would buffer a body that the owner then rejects.
+            let checked: [AppDescription.Route] =
+                component.environment.isFront ? component.publicRoutes : component.parts.exposedRoutes
+            let limited: [String] = component.parts.limits.map(\.route)
+            for route in checked where route.needsToken {
+                let key: String = RequestRules.key(route.method, route.path)
+                guard component.parts.exposedRoutes.contains(route) || limited.contains(key) else { continue }
+                rules[key, default: RouteRules()].needsCaller = true
             }
-            let routes = router.group().add(middleware: peerProblems).add(middleware: DatabaseProblems(logger: logger))
-            for component in components { routes.addRoutes(component.router) }
+            for limit in component.parts.limits {
+                rules[limit.route, default: RouteRules()].maxBodyBytes = limit.rule.maxBodyBytes
+                rules[limit.route, default: RouteRules()].timeout = limit.timeout
+            }
+            // A partitioned component holds each request in memory while it forwards it.
+            for key in component.parts.uploads where component.partitionKey == nil {
+                rules[key, default: RouteRules()].streamsBody = true
+            }
         }
+        return rules
     }
 
     /// Reports what would make the router trap.

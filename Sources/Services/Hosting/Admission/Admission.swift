@@ -69,12 +69,11 @@ final class Admission: Sendable {
     ///   - client: the key of the request's caller; nil for background work, which has no share.
     ///   - connection: the HTTP connection; nil for an RPC call. Under heavy overload, HTTP clients are slowed down by
     ///     delaying their 503. An RPC call gets its 503 immediately, so that it can try another instance.
-    ///   - hasFailed: returns whether a result represents an error.
     /// - Throws: `Problem` 503 without running `body`; `CancellationError`; the error of `body`.
     @inline(__always)
     func run<Value>(
         _ terms: Terms, client: Int?, connection: ConnectionControl?, on time: TimeSource,
-        hasFailed: (Value) -> Bool = { _ in false }, _ body: () async throws -> Value
+        _ body: () async throws -> Value
     ) async throws -> Value {
         let permit: ConcurrencyLimit.Permit
         if let free = queue.withLock({ $0.admit(terms.priority, for: client, at: time.now()) }) {
@@ -89,7 +88,7 @@ final class Admission: Sendable {
             release(permit, outcome, isAbandoned: connection?.hasEnded == true, on: time)
         }
         let value: Value = try await body()
-        hasSucceeded = !hasFailed(value)
+        hasSucceeded = true
         return value
     }
 

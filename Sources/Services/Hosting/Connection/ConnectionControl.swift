@@ -8,15 +8,21 @@ import Hummingbird
 /// The channel runs on the event loop, while the request's task can run on any thread. Everything that passes between
 /// them, apart from the stream of request parts, goes through this object.
 final class ConnectionControl: Sendable {
+    /// What Hummingbird's request loop does with the request that it reads next.
+    enum Handover: Sendable {
+        case handle(RequestArrival)
+        /// The request has been handled directly, but its response must be written with back-pressure.
+        case write(Response)
+    }
+
     // Safe: `task` is accessed only under the lock, and is set to nil before the running task ends.
     private struct State: @unchecked Sendable {
         var isGone = false
         var task: UnsafeCurrentTask?
         var deadline = MonotonicTime.distantFuture
         var directTask: Task<Void, Never>?
-        var response: Response?
+        var handover: Handover?
         var skipsReadTimeout: Bool = false
-        var isBodyStreamed: Bool = false
         var expectsDataFrames: Bool = false
         var hasInputEnded: Bool = false
         var retry: (client: Int?, time: MonotonicTime)?
@@ -45,16 +51,7 @@ final class ConnectionControl: Sendable {
     }
 
     /// Whether the current request's body is exempt from the read timeout. The exemption ends with the handler.
-    var skipsReadTimeout: Bool {
-        get { state.withLock { $0.skipsReadTimeout && $0.task != nil } }
-        set { state.withLock { $0.skipsReadTimeout = newValue } }
-    }
-
-    /// Whether the current request is for one of `HostSettings.streamedRoutes`.
-    var isBodyStreamed: Bool {
-        get { state.withLock { $0.isBodyStreamed } }
-        set { state.withLock { $0.isBodyStreamed = newValue } }
-    }
+    var skipsReadTimeout: Bool { state.withLock { $0.skipsReadTimeout && $0.task != nil } }
 
     /// Whether a body follows the head of an HTTP/2 request, which needs no header that announces it.
     var expectsDataFrames: Bool {
@@ -69,26 +66,28 @@ final class ConnectionControl: Sendable {
         set { state.withLock { $0.directTask = newValue } }
     }
 
-    /// Stores a response that must be streamed, until Hummingbird's request loop fetches it with `takeResponse`.
-    func handOver(_ response: Response) { state.withLock { $0.response = response } }
+    func handOver(_ handover: Handover) { state.withLock { $0.handover = handover } }
 
-    func takeResponse() -> Response? { state.withLock { $0.response.take() } }
+    func takeHandover() -> Handover? { state.withLock { $0.handover.take() } }
 
     /// Registers the current task, so that it is cancelled if the client disconnects before `endHandler` is called.
     /// If the client has already disconnected, the task is cancelled immediately.
-    func beginHandler(until deadline: Deadline) {
+    func beginHandler(until deadline: Deadline, skipsReadTimeout: Bool) {
         state.withLock { state in
             state.task = withUnsafeCurrentTask { $0 }
             state.deadline = deadline.expires
+            state.skipsReadTimeout = skipsReadTimeout
             if state.isGone { state.task?.cancel() }
         }
     }
 
     func endHandler() { state.withLock { $0.task = nil } }
 
-    /// Cancels the running handler only if its deadline is `deadline`, so a late timer cannot cancel the next request.
-    func deadlinePassed(_ deadline: MonotonicTime) {
-        state.withLock { if $0.deadline == deadline { $0.task?.cancel() } }
+    /// Sets the alarm that cancels a direct request at its deadline. A late alarm cannot cancel the next request.
+    func cancelHandler(at deadline: Deadline, on time: TimeSource) -> TimeSource.Alarm {
+        let moment: MonotonicTime = deadline.expires
+        return time.setAlarm(at: moment) { [state] in state.withLock { if $0.deadline == moment { $0.task?.cancel() } }
+        }
     }
 
     func inputEnded() { state.withLock { $0.hasInputEnded = true } }

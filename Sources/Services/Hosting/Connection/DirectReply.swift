@@ -11,6 +11,8 @@ final class DirectRequest: Sendable {
     init(_ head: HTTPRequest, body: ByteBuffer, arrival: RequestArrival) {
         self.head = head
         self.body = body
+        var arrival: RequestArrival = arrival
+        arrival.isDirect = true
         self.arrival = arrival
     }
 }
@@ -19,23 +21,18 @@ enum DirectReply: Sendable {
     /// A short response, which is collected and then written whole.
     case whole(HTTPResponse, body: ByteBuffer?, trailers: HTTPFields?)
     /// A response of large or unknown length, which the connection's task writes with back-pressure.
-    indirect case stream(Response, to: HTTPRequest)
-    /// Producing the response body threw an error, so the connection must be closed.
+    indirect case stream(Response)
+    /// Producing the response body threw an error, so the connection or the stream must be closed.
     case broken
 
     static let maxBodyBytes = 64 << 10
+    /// The head that makes Hummingbird's request loop write a `stream`. The connection itself knows whether the request
+    /// was a HEAD, and whether to close.
+    static let standIn: HTTPRequest = HTTPRequest(method: .get, scheme: nil, authority: nil, path: "/")
 
-    var hasFailed: Bool {
-        switch self {
-        case .whole(let head, _, _): head.status.code >= 400
-        case .stream: false
-        case .broken: true
-        }
-    }
-
-    init(_ response: Response, to request: HTTPRequest) async {
+    init(_ response: Response) async {
         guard let length = response.body.contentLength, length <= Self.maxBodyBytes else {
-            self = .stream(response, to: request)
+            self = .stream(response)
             return
         }
         // Hummingbird's response body cannot be read, only written out, so write it to a `Collector` to get its bytes.

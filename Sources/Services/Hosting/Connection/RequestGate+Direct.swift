@@ -8,25 +8,15 @@ import NIOCore
 import NIOHTTPTypes
 
 /// Serves direct requests, which go from the event loop straight to their handler, bypassing Hummingbird's request
-/// loop. `HostSettings.requestsOnEventLoop` and `servesMethodsDirectly` enable them.
+/// loop.
 extension RequestGate {
     /// The continuation of a worker task that waits for a request. Resume it with the next request, or with nil to end
     /// the task.
     typealias IdleWorker = UnsafeContinuation<DirectRequest?, Never>
 
-    /// Returns whether a request can bypass Hummingbird's request loop. The body must be fully buffered, the channel
-    /// must be writable, and the client must not expect `100 Continue`. Server-sent events always use the loop, which
-    /// notices disconnects.
-    ///
-    /// If `directRoutes` is set, it must contain the request's route, and the service must have no rate limit, bulkhead
-    /// or load shedding.
-    func isDirect(
-        _ head: RequestHead, _ request: HTTPRequest, bufferedBytes: Int, _ context: ChannelHandlerContext
-    ) -> Bool {
-        guard service.requestFactory != nil, !head.expectsContinue, context.channel.isWritable,
-            service.directRoutes.map({ $0.contains(request) && !service.responder.policyLimitsRequests }) != false,
-            !request.headerFields.contains(where: { $0.name == .accept && $0.value.hasPrefix("text/event-stream") })
-        else { return false }
+    /// Returns whether the whole request has arrived with its head.
+    func isComplete(_ head: RequestHead, bufferedBytes: Int) -> Bool {
+        if head.expectsContinue { return false }
         switch head.body {
         case .none: return true
         case .bytes(let count): return count <= bufferedBytes
@@ -36,8 +26,7 @@ extension RequestGate {
 
     /// Starts the request's handler, normally on the global thread pool. It starts on the event loop instead if
     /// `startsOnEventLoop` is true and no earlier handler on this connection has suspended.
-    func serve(_ head: HTTPRequest, body: ByteBuffer, _ context: ChannelHandlerContext) {
-        let request = DirectRequest(head, body: body, arrival: service.responder.arrival(of: head, isDirect: true))
+    func serve(_ request: DirectRequest, _ context: ChannelHandlerContext) {
         guard service.startsOnEventLoop else { return startOnPool(request, context) }
         guard hasWaited else {
             direct = .starting
@@ -84,8 +73,7 @@ extension RequestGate {
     }
 
     private func setAlarm(for request: DirectRequest) {
-        let expires = request.arrival.deadline.expires
-        direct = .waiting(service.responder.time.setAlarm(at: expires) { [control] in control.deadlinePassed(expires) })
+        direct = .waiting(control.cancelHandler(at: request.arrival.deadline, on: service.responder.time))
     }
 
     /// Starts a task that serves this connection's requests one after the other on the global pool. That is several
@@ -134,9 +122,8 @@ extension RequestGate {
             write(.end(trailers), context)
             output.flush(to: context)
             return reading == .paused
-        case .stream(let response, let request):
-            control.handOver(response)
-            forward(request, context)
+        case .stream(let response):
+            forward(DirectReply.standIn, .write(response), context)
             context.fireChannelRead(wrapInboundOut(.end(nil)))
             context.fireChannelReadComplete()
         case .broken: context.close(mode: .all, promise: nil)

@@ -19,10 +19,10 @@ extension RequestGate {
     }
 
     func reject(_ problem: Problem, _ context: ChannelHandlerContext) {
-        let problem = service.rejected(problem)
+        let (head, body): (HTTPResponse, ByteBuffer) = service.rejection(problem)
         var exchange = Exchange()
-        write(problem.response.head, answering: &exchange)
-        output.append { $0.writeBytes(problem.encoded()) }
+        write(head, answering: &exchange)
+        output.append { $0.writeImmutableBuffer(body) }
         finish(context)
     }
 

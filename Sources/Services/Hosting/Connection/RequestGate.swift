@@ -35,7 +35,7 @@ final class RequestGate: ChannelDuplexHandler {
         init(_ settings: HostSettings) {
             headerBytes = settings.maxHeaderBytes
             targetBytes = settings.maxTargetBytes
-            bodyBytes = settings.limitsBodiesInRouter ? 1 << 40 : settings.maxBodyBytes
+            bodyBytes = settings.limitsBodiesByRoute ? 1 << 40 : settings.maxBodyBytes
             readTimeout = TimeAmount(settings.readTimeout)
             idleTimeout = TimeAmount(settings.idleTimeout)
         }
@@ -67,10 +67,9 @@ final class RequestGate: ChannelDuplexHandler {
         var isChunked = false
     }
 
-    /// The progress of a direct request. Requests normally reach their handler through the request loop of the web
-    /// framework, Hummingbird. A direct request bypasses that loop: this gate starts the handler itself.
+    /// The progress of a direct request, whose handler this gate starts itself.
     enum Direct {
-        case reading(HTTPRequest, body: ByteBuffer?)
+        case reading(HTTPRequest, RequestArrival, body: ByteBuffer?)
         /// The handler is queued or running on the event loop.
         case starting
         /// The handler has returned without suspending, and the response is queued on the event loop.
@@ -139,7 +138,8 @@ final class RequestGate: ChannelDuplexHandler {
     }
 
     /// Passes a request to Hummingbird's request loop, which runs the handler in the connection's task.
-    func forward(_ head: HTTPRequest, _ context: ChannelHandlerContext) {
+    func forward(_ head: HTTPRequest, _ handover: ConnectionControl.Handover, _ context: ChannelHandlerContext) {
+        control.handOver(handover)
         do { try beginConversation(on: context.channel) } catch { return abort(context) }
         // A newly started request loop assumes that the channel is writable, so notify the loop if the channel is not.
         if !context.channel.isWritable { context.fireChannelWritabilityChanged() }
@@ -172,8 +172,8 @@ final class RequestGate: ChannelDuplexHandler {
                 case .end:
                     reading = .paused
                     awaitResponse(context)
-                    if case .reading(let head, let body) = direct {
-                        serve(head, body: body ?? ByteBuffer(), context)
+                    if case .reading(let head, let arrival, let body) = direct {
+                        serve(DirectRequest(head, body: body ?? ByteBuffer(), arrival: arrival), context)
                     } else {
                         context.fireChannelRead(wrapInboundOut(.end(nil)))
                     }
@@ -202,19 +202,22 @@ final class RequestGate: ChannelDuplexHandler {
             output.append { $0.writeStaticString("HTTP/1.1 100 Continue\r\n\r\n") }
             output.flush(to: context)
         }
-        if isDirect(head, request, bufferedBytes: reader.bufferedBytes, context) {
-            direct = .reading(request, body: nil)
+        let arrival: RequestArrival = service.responder.arrival(of: request)
+        if isComplete(head, bufferedBytes: reader.bufferedBytes), context.channel.isWritable,
+            service.allowsDirect(arrival, onEventLoop: service.startsOnEventLoop)
+        {
+            direct = .reading(request, arrival, body: nil)
         } else {
-            forward(request, context)
+            forward(request, .handle(arrival), context)
         }
     }
 
     private func receive(_ bytes: ByteBuffer, _ context: ChannelHandlerContext) {
-        guard case .reading(let head, var body) = direct else {
+        guard case .reading(let head, let arrival, var body) = direct else {
             return context.fireChannelRead(wrapInboundOut(.body(bytes)))
         }
         body.setOrWriteImmutableBuffer(bytes)
-        direct = .reading(head, body: body)
+        direct = .reading(head, arrival, body: body)
     }
 
     /// Turns the timeout off while the handler runs, unless the output is blocked because the client is not reading.

@@ -1,6 +1,7 @@
 import ApusHTTP
 import ApusObservability
 import ApusRPC
+import HTTPTypes
 import Hummingbird
 import HummingbirdCore
 import Logging
@@ -8,9 +9,9 @@ import NIOCore
 
 /// Sets up and serves the connections of a service.
 ///
-/// Requests normally go through Hummingbird's request loop (`HTTP1Channel`), because some Hummingbird APIs work only
-/// inside that loop. For speed, a request that has fully arrived can bypass the loop if `requestsOnEventLoop` or
-/// `servesMethodsDirectly` is set in `HostSettings`.
+/// A request for an RPC method goes straight from its connection to its handler once it has fully arrived. It is then
+/// called direct. Hummingbird's own handlers, and bodies that are still arriving or too large to write at once, need
+/// Hummingbird's request loop (`HTTP1Channel`).
 final class ServiceChannel: ServerChildChannel {
     /// The unit that Hummingbird serves: a whole HTTP/1.1 connection, or one HTTP/2 stream.
     struct Conversation: Sendable {
@@ -45,10 +46,6 @@ final class ServiceChannel: ServerChildChannel {
 
     let responder: ServiceResponder
     let tls: TLSFront?
-    /// Creates the requests that bypass Hummingbird's request loop. If this is nil, all requests go through that loop.
-    let requestFactory: DirectRequestFactory?
-    /// The routes whose requests may bypass Hummingbird's request loop; nil means all routes.
-    let directRoutes: DirectRoutes?
     /// Whether a request that bypasses Hummingbird may start its handler on the event loop instead of the thread pool.
     let startsOnEventLoop: Bool
     /// Responds first, if this host has the plaintext connections of a private port.
@@ -56,16 +53,11 @@ final class ServiceChannel: ServerChildChannel {
     private let connections: OpenConnections
     private let logger: Logger
 
-    init(
-        responder: ServiceResponder, tls: TLSFront?, requestFactory: DirectRequestFactory?, directRoutes: DirectRoutes?,
-        startsOnEventLoop: Bool, connections: OpenConnections, logger: Logger
-    ) {
+    init(responder: ServiceResponder, tls: TLSFront?, connections: OpenConnections, logger: Logger) {
         self.responder = responder
         self.tls = tls
-        self.requestFactory = requestFactory
-        self.directRoutes = directRoutes
-        self.startsOnEventLoop = startsOnEventLoop
         let settings: HostSettings = responder.settings.current
+        startsOnEventLoop = settings.requestsOnEventLoop
         operators = settings.servesOperators ? settings.privatePort?.operators : nil
         self.connections = connections
         self.logger = logger
@@ -74,6 +66,12 @@ final class ServiceChannel: ServerChildChannel {
     var scheme: String { tls == nil ? "http" : "https" }
 
     var limits: RequestGate.Limits { RequestGate.Limits(responder.settings.current) }
+
+    /// Returns whether a request that has fully arrived can bypass Hummingbird's request loop.
+    func allowsDirect(_ arrival: RequestArrival, onEventLoop: Bool) -> Bool {
+        // The route of an operator's request is that of another host.
+        operators == nil && (onEventLoop || !arrival.match.route.needsRequestLoop)
+    }
 
     func setup(channel: any Channel, logger _: Logger) -> EventLoopFuture<Value> {
         connections.add(channel)
@@ -86,11 +84,13 @@ final class ServiceChannel: ServerChildChannel {
             let chooser = ProtocolChooser(isTLS: tls != nil, timeout: timeout, logger: logger) { channel, choice in
                 let pipeline = channel.pipeline.syncOperations
                 if choice.isHTTP2 {
-                    return try pipeline.addHandler(StreamGate(service: self, channel: channel, queue: queue))
+                    return try pipeline.addHandler(
+                        StreamGate(service: self, channel: channel, peer: peer, queue: queue))
                 }
                 let gate = RequestGate(service: self, channel: channel, peer: peer, queue: queue)
                 try pipeline.addHandler(gate)
-                if self.directRoutes == nil { try gate.beginConversation(on: channel) }
+                // The conversation waits for a handler that has started on the event loop.
+                if self.startsOnEventLoop { try gate.beginConversation(on: channel) }
             }
             try channel.pipeline.syncOperations.addHandler(chooser)
             return Value(channel: channel, work: work, peer: peer)
@@ -111,10 +111,13 @@ final class ServiceChannel: ServerChildChannel {
     private func serve(_ conversation: Conversation, _ peer: MutualPeer?) async {
         let control = conversation.control
         let loop = HTTP1Channel { [self] request, writer, channel in
-            if let response = control.takeResponse() { return try await Self.write(response, to: writer, on: channel) }
-            let arrival = responder.arrival(of: request.head, isDirect: false)
-            let response = await respond(to: request, arrival, on: channel, control: control, peer: peer)
-            try await Self.write(response, to: writer, on: channel)
+            switch control.takeHandover() {
+            case .handle(let arrival):
+                let response: Response = await respond(to: request, arrival, on: channel, control: control, peer: peer)
+                try await Self.write(response, to: writer, on: channel)
+            case .write(let response): try await Self.write(response, to: writer, on: channel)
+            case nil: preconditionFailure("a connection hands each request over before it passes the head on")
+            }
         }
         await loop.handle(value: conversation.parts, logger: logger)
         guard let task = control.directTask else { return }
@@ -128,27 +131,8 @@ final class ServiceChannel: ServerChildChannel {
     func reply(
         to direct: DirectRequest, on channel: any Channel, control: ConnectionControl, peer: MutualPeer?
     ) async -> DirectReply {
-        guard !responder.admissions.isEmpty else {
-            return await reply(to: direct, .success(nil), channel, control, peer)
-        }
-        return await responder.whenAdmitted(direct, on: channel, control) {
-            await reply(to: direct, $0, channel, control, peer)
-        }
-    }
-
-    @inline(never)
-    private func reply(
-        to direct: DirectRequest, _ admission: Result<Caller?, any Error>, _ channel: any Channel,
-        _ control: ConnectionControl,
-        _ peer: MutualPeer?
-    ) async -> DirectReply {
-        guard let request = requestFactory?.request(direct.head, body: direct.body) else {
-            preconditionFailure("`RequestGate.isDirect` has checked it")
-        }
-        var arrival: RequestArrival = direct.arrival
-        arrival.admission = admission
-        let response = await respond(to: request, arrival, on: channel, control: control, peer: peer)
-        return await DirectReply(response, to: direct.head)
+        let request = Request(head: direct.head, body: RequestBody(buffer: direct.body))
+        return await DirectReply(respond(to: request, direct.arrival, on: channel, control: control, peer: peer))
     }
 
     private func respond(
@@ -172,6 +156,13 @@ final class ServiceChannel: ServerChildChannel {
         async throws
     {
         try await writer.write(response: response.head, body: PacedWriter.body(of: response, on: channel))
+    }
+
+    /// Counts and logs a request that is rejected before it has a handler, and returns its response.
+    func rejection(_ problem: Problem) -> (head: HTTPResponse, body: ByteBuffer) {
+        let problem: Problem = rejected(problem)
+        let body: ErrorFormat.Body = responder.errors.format.encoded(problem, for: nil)
+        return (problem.response(with: body).head, ByteBuffer(bytes: body.bytes))
     }
 
     /// Counts and logs a request that was rejected outside a handler.

@@ -8,6 +8,8 @@ import NIOCore
 import NIOHTTPTypes
 
 /// Presents one HTTP/2 stream as a channel that reads the parts of a request and writes those of its response.
+///
+/// A direct request has no need for the channel's pipeline, which is therefore only created for Hummingbird's request loop.
 // Safe: mutable state is accessed only on the event loop, to which the pipeline dispatches every call.
 final class StreamChannel: SocketlessChannel, @unchecked Sendable {
     let connection: any Channel
@@ -20,7 +22,11 @@ final class StreamChannel: SocketlessChannel, @unchecked Sendable {
 
     private let stream: HTTP2Stream
     private let gate: StreamGate
-    private let closePromise: EventLoopPromise<Void>
+    private lazy var closePromise: EventLoopPromise<Void> = eventLoop.makePromise()
+    /// Whether Hummingbird's request loop reads from `pipeline`.
+    private var hasConversation: Bool = false
+    /// A direct request whose body is still arriving.
+    private var incomplete: (head: HTTPRequest, arrival: RequestArrival, body: ByteBuffer)?
     private var hasBody: Bool
     private var hasResponded = false
     /// The latest response body chunk, held until the next write or flush so that the final chunk can carry END_STREAM.
@@ -42,19 +48,59 @@ final class StreamChannel: SocketlessChannel, @unchecked Sendable {
         eventLoop = gate.loop
         limits = gate.service.limits
         control = ConnectionControl(maxBodyBytes: limits.bodyBytes, slot: gate.slot)
-        closePromise = gate.loop.makePromise()
         hasBody = !isHead
     }
 
+    /// It is first read on the event loop, when the conversation begins.
     var closeFuture: EventLoopFuture<Void> { closePromise.futureResult }
 
     // MARK: The request
 
-    func begin(_ request: HTTPRequest, isComplete: Bool) {
-        if !isComplete { control.expectsDataFrames = true }
-        pipeline.fireChannelRead(HTTPRequestPart.head(request))
-        if isComplete { pipeline.fireChannelRead(HTTPRequestPart.end(nil)) } else { readDue = due(limits.readTimeout) }
+    /// - Parameter bodyBytes: nil if the request has not declared its length.
+    func begin(_ request: HTTPRequest, bodyBytes: Int?, isComplete: Bool) {
+        let arrival: RequestArrival = gate.service.responder.arrival(of: request)
+        // A route with a timeout of its own has no read timeout, and only a running handler has a deadline.
+        let isCollected: Bool =
+            bodyBytes ?? .max <= ServiceResponder.maxSmallBodyBytes && arrival.match.route.rules.timeout == nil
+        if !isComplete { readDue = due(limits.readTimeout) }
+        guard isComplete || isCollected, gate.service.allowsDirect(arrival, onEventLoop: false) else {
+            if !isComplete { control.expectsDataFrames = true }
+            return forward(request, .handle(arrival), isComplete: isComplete)
+        }
+        if isComplete {
+            serve(DirectRequest(request, body: ByteBuffer(), arrival: arrival))
+        } else {
+            incomplete = (request, arrival, ByteBuffer())
+        }
+    }
+
+    /// Starts Hummingbird's request loop for this stream, and passes it the request.
+    private func forward(_ head: HTTPRequest, _ handover: ConnectionControl.Handover, isComplete: Bool) {
+        hasConversation = true
+        control.handOver(handover)
+        guard let conversation = try? ServiceChannel.Conversation(on: self, control: control),
+            case .enqueued = gate.queue.yield(.conversation(conversation))
+        else {
+            // A client repeats a refused stream, which is safe only if no handler has run.
+            if case .handle = handover { return gate.http2.reset(stream, .refusedStream) }
+            return gate.http2.reset(stream, .internalError)
+        }
+        pipeline.fireChannelRead(HTTPRequestPart.head(head))
+        if isComplete { pipeline.fireChannelRead(HTTPRequestPart.end(nil)) }
         pipeline.fireChannelReadComplete()
+    }
+
+    private func serve(_ request: DirectRequest) {
+        let alarm: TimeSource.Alarm = control.cancelHandler(
+            at: request.arrival.deadline, on: gate.service.responder.time)
+        let work: ServiceChannel.Work = .request { [self, service = gate.service, peer = gate.peer] in
+            let reply: DirectReply = await service.reply(to: request, on: self, control: control, peer: peer)
+            alarm.cancel()
+            eventLoop.execute { self.complete(with: reply) }
+        }
+        if case .enqueued = gate.queue.yield(work) { return }
+        alarm.cancel()
+        gate.http2.reset(stream, .refusedStream)
     }
 
     func receive(_ bytes: ByteBuffer, isLast: Bool) {
@@ -62,6 +108,14 @@ final class StreamChannel: SocketlessChannel, @unchecked Sendable {
         bodyBytes += bytes.readableBytes
         unreadBytes += bytes.readableBytes
         guard bodyBytes <= limits.bodyBytes else { return fail(.bodyTooLarge) }
+        if var request = incomplete.take() {
+            // The codec resets a stream that exceeds its declared length, so this body stays small.
+            request.body.writeImmutableBuffer(bytes)
+            read0()
+            guard isLast else { return incomplete = request }
+            readDue = nil
+            return serve(DirectRequest(request.head, body: request.body, arrival: request.arrival))
+        }
         // Copy the bytes, because a slice of even one byte would keep the connection's whole read buffer in memory.
         if bytes.readableBytes > 0 {
             pipeline.fireChannelRead(HTTPRequestPart.body(ByteBuffer(bytes: bytes.readableBytesView)))
@@ -85,6 +139,7 @@ final class StreamChannel: SocketlessChannel, @unchecked Sendable {
     private func fail(_ fault: RequestFault) {
         readDue = nil
         let problem = HeadCheck.problem(of: fault, limits: limits)
+        if incomplete.take() != nil { return reject(problem) }
         gate.service.rejected(problem)
         pipeline.fireErrorCaught(problem)
     }
@@ -92,9 +147,21 @@ final class StreamChannel: SocketlessChannel, @unchecked Sendable {
     // MARK: The response
 
     func reject(_ problem: Problem) {
-        send(.head(problem.response.head))
-        send(.body(ByteBuffer(bytes: problem.encoded())))
-        send(.end(nil))
+        let (head, body): (HTTPResponse, ByteBuffer) = gate.service.rejection(problem)
+        complete(with: .whole(head, body: body, trailers: nil))
+    }
+
+    private func complete(with reply: DirectReply) {
+        guard isActive else { return }
+        switch reply {
+        case .whole(let head, let body, let trailers):
+            send(.head(head))
+            if let body { send(.body(body)) }
+            send(.end(trailers))
+        case .stream(let response): forward(DirectReply.standIn, .write(response), isComplete: true)
+        case .broken: gate.http2.reset(stream, .internalError)
+        }
+        gate.flushSoon()
     }
 
     func write0(_ data: NIOAny, promise: EventLoopPromise<Void>?) {
@@ -156,7 +223,7 @@ final class StreamChannel: SocketlessChannel, @unchecked Sendable {
         guard !hasResponded, isWritable != self.isWritable else { return }
         self.isWritable = isWritable
         writeDue = isWritable ? nil : due(limits.readTimeout)
-        pipeline.fireChannelWritabilityChanged()
+        if hasConversation { pipeline.fireChannelWritabilityChanged() }
     }
 
     // MARK: The end
@@ -173,6 +240,7 @@ final class StreamChannel: SocketlessChannel, @unchecked Sendable {
     func closed() {
         isActive = false
         control.clientDisconnected()
+        guard hasConversation else { return }
         if readDue != nil { pipeline.fireErrorCaught(ClientDisconnected()) }
         pipeline.fireChannelInactive()
         removeHandlers(pipeline: pipeline)

@@ -11,7 +11,8 @@ final class StreamGate: HTTP2Driver {
     private static let maxStreams = 256
 
     let service: ServiceChannel
-    private let queue: AsyncStream<ServiceChannel.Work>.Continuation
+    let peer: MutualPeer?
+    let queue: AsyncStream<ServiceChannel.Work>.Continuation
     private let idleTimeout: Duration
     /// The open streams, indexed by `HTTP2Stream.slot`.
     private var streams: [StreamChannel?] = []
@@ -24,7 +25,11 @@ final class StreamGate: HTTP2Driver {
     private var earliest = MonotonicTime.distantFuture
     private var idleUntil = MonotonicTime.distantFuture
 
-    init(service: ServiceChannel, channel: any Channel, queue: AsyncStream<ServiceChannel.Work>.Continuation) {
+    init(
+        service: ServiceChannel, channel: any Channel, peer: MutualPeer?,
+        queue: AsyncStream<ServiceChannel.Work>.Continuation
+    ) {
+        self.peer = peer
         self.service = service
         self.queue = queue
         let limits = service.limits
@@ -67,15 +72,12 @@ final class StreamGate: HTTP2Driver {
         do {
             request = try HeadCheck.request(head, scheme: service.scheme, limits: child.limits)
         } catch {
-            return child.reject(service.rejected(error))
+            return child.reject(error)
         }
-        guard let conversation = try? ServiceChannel.Conversation(on: child, control: child.control),
-            case .enqueued = queue.yield(.conversation(conversation))
-        else { return http2.reset(stream, .refusedStream) }
         if !endStream, request.headerFields.contains(.expect) {
             http2.sendInformational(list(status: .continue, [:]), on: stream)
         }
-        child.begin(request, isComplete: endStream)
+        child.begin(request, bodyBytes: endStream ? 0 : head.integer(.contentLength), isComplete: endStream)
     }
 
     /// Returns the HTTP/2 header list for a response head, or for trailers if `status` is nil.

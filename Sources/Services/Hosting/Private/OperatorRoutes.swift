@@ -87,25 +87,22 @@ final class OperatorRoutes: Sendable {
         // The health of the whole process is that of this port's own host.
         if id == nil, ["/livez", "/readyz"].contains(request.uri.path) { return nil }
         let source = ApplicationRequestContextSource(channel: channel, logger: logger)
-        guard let responder = await responder(of: id, for: request, from: source) else {
+        guard let (responder, arrival) = instance(id, for: head) else {
             return Problem.notFound("This process has no such instance, or none with this path.").response
         }
         // The policies of the mesh apply to an operator as to any caller without an identity.
         let peer = MutualPeer(address: channel.remoteAddress, localAddress: channel.localAddress)
         return await responder.respond(
-            to: Request(head: head, body: request.body), responder.arrival(of: head, isDirect: false), from: source,
+            to: Request(head: head, body: request.body), arrival, from: source,
             control: control, peer: peer)
     }
 
-    private func responder(of id: String?, for request: Request, from source: ApplicationRequestContextSource) async
-        -> ServiceResponder?
-    {
-        let all: [Instance] = instances.withLock { $0 }
-        if let id { return all.first { $0.id == id }?.responder }
-        for instance in all {
-            let methods: [String] = await instance.responder.table.methods(
-                at: request, context: ServiceContext(source: source))
-            if !methods.isEmpty { return instance.responder }
+    /// Returns the instance with this ID, or else the first one that has the request's path.
+    private func instance(_ id: String?, for head: HTTPRequest) -> (ServiceResponder, RequestArrival)? {
+        for instance in instances.withLock({ $0 }) where id == nil || instance.id == id {
+            let arrival: RequestArrival = instance.responder.arrival(of: head)
+            let hasPath: Bool = arrival.match.route.pattern != nil || !arrival.match.allowedMethods.isEmpty
+            if id != nil || hasPath { return (instance.responder, arrival) }
         }
         return nil
     }

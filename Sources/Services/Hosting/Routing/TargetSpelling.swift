@@ -13,30 +13,24 @@ struct TargetSpelling: Sendable {
     private static let plain = CharacterSet(
         charactersIn: "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._~!$&'()*+,;=:@")
 
-    init(_ routes: [Router<ServiceContext>.RouteDescription]) {
-        let literals = routes.flatMap { route in
-            route.path.components.compactMap { $0 == $0.description ? $0.description : nil }
-        }
+    init(_ paths: [RouterPath]) {
+        let literals: [String] = paths.flatMap(\.components).filter { $0 == $0.description }.map(\.description)
         self.literals = Set(literals.filter { Self.spelled($0) != $0 && !$0.contains(where: "%?#".contains) })
     }
 
-    /// - Throws: `Problem` 400 if the target has a null byte, which databases reject or treat as the end of a string
-    ///   (RFC 3986, section 7.3), or if the path has a malformed percent escape or does not decode to UTF-8.
-    func respelled(_ request: Request) throws -> Request {
-        guard let target = request.head.path, let respelled = try respelled(target) else { return request }
-        var head = request.head
-        head.path = respelled
-        return Request(head: head, body: request.body)
-    }
-
-    /// Returns `target` (a URL's path and query) with its percent-encoding rewritten to the form that the router
-    /// expects. For example, `/%61bc` becomes `/abc`. Returns nil if `target` contains neither `%` nor `+`.
-    private func respelled(_ target: String) throws -> String? {
-        guard Self.hasEscapes(target) else { return nil }
+    /// Returns `target` (a URL's path and query) with its percent-encoding rewritten to the form that the routes have.
+    /// For example, `/%61bc` becomes `/abc`.
+    ///
+    /// - Throws: 400 if the target has a null byte, which databases reject or treat as the end of a string (RFC 3986,
+    ///   section 7.3), or if the path has a malformed percent escape or does not decode to UTF-8.
+    func respelled(_ target: String) throws(Problem) -> String {
         let end = target.utf8.firstIndex(of: UInt8(ascii: "?")) ?? target.endIndex
-        let path = try target.utf8[..<end].split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false).map {
-            let text = try Self.decoded(Substring($0))
-            return literals.contains(text) ? text : Self.spelled(text)
+        let segments: [Substring.UTF8View] = target.utf8[..<end].split(
+            separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)
+        let path: [String] = try segments.map { segment throws(Problem) in
+            let text: String = try Self.decoded(Substring(segment))
+            // The route's own text may have another Unicode normal form, and routes are matched by their bytes.
+            return literals.firstIndex(of: text).map { literals[$0] } ?? Self.spelled(text)
         }
         return try path.joined(separator: "/") + respelled(query: target[end...])
     }
@@ -51,8 +45,9 @@ struct TargetSpelling: Sendable {
     /// - `+` becomes `%20`, because Hummingbird does not always read `+` as a space.
     /// - Parameter names are percent-decoded, because Hummingbird decodes only values.
     /// - A `%` that begins no escape becomes `%25`, because browsers send queries such as `?off=10%`.
-    private func respelled(query: Substring) throws -> String {
-        let pairs = try query.utf8.split(separator: UInt8(ascii: "&"), omittingEmptySubsequences: false).map { pair in
+    private func respelled(query: Substring) throws(Problem) -> String {
+        let pairs = try query.utf8.split(separator: UInt8(ascii: "&"), omittingEmptySubsequences: false).map {
+            pair throws(Problem) -> String in
             let end = pair.firstIndex(of: UInt8(ascii: "=")) ?? pair.endIndex
             let (name, value) = (Self.escaped(pair[..<end]), Self.escaped(pair[end...]))
             let text = name.removingPercentEncoding ?? name
@@ -94,31 +89,12 @@ struct TargetSpelling: Sendable {
         segment.addingPercentEncoding(withAllowedCharacters: plain) ?? segment
     }
 
-    private static func decoded(_ text: Substring) throws -> String {
+    private static func decoded(_ text: Substring) throws(Problem) -> String {
         guard let decoded = String(text).removingPercentEncoding, !decoded.utf8.contains(0) else {
             throw Problem.badRequest(
                 "The path has an invalid escape: % must be followed by two hexadecimal digits, and the result must be "
                     + "UTF-8 without nulls. Write a percent sign as %25.")
         }
         return decoded
-    }
-}
-
-enum ParameterDecoding {
-    static func decoded(_ parameters: Parameters) -> Parameters? {
-        guard parameters.contains(where: { $0.value.utf8.contains(UInt8(ascii: "%")) }) else { return nil }
-        return Parameters(
-            parameters.map { key, value in
-                (key, decoded(value, separator: key == Parameters.recursiveCaptureKey ? "/" : nil))
-            })
-    }
-
-    /// Percent-decodes `value`. For a parameter that spans several path segments, pass "/" as `separator`. An escaped
-    /// slash (`%2F`) then stays escaped, so that it cannot be mistaken for a separator.
-    private static func decoded(_ value: Substring, separator: String?) -> Substring {
-        guard let separator else { return (String(value).removingPercentEncoding ?? String(value))[...] }
-        return value.components(separatedBy: separator).map {
-            ($0.removingPercentEncoding ?? $0).replacingOccurrences(of: separator, with: "%2F")
-        }.joined(separator: separator)[...]
     }
 }

@@ -1,0 +1,86 @@
+import ApusPrimitives
+import ApusRPC
+import ApusResilience
+import HTTPTypes
+import Hummingbird
+import Logging
+import NIOCore
+
+/// Turns the error of a request or a call into the `Problem` that its client gets, on every protocol of a host.
+struct ErrorMapper: Sendable {
+    /// The body of Hummingbird's `HTTPError`.
+    private struct HummingbirdBody: Decodable {
+        let error: [String: String]
+    }
+
+    let format: ErrorFormat
+    private let policy: ResiliencePolicy
+    private let translate: HostSettings.ErrorTranslation?
+
+    init(_ settings: HostSettings, policy: ResiliencePolicy) {
+        format = settings.errorFormat
+        self.policy = policy
+        translate = settings.translateError
+    }
+
+    /// Returns the problem for an error. An unexpected one is logged, and becomes a 500 without details.
+    ///
+    /// - Parameter place: names the route or the method in the log.
+    func problem(of error: any Error, logger: Logger, at place: @autoclosure () -> Logger.Metadata) -> Problem {
+        let error: any Error = translate?(error, logger) ?? error
+        if let rejection = error as? ResilienceError, let problem = Problem(rejection: rejection, of: policy) {
+            return problem
+        }
+        if let problem = Problem(thrown: error), problem.status != 500 || error is Problem || error is HTTPError {
+            return problem
+        }
+        if error is CancellationError {
+            return .unavailable("The service is stopping.", policy: "shutdown", retryAfter: .seconds(1))
+        }
+        var metadata: Logger.Metadata = place()
+        metadata["error"] = "\(ErrorText.describe(error))"
+        logger.error("a handler failed", metadata: metadata)
+        return .internalError()
+    }
+
+    func problem(of error: any Error, thrownBy method: RPCSignature, logger: Logger) -> Problem {
+        problem(of: error, logger: logger, at: ["method": "\(method.name)"])
+    }
+
+    /// Returns the problem for the error of an HTTP request.
+    func problem(of error: any Error, in served: ServedRequest) async -> Problem {
+        let error: any Error = (error as? Thrown)?.error ?? error
+        if served.control.isGone || error is ClientDisconnected {
+            return Problem(status: 499, title: "Client Closed Request")
+        }
+        var problem: Problem = problem(
+            of: error, logger: served.source.logger,
+            at: ["method": "\(served.request.method)", "route": "\(served.route.pattern ?? "-")"])
+        if let wrapper = error as? any HTTPResponseError, !Problem.knows(wrapper) {
+            await complete(&problem, from: wrapper, in: served)
+        }
+        guard problem.status == 404, problem.detail == nil, served.route.pattern == nil else { return problem }
+        let allowed: [String] = served.match.allowedMethods
+        var unmatched: Problem =
+            allowed.isEmpty ? .notFound("There is no resource at this path.") : .methodNotAllowed(allowed: allowed)
+        unmatched.headers.merge(problem.headers) { own, _ in own }
+        return unmatched
+    }
+
+    /// Takes the details and the headers from the response that an error makes of itself. That is the only way in which
+    /// the error of Hummingbird's CORS middleware shows the one that it wraps.
+    private func complete(_ problem: inout Problem, from error: any HTTPResponseError, in served: ServedRequest) async {
+        guard let response = try? error.response(from: served.request, context: ServiceContext(served)) else {
+            return
+        }
+        if case .whole(_, let body?, _) = await DirectReply(response) {
+            let bytes: ByteBufferView = body.readableBytesView
+            if response.headers[.contentType] == Problem.contentType {
+                problem = (try? JSONCoding.decode(Problem.self, from: bytes)) ?? problem
+            } else if let message = try? JSONCoding.decode(HummingbirdBody.self, from: bytes).error["message"] {
+                problem.detail = message
+            }
+        }
+        problem.headers.merge(Problem(emptyResponse: response).headers) { _, added in added }
+    }
+}
