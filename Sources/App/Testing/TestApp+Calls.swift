@@ -1,5 +1,6 @@
 import ApusPrimitives
 import HTTPTypes
+import NIOCore
 
 extension TestApp {
     /// Calls a method through the public port, as its REST request. The clock advances while the handler waits.
@@ -22,14 +23,18 @@ extension TestApp {
         -> Output
     {
         // An input that does not fit into a path still reaches the handler.
-        let (target, text) = (try? method.exampleRequest(input)) ?? (method.signature.restPath, nil)
+        let (target, headers, text) = (try? method.exampleRequest(input)) ?? (method.signature.restPath, [], nil)
+        let fields = HTTPFields(
+            headers.compactMap { name, value in HTTPField.Name(name).map { HTTPField(name: $0, value: value) } })
         let body: TestUpload? = text.map(TestUpload.json)
-        let head = TestPort.head(.init(method.signature.restMethod) ?? .post, target, [:], body: body, token: token)
+        let head = TestPort.head(.init(method.signature.restMethod) ?? .post, target, fields, body: body, token: token)
         let output: Locked<Output?> = Locked(nil)
         let handler: @Sendable () async throws -> Response = {
             let value: Output = try await harness.callExposed(method, input)
             output.withLock { $0 = value }
-            return (try? .json(value)) ?? .noContent
+            guard let json = try? ResponseJSON.encode(value) else { return .noContent }
+            return try RESTOutput(of: method.signature, Output.self)
+                .response(for: ByteBuffer(bytes: json), to: head, logger: harness.logger)
         }
         let response: TestResponse = try await harness.perform("the call of \(method.signature.name)") {
             try await TestPort.TypedCall.$handler.withValue(handler) {

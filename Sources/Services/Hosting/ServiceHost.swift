@@ -110,7 +110,8 @@ public struct ServiceHost: Service {
         if !rpc.isEmpty { declarations.addMethods(of: rpc, describesProto: settings.rpcPort != nil) }
         if !rpc.isEmpty, settings.servesJSONRPC { declarations.addJSONRPC(of: rpc, further: batchResponder, errors) }
         if settings.openAPIDocument != nil || !rpc.isEmpty {
-            declarations.addOpenAPI(settings.openAPIDocument ?? OpenAPIDocument.encode(name, rpc))
+            declarations.addOpenAPI(
+                settings.openAPIDocument ?? OpenAPIDocument.encode(name, rpc, errorType: settings.errorFormat.bodyType))
         }
         table = declarations.table()
         settings.partition?.set(.starting, of: name)

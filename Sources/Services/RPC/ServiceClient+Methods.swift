@@ -53,7 +53,9 @@ extension ServiceClient {
         _ service: String, _ request: ServiceRequest, unwrap: (ServiceResponse) throws -> ServiceResponse = { $0 }
     ) async throws -> Result {
         var request = request
-        request.headers.append(("accept", "application/json"))
+        if !request.headers.contains(where: { $0.name.lowercased() == "accept" }) {
+            request.headers.append(("accept", "application/json"))
+        }
         if request.body != nil { request.headers.append(("content-type", "application/json")) }
         do {
             return try unwrap(try await send(request, to: service)).value(from: service)

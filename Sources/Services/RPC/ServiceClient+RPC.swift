@@ -31,7 +31,7 @@ extension ServiceClient {
     ) async throws -> Output {
         if wire == .grpc || wire == .netRPC {
             let bytes = try wire == .grpc ? MessageCoding(Input.self).encode(input) : NetRPCGobPayload.encode(input)
-            return try await output(of: ClientCall(method.signature, of: service, by: wire, .init(key: key))) { lease in
+            return try await output(of: ClientCall(method, input, of: service, by: wire, .init(key: key))) { lease in
                 .output(
                     try await connections.with(wire, of: lease.instance) {
                         try await $0.call(method, input, encoded: bytes)
@@ -40,10 +40,13 @@ extension ServiceClient {
         }
         let signature = method.signature
         var request = try wire == .rest ? RESTCall.request(signature, input) : JSONRPCCall.request(signature, input)
-        request.effect = signature.effect
+        request.effect = method.effect(of: input)
         request.name = signature.name
         request.routingKey = key
-        return try await call(service, request) { wire == .jsonRPC ? try JSONRPCCall.unwrapped($0) : $0 }
+        return try await call(service, request) { response in
+            if wire == .jsonRPC { return try JSONRPCCall.unwrapped(response) }
+            return signature.returnsReply ? try RESTCall.wrappingInReply(response) : response
+        }
     }
 
     /// Calls an `RPCMethod` that has no input.
@@ -59,7 +62,7 @@ extension ServiceClient {
     ) async throws -> Output {
         var routing = routing
         routing.prefersLocal = settings.callsInProcess && settings.prefersInProcess
-        let call = ClientCall(method.signature, of: service, by: .frames, routing)
+        let call = ClientCall(method, input, of: service, by: .frames, routing)
         return try await output(of: call) { lease in
             if settings.callsInProcess, let local = lease.local,
                 let output = try await local.call(call.name, input, returning: Output.self)
@@ -92,8 +95,11 @@ extension ServiceClient {
 }
 
 extension ClientCall {
-    fileprivate convenience init(_ method: RPCSignature, of service: String, by wire: RPCWire, _ routing: Routing) {
-        self.init(method.name, of: service, by: wire, isRepeatable: method.effect != .other, routing: routing)
+    fileprivate convenience init<Input, Output>(
+        _ method: RPCMethod<Input, Output>, _ input: Input, of service: String, by wire: RPCWire, _ routing: Routing
+    ) {
+        let isRepeatable: Bool = method.effect(of: input) != .other
+        self.init(method.signature.name, of: service, by: wire, isRepeatable: isRepeatable, routing: routing)
     }
 }
 

@@ -1,9 +1,13 @@
 extension ComponentContext {
     /// Returns the service for a method. With a `partitionKey`, the handler runs at the owner of each call's key.
+    ///
+    /// - Parameter runsOnce: whether `body` recognizes a repeated idempotency key.
     func service<Input, Output>(
-        for method: RPCMethod<Input, Output>, hasCaller: Bool, batchQueue: (any BatchHolding)? = nil,
+        for method: RPCMethod<Input, Output>, hasCaller: Bool, runsOnce: Bool = false,
+        batchQueue: (any BatchHolding)? = nil,
         _ body: @escaping @Sendable (Input) async throws -> Output
     ) -> RPCService {
+        checkDeclaration(of: method, runsOnce: runsOnce)
         let signature = method.signature
         let handler: @Sendable (Input) async throws -> Output = observed(
             as: .handler, "the handler of", signature.name, subject: { _ in nil }, body)
@@ -27,7 +31,7 @@ extension ComponentContext {
             }
         }
         // Calls have no headers, so a second method marks those that were forwarded.
-        let forwarded = RPCMethod<Input, Output>(signature.name + "AfterForwarding", signature.effect)
+        let forwarded = RPCMethod<Input, Output>(signature.name + "AfterForwarding", like: method)
         let keyed: PartitionedMethod<Input, Output> = PartitionedMethod(forwarded: forwarded, run: run) {
             try await owner.call(forwarded, $0, by: $1)
         }

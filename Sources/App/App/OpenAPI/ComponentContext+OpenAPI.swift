@@ -14,7 +14,8 @@ extension ComponentContext {
     ) {
         let (method, path): (String, String) = Self.split(route)
         var known: OpenAPIRoute = parts.documented[RequestRules.key(method, path)] ?? OpenAPIRoute()
-        (known.name, known.status) = (name ?? known.name, status ?? known.status)
+        known.name = name ?? known.name
+        if let status { known.statuses = [status] }
         (known.request, known.response) = (request ?? known.request, response ?? known.response)
         if let query { known.input = TypeSchema.withAllCases(query) }
         known.headers = Set(known.headers + headers).sorted()
@@ -49,6 +50,8 @@ extension App {
     /// Returns the JSON that `openapi` writes, and that the public port serves.
     static func openAPIDocument(of built: [ComponentContext]) -> [UInt8] {
         let issuers: [String] = login.compactMap { $0.issuer?.names.first }.filter { $0.contains("://") }
-        return OpenAPIDocument.encode(name, version: apiVersion, issuers: issuers, routes: built.flatMap(\.operations))
+        return OpenAPIDocument.encode(
+            name, version: apiVersion, issuers: issuers, errorType: errorFormat.bodyType,
+            routes: built.flatMap(\.operations))
     }
 }

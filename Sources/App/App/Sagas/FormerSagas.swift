@@ -33,11 +33,22 @@ struct FormerSagas: Sendable {
     /// - Parameter storedID: the ID that a handle gives the saga. If that exists, it takes precedence.
     func match(_ id: String, storedID: String, name: String) async throws -> Match {
         guard try await exist() else { return .unrelated }
-        let rows: [SQLRow] = try await database.query(
-            """
-            SELECT name FROM apus_sagas
-            WHERE id = \(id) AND NOT EXISTS (SELECT 1 FROM apus_saga_ids WHERE id = \(id) OR id = \(storedID))
-            """)
+        return try await match(database.query(Self.lookUp(id, storedID: storedID)), name: name)
+    }
+
+    /// Is like `match(_:storedID:name:)`, in a transaction.
+    func match(_ id: String, storedID: String, name: String, in sql: any SQLConnection) throws -> Match {
+        isKnownEmpty ? .unrelated : try match(sql.query(Self.lookUp(id, storedID: storedID)), name: name)
+    }
+
+    private static func lookUp(_ id: String, storedID: String) -> SQLQuery {
+        """
+        SELECT name FROM apus_sagas
+        WHERE id = \(id) AND NOT EXISTS (SELECT 1 FROM apus_saga_ids WHERE id = \(id) OR id = \(storedID))
+        """
+    }
+
+    private func match(_ rows: [SQLRow], name: String) throws -> Match {
         guard let former = try rows.first?.decode(at: 0, as: String.self) else { return .unrelated }
         if former == name { return .repetition }
         if let successor = replaced[former] { return successor == name ? .repetition : .unrelated }

@@ -49,7 +49,9 @@ public final class SagaHandle<State: Codable & Sendable>: Sendable {
         try CallerTag.checkIsNamed(for: "the start of a saga")
         let scope = try app.currentKey()
         let key = try newID(of: id)
-        if !former.isKnownEmpty, try await repeatsFormerSaga(id, storedID: key) { return false }
+        if !former.isKnownEmpty, try await repeatsFormerSaga(former.match(id, storedID: key, name: saga.name)) {
+            return false
+        }
         let suffix: String = RunID.callerSuffix
         let fingerprint: String = try Fingerprint.of(state) + suffix
         // The ID outlives the saga's row, because the peers' barriers would skip the steps of a second saga with it.
@@ -75,6 +77,29 @@ public final class SagaHandle<State: Codable & Sendable>: Sendable {
         ) { Fingerprint.of(json: $0) + suffix == original }
         guard isRepetition else { throw CallerTag.conflict }
         return false
+    }
+
+    /// Stores a saga like `start(id:_:writes:)`, if a transaction of the component commits.
+    ///
+    /// - Returns: false for a repetition, whose state must encode to exactly the same JSON.
+    /// - Throws: as `start(id:_:writes:)`.
+    @discardableResult
+    public func start(id: String, _ state: State, in sql: any SQLConnection) throws -> Bool {
+        try CallerTag.checkIsNamed(for: "the start of a saga")
+        let scope: String? = try app.currentKey()
+        let key: String = try newID(of: id)
+        if try repeatsFormerSaga(former.match(id, storedID: key, name: saga.name, in: sql)) { return false }
+        let fingerprint: String = try Fingerprint.of(state) + RunID.callerSuffix
+        // A saga from before the component had a key has the plain ID.
+        for stored in scope == nil ? [key] : [try KeyedSagaID.plain(id, of: saga.name), key] {
+            guard let earlier = try sql.queryOne(RunID.lookUp(stored))?.decode(at: 0, as: String.self) else { continue }
+            guard earlier == fingerprint else { throw CallerTag.conflict }
+            return false
+        }
+        try sql.execute(RunID.insertion(key, fingerprint: fingerprint, key: scope))
+        try coordinator.enqueue(saga, id: key, state: state, in: sql)
+        TransactionEnd.perform { [coordinator] in coordinator.wake() }
+        return true
     }
 
     /// Starts a saga like `start`, and waits for its end.
@@ -139,8 +164,8 @@ public final class SagaHandle<State: Codable & Sendable>: Sendable {
     }
 
     /// A former saga has stored neither its caller nor its first state, so its ID alone identifies the request.
-    private func repeatsFormerSaga(_ id: String, storedID: String) async throws -> Bool {
-        switch try await former.match(id, storedID: storedID, name: saga.name) {
+    private func repeatsFormerSaga(_ match: FormerSagas.Match) throws -> Bool {
+        switch match {
         case .unrelated: return false
         case .repetition: return true
         case .unknown(let name):

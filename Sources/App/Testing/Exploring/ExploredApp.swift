@@ -32,7 +32,7 @@ public struct ExploredApp: Sendable {
             RunLog.fail("The test calls \(signature.name), which no component exposes.")
         }
         let token: String? = user.map { world.token(for: Caller(user: $0, scopes: scopes)) }
-        return try await retrying(signature.effect != .other, CallSite(user: user, input: input)) { [world] in
+        return try await retrying(method.effect(of: input) != .other, CallSite(user: user, input: input)) { [world] in
             let port: Int = try world.publicPort(where: isRoute)
             let connection: SimulatedConnection = SimulatedConnection(to: port, over: world)
             guard let token else { return try await connection.call(method, input) }

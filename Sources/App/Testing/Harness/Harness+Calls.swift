@@ -71,7 +71,7 @@ extension Harness {
         _ method: RPCMethod<Input, Output>, _ input: Input, at component: String, isPublic: Bool,
         among services: @escaping @Sendable (ComponentContext.Parts) -> [RPCService]
     ) async throws -> Output {
-        try await send(to: component, isRepeatable: method.signature.effect != .other, isPublic: isPublic) {
+        try await send(to: component, isRepeatable: method.effect(of: input) != .other, isPublic: isPublic) {
             [self] process in
             guard let service = services(process.context.parts).handling(method.signature) else {
                 throw Problem(status: 501, detail: "\(component) has no method \(method.signature.name).")

@@ -43,7 +43,7 @@ extension RPCSignature {
     /// - Parameter input: supplies the parameters of the REST path; nil if the path has none.
     func paths(for input: (any Encodable)?) -> [CallPath] {
         // Fill in the REST path from `input`, as in "/users/42". If that fails, use the template, "/users/{id}".
-        let target = input.flatMap { try? RESTCall.request(self, $0).path.prefix { $0 != "?" } }.map(String.init)
+        let target = input.flatMap { try? RESTCall.path(of: self, $0) }
         let (rest, name) = (target ?? route.path, "/\(service)/\(method)")
         var paths = [CallPath(method: route.method, path: rest, isREST: true)]
         if rest != name { paths.append(CallPath(method: "POST", path: name, isREST: false)) }

@@ -1,7 +1,7 @@
 /// The HTTP method and path template with which an RPC method is called over REST.
 ///
-/// An input property that appears in the template is taken from the path. All other properties come from the query (for
-/// GET, HEAD and DELETE) or from the JSON body.
+/// An input property that appears in the template is taken from the path, and one in `headers` from its header. All
+/// other properties come from the query (for GET, HEAD and DELETE) or from the JSON body.
 struct RPCRoute: Hashable, Sendable, CustomStringConvertible {
     enum Segment: Hashable, Sendable {
         case text(String)
@@ -10,6 +10,10 @@ struct RPCRoute: Hashable, Sendable, CustomStringConvertible {
 
     let method: String
     let segments: [Segment]
+    /// Whether the input is sent in the query instead of a body. Path parameters always go in the path.
+    let usesQuery: Bool
+    /// Sorted by name.
+    var headers: [RESTHeader] = []
 
     /// - Parameter text: a route such as "GET /products/{id}". A malformed route is a programming error, and traps.
     init(_ text: String) {
@@ -18,6 +22,7 @@ struct RPCRoute: Hashable, Sendable, CustomStringConvertible {
             parts.count == 2 && parts[1].hasPrefix("/"),
             "\"\(text)\" must be a method and a path: \"GET /products/{id}\"")
         method = parts[0].uppercased()
+        usesQuery = ["GET", "HEAD", "DELETE"].contains(method)
         segments = parts[1].split(separator: "/").map { part in
             part.hasPrefix("{") && part.hasSuffix("}")
                 ? .member(String(part.dropFirst().dropLast())) : .text(String(part))
@@ -28,9 +33,6 @@ struct RPCRoute: Hashable, Sendable, CustomStringConvertible {
     var members: [String] {
         segments.compactMap { if case .member(let name) = $0 { name } else { nil } }
     }
-
-    /// Whether the input is sent in the query instead of a body. Path parameters always go in the path.
-    var usesQuery: Bool { ["GET", "HEAD", "DELETE"].contains(method) }
 
     var path: String {
         segments.reduce(into: segments.isEmpty ? "/" : "") { path, segment in

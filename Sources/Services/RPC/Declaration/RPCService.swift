@@ -45,6 +45,7 @@ public struct RPCService: Sendable {
         _ method: RPCMethod<Input, Output>, batchQueue: (any BatchHolding)?,
         _ handler: @escaping @Sendable (Input) async throws -> Output
     ) {
+        let handler: @Sendable (Input) async throws -> Output = method.completingReplies(of: handler)
         add(
             method.signature, Input.self, Output.self, batchQueue: batchQueue,
             .unary { payload in

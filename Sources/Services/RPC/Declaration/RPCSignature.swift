@@ -18,9 +18,17 @@ public struct RPCSignature: Hashable, Sendable {
     public let service: String
     /// The method name, such as "Multiply".
     public let method: String
-    public let effect: Effect
+    public internal(set) var effect: Effect
     public let streaming: Streaming
-    let route: RPCRoute
+    var route: RPCRoute
+    /// The statuses of a successful REST response. There is at least one, and the first is the default.
+    package internal(set) var statuses: [Int] = [200]
+    /// The headers that a `Reply` may have.
+    package internal(set) var responseHeaders: [String] = []
+    /// The member of the input by which the handler recognizes a repeated call.
+    package internal(set) var idempotencyKey: String?
+    /// Whether the output is a `Reply`.
+    package internal(set) var returnsReply: Bool = false
 
     /// The full name, such as "Arith.Multiply", as net/rpc and JSON-RPC write it.
     public let name: String
@@ -29,6 +37,8 @@ public struct RPCSignature: Hashable, Sendable {
     package var restMethod: String { route.method }
     /// The path of the REST route in Hummingbird's route syntax, such as "/products/{id}".
     package var restPath: String { route.path }
+    /// The request headers of the REST route, which include that of the idempotency key.
+    package var headers: [RESTHeader] { route.headers }
 
     /// - Parameter name: service and method, split at the last dot. The service may have a package: "shop.Cart.Add".
     init(_ name: String, _ effect: Effect, _ streaming: Streaming, rest route: String?) {

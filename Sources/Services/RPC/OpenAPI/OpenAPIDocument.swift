@@ -7,16 +7,22 @@ package enum OpenAPIDocument {
     private static let methods: Set<String> = ["GET", "PUT", "POST", "DELETE", "OPTIONS", "HEAD", "PATCH", "TRACE"]
 
     /// Returns the OpenAPI document, as JSON, for the REST routes of `services`. `title` is the service host's name.
-    package static func encode(_ title: String, _ services: [RPCService]) -> [UInt8] {
-        encode(title, version: "1.0.0", issuers: [], routes: OpenAPIRoute.all(of: services))
+    package static func encode(_ title: String, _ services: [RPCService], errorType: (any Decodable.Type)? = nil)
+        -> [UInt8]
+    {
+        encode(title, version: "1.0.0", issuers: [], errorType: errorType, routes: OpenAPIRoute.all(of: services))
     }
 
     /// Returns the OpenAPI document for `routes`, as indented JSON with sorted keys.
     ///
-    /// - Parameter issuers: the URLs of the OpenID Connect providers whose tokens are accepted.
-    package static func encode(_ title: String, version: String, issuers: [String], routes: [OpenAPIRoute]) -> [UInt8] {
+    /// - Parameters:
+    ///   - issuers: the URLs of the OpenID Connect providers whose tokens are accepted.
+    ///   - errorType: the body of errors, or nil for `Problem`.
+    package static func encode(
+        _ title: String, version: String, issuers: [String], errorType: (any Decodable.Type)?, routes: [OpenAPIRoute]
+    ) -> [UInt8] {
         var (schemas, names): (OpenAPISchemas, UniqueNames) = (OpenAPISchemas(), UniqueNames())
-        schemas.add("Problem", problem)
+        let failure: JSONValue = failure(of: errorType, &schemas)
         var schemes: [String: JSONValue] = ["bearer": ["type": "http", "scheme": "bearer"]]
         for (index, issuer) in issuers.enumerated() {
             let url: String = issuer + (issuer.hasSuffix("/") ? "" : "/") + ".well-known/openid-configuration"
@@ -31,7 +37,7 @@ package enum OpenAPIDocument {
             let shape: String = parts(of: route.path, areNames: false).joined(separator: "*")
             let path: String = shapes[shape] ?? route.path
             shapes[shape] = path
-            var described: [String: JSONValue] = operation(route, at: path, &schemas)
+            var described: [String: JSONValue] = operation(route, at: path, failure: failure, &schemas)
             let words: [Substring] = path.replacing("{", with: "/by/").split { !$0.isLetter && !$0.isNumber }
             let suffix: String = words.map { "\($0.prefix(1).uppercased())\($0.dropFirst())" }.joined()
             described["operationId"] = .string(names.take(route.name ?? "\(route.method.lowercased())\(suffix)"))
@@ -59,28 +65,55 @@ package enum OpenAPIDocument {
     }
 
     private static func operation(
-        _ route: OpenAPIRoute, at path: String, _ schemas: inout OpenAPISchemas
+        _ route: OpenAPIRoute, at path: String, failure: JSONValue, _ schemas: inout OpenAPISchemas
     ) -> [String: JSONValue] {
         var (parameters, json): ([JSONValue], JSONValue?) = input(route, parts(of: path), &schemas)
+        parameters += route.headerMembers.map { parameter(for: $0, of: route.input, &schemas) }
         parameters += route.headers.map { parameter($0, "header", .string, isRequired: false, &schemas) }
         if let request = route.request {
             let isRequired: Bool = if case .json(_, true) = request.kind { false } else { true }
             json = .object(["required": .bool(isRequired), "content": content(request, &schemas)])
         }
-        var success: [String: JSONValue] = ["description": "The result"]
-        // A route that declares neither a response nor a status may still send a body. Describe that body as `*/*`,
-        // because a generated client discards any body that the document does not declare.
-        if route.response != nil || route.status == nil {
-            success["content"] = content(route.response ?? RouteBody.raw("*/*"), isResponse: true, &schemas)
-        }
-        let status: String = route.status.map { "\($0)" } ?? (route.response == nil ? "2XX" : "200")
-        let error: JSONValue = .object([Problem.contentType: ["schema": schemas.reference(to: "Problem")]])
-        let failure: JSONValue = ["description": "An error (RFC 9457)", "content": error]
-        var operation: [String: JSONValue] = ["responses": .object([status: .object(success), "default": failure])]
+        var responses: [String: JSONValue] = successes(route, &schemas)
+        responses["default"] = failure
+        var operation: [String: JSONValue] = ["responses": .object(responses)]
         if let tag = route.tag { operation["tags"] = [.string(tag)] }
         if !parameters.isEmpty { operation["parameters"] = .array(parameters) }
         operation["requestBody"] = json
         return operation
+    }
+
+    private static func successes(_ route: OpenAPIRoute, _ schemas: inout OpenAPISchemas) -> [String: JSONValue] {
+        // A route that declares neither a response nor a status may still send a body. Describe that body as `*/*`,
+        // because a generated client discards any body that the document does not declare.
+        guard !route.statuses.isEmpty else {
+            let content: JSONValue = content(route.response ?? RouteBody.raw("*/*"), isResponse: true, &schemas)
+            return [route.response == nil ? "2XX" : "200": ["description": "The result", "content": content]]
+        }
+        var responses: [String: JSONValue] = [:]
+        for status in route.statuses {
+            let isRedirect: Bool = [301, 302, 303, 307, 308].contains(status)
+            let description: JSONValue = isRedirect ? "A redirect" : status == 304 ? "Not modified" : "The result"
+            var success: [String: JSONValue] = ["description": description]
+            if let body = route.response, RESTOutput.carriesBody(status) {
+                success["content"] = content(body, isResponse: true, &schemas)
+            }
+            var names: [String] = route.responseHeaders
+            if isRedirect, !names.contains(where: { $0.lowercased() == "location" }) { names.append("Location") }
+            let header: JSONValue = ["schema": ["type": "string"]]
+            if !names.isEmpty {
+                success["headers"] = .object(Dictionary(names.map { ($0, header) }) { first, _ in first })
+            }
+            responses["\(status)"] = .object(success)
+        }
+        return responses
+    }
+
+    private static func failure(of type: (any Decodable.Type)?, _ schemas: inout OpenAPISchemas) -> JSONValue {
+        if let type { return ["description": "An error", "content": content(.json(type), isResponse: true, &schemas)] }
+        schemas.add("Problem", problem)
+        let content: JSONValue = .object([Problem.contentType: ["schema": schemas.reference(to: "Problem")]])
+        return ["description": "An error (RFC 9457)", "content": content]
     }
 
     private static func content(_ body: RouteBody, isResponse: Bool = false, _ schemas: inout OpenAPISchemas)
@@ -122,7 +155,8 @@ package enum OpenAPIDocument {
         var parameters = zip(shown, members).map { shown, name in
             parameter(shown, "path", structure.field(named: name)?.schema ?? .string, isRequired: true, &schemas)
         }
-        let rest = structure.fields.filter { !members.contains($0.name) }
+        let placed: [String] = members + route.headerMembers.map(\.member)
+        let rest = structure.fields.filter { !placed.contains($0.name) }
         if route.usesQuery {
             parameters += rest.map { field in
                 let isRequired = !field.isOptional && RESTValue.element(of: field.schema) == nil
@@ -131,11 +165,21 @@ package enum OpenAPIDocument {
             return (parameters, nil)
         }
         guard !rest.isEmpty else { return (parameters, nil) }
-        let object = members.isEmpty ? schemas.schema(schema) : schemas.object(structure, without: members)
+        let object = placed.isEmpty ? schemas.schema(schema) : schemas.object(structure, without: placed)
         return (parameters, body(object, isRequired: rest.contains { !$0.isOptional }))
     }
 
-    /// Describes a parameter. In a query, a list of scalars is described as a repeated parameter (`?a=1&a=2`). Any
+    private static func parameter(for header: RESTHeader, of input: TypeSchema?, _ schemas: inout OpenAPISchemas)
+        -> JSONValue
+    {
+        guard case .structure(let structure)? = input, let field = structure.field(named: header.member) else {
+            return parameter(header.name, "header", .string, isRequired: false, &schemas)
+        }
+        let isRequired: Bool = !field.isOptional && RESTValue.element(of: field.schema) == nil
+        return parameter(header.name, "header", field.schema, isRequired: isRequired, &schemas)
+    }
+
+    /// Describes a parameter. A list of scalars is repeated in a query (`?a=1&a=2`), and has commas in a header. Any
     /// other list or object is described as a string that contains JSON. OpenAPI's `content` field is the standard way
     /// to describe JSON, but the supported client generators cannot handle that field in a query.
     private static func parameter(
@@ -143,7 +187,7 @@ package enum OpenAPIDocument {
     ) -> JSONValue {
         var parameter: [String: JSONValue] = ["name": .string(name), "in": location]
         if isRequired { parameter["required"] = true }
-        let isPlain: Bool = RESTValue.isPlain(schema) || location == "query" && RESTValue.element(of: schema) != nil
+        let isPlain: Bool = RESTValue.isPlain(schema) || location != "path" && RESTValue.element(of: schema) != nil
         let value: JSONValue = schemas.schema(schema)
         let text: JSONValue = ["type": "string", "contentMediaType": "application/json", "contentSchema": value]
         parameter["schema"] = isPlain ? value : text

@@ -11,9 +11,13 @@ package struct OpenAPIRoute: Sendable {
     var usesQuery: Bool = true
     /// The names of optional request headers.
     package var headers: [String] = []
+    /// The members of the input that are request headers.
+    var headerMembers: [RESTHeader] = []
     package var request: RouteBody?
     package var response: RouteBody?
-    package var status: Int?
+    /// The statuses of a success; empty if the route declares none.
+    package var statuses: [Int] = []
+    var responseHeaders: [String] = []
     /// The scopes that the token must have; nil if the route needs no token.
     package var scopes: [String]?
 
@@ -25,7 +29,17 @@ package struct OpenAPIRoute: Sendable {
             (route.method, route.path) = (method.signature.restMethod, method.signature.restPath)
             (route.name, route.tag) = (method.signature.name, method.signature.service)
             (route.input, route.usesQuery) = (TypeSchema.withAllCases(method.input), method.signature.route.usesQuery)
-            if method.output == NoContent.self { route.status = 204 } else { route.response = .json(method.output) }
+            route.headerMembers = method.signature.headers
+            route.response = RESTOutput.bodyType(of: method.output).map(RouteBody.json)
+            route.statuses = method.signature.statuses
+            route.responseHeaders = method.signature.responseHeaders
+            if ["GET", "HEAD"].contains(route.method),
+                route.responseHeaders.contains(where: { $0.lowercased() == "etag" })
+            {
+                route.statuses.append(304)
+                let isMember: Bool = route.headerMembers.contains { $0.name.lowercased() == "if-none-match" }
+                if !isMember { route.headers = ["If-None-Match"] }
+            }
             return route
         }
     }

@@ -1,6 +1,6 @@
 /// The members that the input of a request can have, and the checks that none of them is dropped.
 ///
-/// Each member has one place: the path, the query or the body. Elsewhere it may only be repeated. To read it from there
+/// Each member has one place: the path, a header, the query or the body. Elsewhere it may only be repeated. To read it from there
 /// would be unsafe, because caches ignore the body of a GET, and some proxies remove that of a DELETE.
 package struct InputMembers: Sendable {
     typealias Member = (name: String, value: JSONFragment)

@@ -16,10 +16,11 @@ struct RESTQuery {
 
     /// - Parameter isMember: whether the input has a member of that name, which is then not split at a bracket or a dot.
     init(_ query: String, isMember: (String) -> Bool) {
-        parameters = query.split(separator: "&").map { pair in
-            let parts: [String] = pair.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false).map {
-                URLCoding.decodeField(Array($0.utf8)) ?? $0.replacingOccurrences(of: "+", with: " ")
-            }
+        parameters = query.utf8.split(separator: UInt8(ascii: "&")).map { pair in
+            let parts: [String] = pair.split(
+                separator: UInt8(ascii: "="), maxSplits: 1, omittingEmptySubsequences: false
+            )
+            .map(Self.decoded)
             var name: String = parts[0]
             for separator in "[.".utf8 {
                 guard let end = name.utf8.firstIndex(of: separator), !isMember(name) else { continue }
@@ -30,8 +31,15 @@ struct RESTQuery {
         }
     }
 
+    private static func decoded(_ bytes: Substring.UTF8View) -> String {
+        let text = String(Substring(bytes))
+        guard bytes.contains(where: { $0 == UInt8(ascii: "%") || $0 == UInt8(ascii: "+") }) else { return text }
+        return URLCoding.decodeField(Array(bytes)) ?? text.replacingOccurrences(of: "+", with: " ")
+    }
+
     /// The parameters of each name, in the order in which the names first occur.
     var groups: [(name: String, parameters: [Parameter])] {
+        guard parameters.count > 1 else { return parameters.map { ($0.name, [$0]) } }
         var byName: [String: [Parameter]] = Dictionary(grouping: parameters, by: \.name)
         return parameters.compactMap { first in byName.removeValue(forKey: first.name).map { (first.name, $0) } }
     }

@@ -39,6 +39,23 @@ enum RESTValue {
         return fits ? json : JSONFragment(string: text)
     }
 
+    /// Appends the same bytes as `json(_:as:)` returns. Ordinary text and whole numbers need no allocation.
+    static func appendJSON(_ text: UnsafeBufferPointer<UInt8>, as schema: TypeSchema, to output: inout [UInt8]) {
+        let quote = UInt8(ascii: "\"")
+        let digits: ClosedRange<UInt8> = UInt8(ascii: "0")...UInt8(ascii: "9")
+        switch schema {
+        case .string where text.allSatisfy { (0x20...0x7E).contains($0) && $0 != quote && $0 != UInt8(ascii: "\\") }:
+            output.append(quote)
+            output += text
+            output.append(quote)
+        case .integer
+        where (1...18).contains(text.count) && text.allSatisfy(digits.contains)
+            && (text.count == 1 || text[0] != digits.lowerBound):
+            output += text
+        default: output += json(String(decoding: text, as: UTF8.self), as: schema).bytes
+        }
+    }
+
     /// Converts JSON to a path or query value. Strings lose their quotes, except where the schema allows any JSON:
     /// there the receiver needs the quotes to distinguish the string "1" from the number 1.
     static func text(_ json: JSONFragment, as schema: TypeSchema?) -> String {

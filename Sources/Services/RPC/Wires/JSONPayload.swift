@@ -11,6 +11,8 @@ struct JSONPayload: RPCPayload {
     var omittedMember: String?
     /// Whether an empty parameter that is no value of its type counts as absent, like a form's blank field.
     var ignoresEmptyParameters: Bool = false
+    /// The request headers that have carried members of the input, and whose names errors use.
+    var headers: [RESTHeader] = []
     /// The input's size, for checking the method's size limit. REST calls leave it at 0 to skip that check, because the
     /// host has already limited the HTTP body.
     var byteCount: Int = 0
@@ -22,6 +24,7 @@ struct JSONPayload: RPCPayload {
         } catch let problem as Problem {
             // Inside an object the value fails again, and then the error has its name.
             if let name { return try decode([String: Value].self, from: .object([(name: name, value: input)]))[name]! }
+            if let renamed = headers.lazy.compactMap({ $0.renaming(problem) }).first { throw renamed }
             var rest: JSONPayload = self
             let field: String = problem.extensions["field"]?.stringValue ?? ""
             guard rest.emptyMembers.remove(field) != nil else { throw problem }
@@ -35,8 +38,8 @@ struct JSONPayload: RPCPayload {
         try TypeSchema.listingCases { try JSONCoding.decode(type, from: json.bytes, strictly: isStrict) }
     }
 
-    func encode(_ value: some Encodable) throws -> ByteBuffer {
-        if value is NoContent { return ByteBuffer(bytes: JSONFragment.null.bytes) }
+    func encode<Value: Encodable>(_ value: Value) throws -> ByteBuffer {
+        if Value.self == NoContent.self { return ByteBuffer(bytes: JSONFragment.null.bytes) }
         return ByteBuffer(bytes: try ResponseJSON.encode(value))
     }
 }

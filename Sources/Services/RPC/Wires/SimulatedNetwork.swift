@@ -34,7 +34,9 @@ package struct SimulatedConnection: WireConnection {
         -> any RPCPayload
     {
         let head: FrameCallHead = FrameCallHead(method.signature.name, on: .continuous)
-        let output: ByteBuffer = try await network.call(method.signature, at: port) { server in
+        var signature: RPCSignature = method.signature
+        signature.effect = method.effect(of: input)
+        let output: ByteBuffer = try await network.call(signature, at: port) { server in
             do {
                 return try await head.run {
                     try await server.methods.callEncoded(head.method, input, returning: Output.self, encoded: encoded)

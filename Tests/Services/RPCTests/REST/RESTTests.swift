@@ -8,7 +8,17 @@ import Testing
 
 /// REST requests, written by hand and by our client.
 @Suite struct RESTTests {
-    private static let methods = RESTMethod.all(of: [Catalog.service, Catalog.notes])
+    private static let methods = RESTMethod.all(of: [Catalog.service, Catalog.notes, filters])
+    private static let filters = RPCService("Filters") {
+        $0.on(RPCMethod<Filter, Filter>("Filters.Echo", rest: "GET /filters/{id}")) { $0 }
+    }
+
+    private struct Filter: Codable {
+        let id: String
+        let text: String?
+        let page: Int?
+        let order: Catalog.Order?
+    }
 
     /// Handles a request as a host does: finds the route, and extracts the path parameters.
     private func response(_ method: String, _ target: String, _ body: [UInt8] = []) async throws -> [UInt8]? {
@@ -26,8 +36,8 @@ import Testing
             }
             guard fits else { continue }
             let query = parts.count > 1 ? parts[1] : ""
-            return try await candidate.answer(path: path, query: query, body: ByteBuffer(bytes: body))
-                .map { Array($0.readableBytesView) }
+            let json = try await candidate.answer(path: path, query: query, headers: [], body: ByteBuffer(bytes: body))
+            return candidate.handler.output == NoContent.self ? nil : Array(json.readableBytesView)
         }
         throw Problem.notFound("no route for \(method) \(target)")
     }
@@ -97,6 +107,23 @@ import Testing
         let problem = try await #require(throws: Problem.self) { try await response(method, target, Array(body.utf8)) }
         #expect(problem.status == 422)
         #expect(problem.extensions["field"] == .string(field), "\(problem)")
+    }
+
+    @Test func `a plain query is read like one that has a further parameter`() async {
+        func result(_ target: String) async -> String {
+            do { return String(decoding: try await response("GET", target) ?? [], as: UTF8.self) } catch {
+                return "\(error)"
+            }
+        }
+        let values = [
+            "", "0", "07", "-1", "1e3", "9223372036854775808", "name", "a+b", "%22", "\"\\", "é", "%FF", "a=b",
+            "1&page=2",
+        ]
+        for value in values {
+            for target in ["text", "page", "order", "id"].map({ "/filters/a%22?\($0)=\(value)" }) {
+                #expect(await result(target) == result(target + "&_=1"), "\(target)")
+            }
+        }
     }
 
     @Test func `a body that is not JSON is a 400`() async throws {
