@@ -301,7 +301,7 @@ house.platform(
         "Runtime", "Placement", "Text",
     ],
     using: [
-        .configuration, .httpTypes, .hummingbird, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1,
+        .configuration, .crypto, .httpTypes, .hummingbird, .lifecycle, .logging, .metrics, .nioCore, .nioHTTP1,
         .nioHTTPTypes, .nioPosix, .nioSSL,
     ])
 

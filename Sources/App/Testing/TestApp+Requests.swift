@@ -17,7 +17,7 @@ extension TestApp {
         try await request(method, target, headers: headers, upload: body.map(TestUpload.json), as: user, scopes: scopes)
     }
 
-    /// Is like `request(_:_:headers:body:as:scopes:)`, with a raw or multipart body.
+    /// Is like `request(_:_:headers:body:as:scopes:)`, with a form or a raw or multipart body.
     @discardableResult
     public func request(
         _ method: HTTPRequest.Method, _ target: String, headers: HTTPFields = [:], upload body: TestUpload?,

@@ -14,6 +14,11 @@ public struct TestResponse: Sendable {
     /// The body as UTF-8.
     public var text: String { String(decoding: body, as: UTF8.self) }
 
+    /// The cookies that the response sets, as the value of the next request's `Cookie` header.
+    public var cookieHeader: String {
+        headers[values: .setCookie].map { $0.prefix { $0 != ";" } }.joined(separator: "; ")
+    }
+
     static let endless: AppError = AppError("the body of the response does not end; read a stream with `app.stream`")
 
     init(_ response: Response) async throws {

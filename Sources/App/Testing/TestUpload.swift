@@ -8,6 +8,11 @@ public struct TestUpload: Sendable {
         TestUpload(bytes: Array(bytes), contentType: contentType)
     }
 
+    /// The body of a form without files, as a browser posts it. A name may occur several times.
+    public static func form(_ fields: KeyValuePairs<String, String>) -> Self {
+        raw(FormFields.encoded(fields).utf8, contentType: "application/x-www-form-urlencoded")
+    }
+
     /// A `multipart/form-data` body as a browser sends it, with the text fields before the files.
     public static func multipart(
         fields: KeyValuePairs<String, String> = [:], files: [(name: String, fileName: String, content: TestUpload)] = []

@@ -61,19 +61,29 @@ package struct CrossSiteGuard: Sendable {
         return rejection == nil || header("via") != nil ? nil : rejection
     }
 
-    private func isCrossSite(authority: String, isRead: Bool, header: (String) -> String?) -> Bool {
-        let site = header("sec-fetch-site")
-        if site == "same-origin" { return false }
-        // Browsers send `Sec-Fetch-Site` only to HTTPS and loopback URLs, and not with every WebSocket handshake.
-        if let origin = header("origin")?.lowercased() {
-            let own = authority.lowercased()
-            if site == nil, origin == "http://\(own)" || origin == "https://\(own)" { return false }
-            return !origins.contains { Self.matches(origin, pattern: $0) }
-        }
-        guard let site, site != "none", !origins.contains("*") else { return false }
+    /// Returns whether a page of an origin that is not allowed has caused a request.
+    ///
+    /// Unlike `rejection`, it makes no exception for a proxy, which cannot know that a request relies on a cookie.
+    package func isCrossSite(authority: String, isRead: Bool, header: (String) -> String?) -> Bool {
+        let site: String? = header("sec-fetch-site")
+        let origin: String? = header("origin")?.lowercased()
+        guard Self.isSameOrigin(site: site, origin: origin, authority: authority) == false else { return false }
+        if let origin { return !origins.contains { Self.matches(origin, pattern: $0) } }
+        guard site != "none", !origins.contains("*") else { return false }
         // Allow following a link, because the page that contains the link cannot read the response.
         return
             !(isRead && header("sec-fetch-mode") == "navigate" && header("sec-fetch-dest") ?? "document" == "document")
+    }
+
+    /// Returns whether a request comes from a page of the same origin, or nil if the client does not say.
+    ///
+    /// - Parameter site: the value of `Sec-Fetch-Site`. It stays correct if a proxy rewrites the host, but browsers
+    ///   send it only to HTTPS and loopback URLs, and not with every WebSocket handshake.
+    package static func isSameOrigin(site: String?, origin: String?, authority: String) -> Bool? {
+        if let site { return site == "same-origin" }
+        guard let origin else { return nil }
+        let own: String = authority.lowercased()
+        return origin == "http://\(own)" || origin == "https://\(own)"
     }
 
     private func isOwn(_ authority: String) -> Bool {

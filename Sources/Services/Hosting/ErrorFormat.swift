@@ -17,6 +17,8 @@ public struct ErrorFormat: Sendable {
     package let bodyType: (any (Decodable & Sendable).Type)?
     /// Returns the body of an error, or nil to send the `Problem`. The request is nil if its head could not be read.
     package var body: @Sendable (Problem, HTTPRequest?) -> Body?
+    /// Returns the whole response for a browser, or nil to use `body`.
+    package var page: (@Sendable (Problem, HTTPRequest) -> Response?)?
 
     /// Sends the `Problem` as `application/problem+json` (RFC 9457).
     public static let problem: ErrorFormat = ErrorFormat(bodyType: nil) { _, _ in nil }
@@ -30,7 +32,8 @@ public struct ErrorFormat: Sendable {
 
     /// Returns the response that carries `problem` in this format.
     package func response(for problem: Problem, to request: HTTPRequest?) -> Response {
-        problem.response(with: encoded(problem, for: request))
+        if let page, let request, let response = page(problem, request) { return response }
+        return problem.response(with: encoded(problem, for: request))
     }
 
     func encoded(_ problem: Problem, for request: HTTPRequest?) -> Body { body(problem, request) ?? problem.body }

@@ -45,9 +45,8 @@ struct Gate: Sendable {
 
     func principal(_ request: Request, _ context: ServiceContext) -> Principal {
         let address = context.remoteAddress?.ipAddress
-        let parts = (request.cookies[SignIn.cookieName]?.value ?? "").split(separator: ":").map {
-            $0.removingPercentEncoding ?? ""
-        }
+        let session: String = CookieHeader.values(of: SignIn.cookieName, in: request.headers).first ?? ""
+        let parts = session.split(separator: ":").map { $0.removingPercentEncoding ?? "" }
         let cookie = principal(token: parts.first, name: parts.dropFirst().first ?? "", at: address)
         // Prefer a valid cookie, or a proxy's own bearer token would count as a wrong guess.
         if cookie.holder != nil, parts.first.map(Self.digest) == tokenDigest { return cookie }

@@ -1,3 +1,4 @@
+import ApusHosting
 import ApusJSON
 import Foundation
 import HTTPTypes
@@ -20,7 +21,7 @@ struct SignIn {
         routes.on(.get, Self.path) { $0["token"].isEmpty ? .page(page(next: $0["next"])) : try signIn($0) }
         routes.post(Self.path) { try signIn($0) }
         routes.post(Self.signOutPath) { _ in
-            .redirect("/", cookie: PageCookie(name: Self.cookieName, isSecure: false).header(setting: nil))
+            .redirect("/", cookie: CookieHeader.removing(Self.cookieName, isSecure: false))
         }
     }
 
@@ -32,9 +33,9 @@ struct SignIn {
         guard principal.isAdmitted else {
             return try rejection("\(holder) has no grant in the namespace \(Gate.namespace).", visit)
         }
-        let cookie: PageCookie = PageCookie(name: Self.cookieName, isSecure: visit.isHTTPS)
         let session = Gate.session(token: token, name: visit.trimmed("name"))
-        return .redirect(safe(visit["next"]), cookie: cookie.header(setting: session))
+        let cookie: String = CookieHeader.setting(Self.cookieName, session, isSecure: visit.isHTTPS)
+        return .redirect(safe(visit["next"]), cookie: cookie)
     }
 
     private func safe(_ next: String) -> String { SameOrigin.path(next) ?? "/" }

@@ -1,4 +1,5 @@
 import ApusCoordination
+import ApusHosting
 public import Foundation
 
 extension HTML {
@@ -124,6 +125,13 @@ extension HTML {
     }
 }
 
+extension HTML.StringInterpolation {
+    /// A coordinate, to a hundredth.
+    mutating func appendInterpolation(at number: Double) {
+        appendInterpolation(number.isFinite ? (number * 100).rounded() / 100 : 0)
+    }
+}
+
 extension String {
     /// Masks a value whose key suggests a secret, for values that cannot be marked as secret.
     func masked(ifSecretKey key: String) -> String {
@@ -136,8 +144,7 @@ extension String {
     }
 
     func with(_ query: KeyValuePairs<String, String>) -> String {
-        let fields = query.filter { !$0.value.isEmpty }.map { "\($0.key)=\($0.value.percentEncoded)" }
-        return fields.isEmpty ? self : self + (contains("?") ? "&" : "?") + fields.joined(separator: "&")
+        FormFields.url(self, query)
     }
 
     var percentEncoded: String { ConfigLayout.escaped(self) }

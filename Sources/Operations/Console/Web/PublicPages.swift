@@ -1,5 +1,6 @@
-import Crypto
+import ApusHosting
 import Foundation
+import HTTPTypes
 public import Hummingbird
 
 /// Pages in the console's style for a service's own routes, such as a status page. They have no authentication and no
@@ -9,7 +10,7 @@ public struct PublicPages: Sendable {
         style: ConsoleAssets.style, script: ConsoleAssets.live, allowsForms: false)
 
     private static let head: HTML = """
-        \(HTML.favicon)
+        <link rel='icon' href='data:image/svg+xml;base64,\(Data(ConsoleAssets.icon.text.utf8).base64EncodedString())'>
         <noscript><meta http-equiv='refresh' content='5'></noscript><style>\(ConsoleAssets.style)</style>
         """
 
@@ -23,20 +24,6 @@ public struct PublicPages: Sendable {
     public func response(_ page: ConsolePage, at path: String) -> Response {
         let script: HTML = "<script type='module'>\(ConsoleAssets.live)</script>"
         let html = layout.render(page, at: path, head: "\(Self.head)\(if: page.refresh != nil, script)")
-        return Self.policy.response(html, status: page.status)
-    }
-}
-
-extension HTML {
-    /// The logo of Apus, as inline SVG.
-    public static var logo: HTML { ConsoleAssets.icon }
-
-    /// A `link` element with the logo as a data URL.
-    public static let favicon: HTML =
-        "<link rel='icon' href='data:image/svg+xml;base64,\(Data(logo.text.utf8).base64EncodedString())'>"
-
-    /// How a content security policy names this text as an inline style or script.
-    public var policyHash: String {
-        "sha256-" + Data(SHA256.hash(data: Array(text.utf8))).base64EncodedString()
+        return .html(html, status: HTTPResponse.Status(code: page.status), policy: Self.policy)
     }
 }

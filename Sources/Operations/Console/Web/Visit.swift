@@ -18,7 +18,7 @@ public struct Visit: Sendable {
         self.principal = principal
         address = context.remoteAddress?.ipAddress
         isHTTPS = request.headers[.origin]?.hasPrefix("https:") ?? false
-        for (name, value) in try await QueryFields(request, context).pairs { fields[name] = value }
+        for (name, value) in try await QueryFields(request, context).form.pairs { fields[name] = value }
         for (name, value) in context.parameters { fields[String(name)] = String(value) }
     }
 

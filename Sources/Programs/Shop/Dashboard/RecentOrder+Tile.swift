@@ -17,7 +17,7 @@ extension RecentOrder {
             """
             <p>\(HTML.badge(status, tone))<small>\(id)</small></p>
             <p>\(lines.map { "\($0.quantity) × \($0.name)" }.joined(separator: ", "))</p>
-            \(HTML.steps(steps.map(\.shown)))\(([reason] + remarks).compactMap(\.self).map { HTML.remark($0, .bad) })
+            \(StoreParts.steps(steps.map(\.shown)))\(([reason] + remarks).compactMap(\.self).map { HTML.remark($0, .bad) })
             """)
     }
 
@@ -33,8 +33,8 @@ extension RecentOrder {
 }
 
 extension OrderStep {
-    /// The step as an item of `HTML.steps`.
-    var shown: (name: String, state: String, tone: HTML.Tone) {
+    /// The step as an item of `StoreParts.steps`.
+    var shown: (name: String, state: String, tone: StoreParts.Tone) {
         let count = phase.hasPrefix("compensat") ? undoAttempts : attempts
         let tries = count > 1 ? ", \(count) attempts" : ""
         return switch phase {

@@ -1,5 +1,4 @@
 import ApusApp
-import ApusConsole
 import ApusSecurity
 import TestSupport
 import Testing
@@ -45,7 +44,7 @@ struct MerchantPagesTests {
             let browser = try FormClient(bench)
             try await browser.submit(LoginPages.path, Self.login)
             func search(_ text: String) async throws -> RawResponse {
-                try await browser.get(QueryFields.url(MerchantOrderList.path, ["buyer": text, "status": "confirmed"]))
+                try await browser.get(FormFields.url(MerchantOrderList.path, ["buyer": text, "status": "confirmed"]))
             }
             let id = ids[0]
             for pasted in [

@@ -1,5 +1,4 @@
 import ApusApp
-import ApusConsole
 import TestSupport
 import Testing
 
@@ -33,7 +32,7 @@ struct StorefrontTests {
             #expect(try await browser.submit(LoginPages.logoutPath, early.fields).status == 403)
             for next in ["//a.example", "/\\a.example", "https://a.example", "/\t/a.example", "/?q=mug"] {
                 let response: RawResponse = try await browser.submit(
-                    QueryFields.url(LoginPages.path, ["next": next]), Self.person)
+                    FormFields.url(LoginPages.path, ["next": next]), Self.person)
                 #expect(response.header("location") == (next == "/?q=mug" ? next : "/"))
             }
             let long: [String: String] = ["quantity": String(repeating: "0", count: 3_000) + "1"]
@@ -224,13 +223,8 @@ struct StorefrontTests {
     }
 
     @Test func `cookies follow the public URL`() {
-        let headers: [String] = ["https://shop.example", "http://localhost:81"].map {
-            StoreCookies(publicURL: $0).session.header(setting: "a")
-        }
-        #expect(
-            headers == [
-                "__Host-shop-session=a; Path=/; HttpOnly; SameSite=Lax; Secure",
-                "shop-81-session=a; Path=/; HttpOnly; SameSite=Lax",
-            ])
+        let cookies = ["https://shop.example", "http://localhost:81"].map { StoreCookies(publicURL: $0) }
+        #expect(cookies.map(\.session) == ["__Host-shop-session", "shop-81-session"])
+        #expect(cookies.map(\.isSecure) == [true, false])
     }
 }

@@ -1,5 +1,4 @@
 import ApusApp
-import ApusConsole
 
 enum AccountPages {
     static let path: String = "/store/account"
@@ -53,13 +52,13 @@ enum AccountPages {
         return StorePage(
             title: "Your account", subtitle: "<bdi>\(user.name)</bdi> · <bdi>\(user.email)</bdi>", isNarrow: true,
             content:
-                "\(request.form(path, class: "card", fields))<p>\(HTML.link("Delete your account", to: deletePath))</p>"
+                "\(request.form(path, class: "card", fields))<p>\(StoreParts.link("Delete your account", to: deletePath))</p>"
         )
     }
 
     private static func deletePage(_ request: StoreRequest) -> StorePage {
         let fields: HTML = """
-            \(request.passwordField("Password", "password"))<button class='danger'>Delete account</button>\(HTML.button("Keep account", to: path))
+            \(request.passwordField("Password", "password"))<button class='danger'>Delete account</button>\(StoreParts.button("Keep account", to: path))
             """
         return StorePage(
             title: "Delete your account",
@@ -85,7 +84,7 @@ enum AccountPages {
                     + "If you have just set a password, log in with it. Otherwise, request a new link.")
         }
         let fields: HTML = """
-            \(HTML.hidden("token", request["token"]))\(request.newPasswordField("New password", "new_password"))
+            \(StoreParts.hidden("token", request["token"]))\(request.newPasswordField("New password", "new_password"))
             <button class='primary'>Set password</button>
             """
         let form: HTML = request.form(resetPath, class: "card", fields)

@@ -1,5 +1,4 @@
 import ApusApp
-import ApusConsole
 import ApusSecurity
 
 enum CartPages {
@@ -34,19 +33,20 @@ enum CartPages {
                 aria-label='Quantity of \(line.name)'><button class='quiet' aria-label='Update \(line.name)'>Update</button>
                 """
             let controls: HTML = """
-                \(HTML.hidden("product", line.productID))\(if: line.withdrawn != true, quantity)
+                \(StoreParts.hidden("product", line.productID))\(if: line.withdrawn != true, quantity)
                 <button class='quiet' name='remove' value='1' formnovalidate aria-label='Remove \(line.name)'>Remove</button>\(line.badge)
                 """
             return line.html(controls: request.form(path, class: "row", controls))
         }
-        let next: HTML = cart.obstacle.map { .notice($0, .warning) } ?? .action("Check out", to: CheckoutPages.path)
+        let next: HTML =
+            cart.obstacle.map { StoreParts.notice($0, .warning) } ?? .action("Check out", to: CheckoutPages.path)
         return StorePage(
             title: "Your cart",
             content: """
-                \(if: cart.degraded == true, .notice("These are the last known prices. You can order again shortly.", .warning))
-                \(if: cart.cutOff == true, .notice("Your latest changes to this cart may be missing.", .warning))
+                \(if: cart.degraded == true, StoreParts.notice("These are the last known prices. You can order again shortly.", .warning))
+                \(if: cart.cutOff == true, StoreParts.notice("Your latest changes to this cart may be missing.", .warning))
                 <div class='columns'><ul class='card lines'>\(lines)</ul>
-                <div class='card'>\(HTML.total(cart.total))\(next)\(HTML.button("Continue shopping", to: "/"))</div></div>
+                <div class='card'>\(HTML.total(cart.total))\(next)\(StoreParts.button("Continue shopping", to: "/"))</div></div>
                 """)
     }
 }
@@ -66,8 +66,10 @@ extension CartAPI.CartResponse {
 
 extension CartAPI.Line {
     fileprivate var badge: HTML? {
-        if withdrawn == true { return .badge("No longer sold", .bad) }
-        return available.map { $0 == 0 ? .badge("Sold out", .bad) : .badge("Only \($0) left", .warning) }
+        if withdrawn == true { return StoreParts.badge("No longer sold", .bad) }
+        return available.map {
+            $0 == 0 ? StoreParts.badge("Sold out", .bad) : StoreParts.badge("Only \($0) left", .warning)
+        }
     }
 
     func html(controls: HTML = "") -> HTML {
@@ -82,7 +84,7 @@ extension HTML {
     static func total(_ amount: Money) -> HTML { "<p class='spread total'>Total \(price(amount))</p>" }
 
     static func summary(of lines: [CartAPI.Line], total amount: Money) -> HTML {
-        card("Summary", "<ul class='stack lines'>\(lines.map { $0.html() })</ul>\(total(amount))")
+        StoreParts.card("Summary", "<ul class='stack lines'>\(lines.map { $0.html() })</ul>\(total(amount))")
     }
 
     static func nothingYet(_ text: String) -> HTML {

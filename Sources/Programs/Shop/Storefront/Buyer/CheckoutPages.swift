@@ -1,5 +1,4 @@
 import ApusApp
-import ApusConsole
 import ApusSecurity
 
 /// The checkout. Its form carries an idempotency key, and the entity tag and total of the cart that it shows.
@@ -35,7 +34,7 @@ struct CheckoutPages: Sendable {
         if cart.obstacle != nil, !request.isPost { return .redirect(CartPages.path) }
         // Leaving this page would lose the address that the buyer has typed.
         let next: HTML? = cart.obstacle.map {
-            "\(HTML.notice($0, .warning))<a href='\(CartPages.path)' target='_blank'>Change the cart in a new tab</a>"
+            "\(StoreParts.notice($0, .warning))<a href='\(CartPages.path)' target='_blank'>Change the cart in a new tab</a>"
         }
         // After a failure the order may exist, so the key stays unless it is known to belong to an earlier order.
         var key: String = request.isPost ? request["key"] : Identifiers.next(at: clock)
@@ -46,14 +45,14 @@ struct CheckoutPages: Sendable {
         }
         let address: Address? = request.isPost ? nil : try? await latestOrder(request)?.address
         let fields: HTML = """
-            \(HTML.hidden("key", key))\(HTML.hidden("cart", CartTag.of(cart)))\(HTML.hidden("total", String(cart.total.minorUnits)))
+            \(StoreParts.hidden("key", key))\(StoreParts.hidden("cart", CartTag.of(cart)))\(StoreParts.hidden("total", String(cart.total.minorUnits)))
             <div class='stack'>\(Self.addressFields(request, address))\(if: cart.total != .zero, Self.cards(request))</div>
             <div class='stack'>\(HTML.summary(of: cart.lines, total: cart.total))\(next)
             <button class='primary'>Place order for \(HTML.price(cart.total))</button></div>
             """
         return .page(
             StorePage(
-                title: "Checkout", tools: .link("Back to the cart", to: CartPages.path),
+                title: "Checkout", tools: StoreParts.link("Back to the cart", to: CartPages.path),
                 content: request.form(Self.path, class: "columns", fields)))
     }
 
@@ -84,7 +83,7 @@ struct CheckoutPages: Sendable {
                 label, "address.\(name)", value: value ?? "",
                 "autocomplete='shipping \(purpose)'\(if: isRequired, " required")")
         }
-        return .card(
+        return StoreParts.card(
             "Delivery address",
             """
             \(field("Full name", "name", last?.name, "name"))\(field("Street and number", "street", last?.street, "address-line1"))

@@ -1,5 +1,4 @@
 import ApusApp
-import ApusConsole
 
 enum LoginPages {
     static let path: String = "/store/login"
@@ -12,9 +11,9 @@ enum LoginPages {
             [path, signUpPath, logoutPath, AccountPages.forgotPath, AccountPages.resetPath].contains(
                 request.http.uri.path)
         else {
-            return QueryFields.url(page, ["next": request.target == "/" ? "" : request.target])
+            return FormFields.url(page, ["next": request.target == "/" ? "" : request.target])
         }
-        return QueryFields.url(
+        return FormFields.url(
             page,
             ["next": request["next"], "add": request["add"], "quantity": request["quantity"], "key": request["key"]])
     }
@@ -73,13 +72,13 @@ enum LoginPages {
     private static func loginPage(_ request: StoreRequest) -> StorePage {
         let fields: HTML = """
             \(request.emailField)\(request.passwordField("Password", "password"))<button class='primary'>Log in</button>
-            <p>\(HTML.link("Forgot your password?", to: AccountPages.forgotPath))</p>
+            <p>\(StoreParts.link("Forgot your password?", to: AccountPages.forgotPath))</p>
             """
         return StorePage(
             title: "Log in",
             subtitle: """
                 \(if: !request["add"].isEmpty, "We will then add the product to your cart.<br>")
-                New here? \(HTML.link("Create an account", to: url(signUpPath, from: request))).
+                New here? \(StoreParts.link("Create an account", to: url(signUpPath, from: request))).
                 """, isNarrow: true, content: request.form(url(path, from: request), class: "card", fields))
     }
 
@@ -95,7 +94,7 @@ enum LoginPages {
             """
         return StorePage(
             title: "Sign up",
-            subtitle: "Already have an account? \(HTML.link("Log in", to: url(path, from: request))).",
+            subtitle: "Already have an account? \(StoreParts.link("Log in", to: url(path, from: request))).",
             isNarrow: true, content: request.form(url(signUpPath, from: request), class: "card", fields))
     }
 }

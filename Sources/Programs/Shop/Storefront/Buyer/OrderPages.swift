@@ -1,5 +1,4 @@
 import ApusApp
-import ApusConsole
 
 struct OrderPages: Sendable {
     static let path: String = "/store/orders"
@@ -15,11 +14,12 @@ struct OrderPages: Sendable {
 
     private func list(_ request: StoreRequest) async throws -> StorePage {
         let list: OrderAPI.ListResponse = try await request.api.get(
-            .order, QueryFields.url("/orders", ["cursor": request["cursor"]]))
+            .order, FormFields.url("/orders", ["cursor": request["cursor"]]))
         guard !list.orders.isEmpty else {
             return StorePage(title: "My orders", content: .nothingYet("You have no orders yet."))
         }
-        let table: HTML = .table(["Order", "Placed", "Status", "Total"], list.orders, whenEmpty: "") { order in
+        let table: HTML = StoreParts.table(["Order", "Placed", "Status", "Total"], list.orders, whenEmpty: "") {
+            order in
             let more: HTML = "\(if: order.lines.count > 1, " and \(order.lines.count - 1) more")"
             return [
                 "<a href='\(Self.path(of: order.id))'><bdi>\(order.lines.first?.name ?? order.id)</bdi>\(more)</a>",
@@ -34,7 +34,7 @@ struct OrderPages: Sendable {
     private func detail(_ request: StoreRequest) async throws -> StorePage {
         let order: OrderAPI.OrderResponse = try await request.api.get(.order, "/orders/\(request.segment("id"))")
         let retry: HTML = "<p>\(HTML.action("Back to the cart", to: CartPages.path))</p>"
-        let (message, tone): (String, HTML.Tone) = Self.status(of: order)
+        let (message, tone): (String, StoreParts.Tone) = Self.status(of: order)
         return StorePage(
             title: "Your order", subtitle: "\(order.id) · \(order.placedAt)",
             tools: traces.link(to: order.traceID, for: request) ?? "",
@@ -46,7 +46,7 @@ struct OrderPages: Sendable {
                 """)
     }
 
-    private static func status(of order: OrderAPI.OrderResponse) -> (String, HTML.Tone) {
+    private static func status(of order: OrderAPI.OrderResponse) -> (String, StoreParts.Tone) {
         if let refund = order.refund {
             let state: String = refund.status == .done ? "has been" : "is being"
             return (

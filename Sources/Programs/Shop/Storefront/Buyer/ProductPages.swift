@@ -1,5 +1,4 @@
 import ApusApp
-import ApusConsole
 import ApusSecurity
 
 enum ProductPages {
@@ -15,7 +14,7 @@ enum ProductPages {
                 return .redirect(CartPages.path)
             } catch is StoreClient.LoginRequiredError {
                 return .redirect(
-                    QueryFields.url(
+                    FormFields.url(
                         LoginPages.path,
                         [
                             "next": CartPages.path, "add": request["id"], "quantity": request["quantity"],
@@ -29,10 +28,10 @@ enum ProductPages {
         let query: String = request["q"]
         let list: InventoryAPI.ProductList = try await request.api.get(
             .inventory,
-            QueryFields.url("/products", ["limit": String(pageSize), "q": query, "cursor": request["cursor"]]))
+            FormFields.url("/products", ["limit": String(pageSize), "q": query, "cursor": request["cursor"]]))
         let cards: [HTML] = list.products.map { product in
             let controls: HTML = """
-                \(HTML.hidden("quantity", "1"))<button class='quiet' aria-label='Add to cart: \(product.name)'>Add to cart</button>
+                \(StoreParts.hidden("quantity", "1"))<button class='quiet' aria-label='Add to cart: \(product.name)'>Add to cart</button>
                 """
             return """
                 <li><a href='\(path(of: product.id))'>\(ProductArt.picture(of: product.id))<h2 dir='auto'>\(product.name)</h2></a>
@@ -41,7 +40,7 @@ enum ProductPages {
                 """
         }
         let none: HTML =
-            "<div class='card empty'><p>No products were found.</p>\(HTML.button("All products", to: "/"))</div>"
+            "<div class='card empty'><p>No products were found.</p>\(StoreParts.button("All products", to: "/"))</div>"
         return StorePage(
             title: query.isEmpty ? "For those who look up" : "Search results",
             subtitle: query.isEmpty
@@ -53,20 +52,21 @@ enum ProductPages {
                 """,
             content: """
                 \(cards.isEmpty ? none : "<ul class='products'>\(cards)</ul>")
-                \(request.pager(QueryFields.url("/", ["q": query]), next: list.nextCursor))
+                \(request.pager(FormFields.url("/", ["q": query]), next: list.nextCursor))
                 """)
     }
 
     private static func detail(_ request: StoreRequest) async throws -> StorePage {
         let product: Product = try await request.api.get(.inventory, "/products/\(request.segment("id"))")
         let stock: HTML =
-            product.available > 10 ? .badge("In stock", .good) : .badge("Only \(product.available) left", .warning)
+            product.available > 10
+            ? StoreParts.badge("In stock", .good) : StoreParts.badge("Only \(product.available) left", .warning)
         let controls: HTML = """
             \(request.field("Quantity", "quantity", type: "number", value: "1", "required min='1' max='\(Int(Cart.maxQuantity))'"))
             <button class='primary'>Add to cart</button>
             """
         return StorePage(
-            title: product.name, tools: .link("All products", to: "/"),
+            title: product.name, tools: StoreParts.link("All products", to: "/"),
             content: """
                 <div class='columns'>\(ProductArt.picture(of: product.id))<div class='card'>
                 <p class='spread total'>\(HTML.price(product.price))\(if: product.available > 0, stock)</p>
@@ -75,7 +75,7 @@ enum ProductPages {
     }
 
     private static func addForm(_ product: Product, _ request: StoreRequest, _ controls: HTML) -> HTML {
-        guard product.available > 0 else { return "<p>\(HTML.badge("Sold out"))</p>" }
-        return request.form(path(of: product.id), "\(HTML.hidden("key", Secrets.newToken()))\(controls)")
+        guard product.available > 0 else { return "<p>\(StoreParts.badge("Sold out"))</p>" }
+        return request.form(path(of: product.id), "\(StoreParts.hidden("key", Secrets.newToken()))\(controls)")
     }
 }

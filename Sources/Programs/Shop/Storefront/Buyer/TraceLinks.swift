@@ -1,5 +1,4 @@
 import ApusApp
-import ApusConsole
 import ApusObservability
 import Foundation
 import HTTPTypes
@@ -10,7 +9,7 @@ struct TraceLinks: Sendable {
 
     func link(to traceID: String?, for request: StoreRequest) -> HTML? {
         guard let traceID, let console = console(for: request) else { return nil }
-        return .button("View the trace", to: "\(console)/traces/\(traceID)")
+        return StoreParts.button("View the trace", to: "\(console)/traces/\(traceID)")
     }
 
     /// Makes a call in a sampled trace if the order's page will link to it, whatever the sampling rate is.

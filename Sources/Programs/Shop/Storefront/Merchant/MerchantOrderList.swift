@@ -1,5 +1,4 @@
 import ApusApp
-import ApusConsole
 
 struct MerchantOrderList: Sendable {
     static let path: String = "/merchant/orders"
@@ -18,7 +17,7 @@ struct MerchantOrderList: Sendable {
         let admin = OrderAdmin(
             users: users, search: { try await overview.callEach(OrderRPC.search, $0).responses },
             beginRefund: { _ in throw Problem.forbidden("An export only reads.") })
-        let filter = try OrderFilter(parsing: { request.fields?[$0] })
+        let filter = try OrderFilter(parsing: { request.fields[$0].isEmpty ? nil : request.fields[$0] })
         return try await OrderCSV(filter, from: admin).download
     }
 
@@ -29,7 +28,7 @@ struct MerchantOrderList: Sendable {
         var list = OrderAPI.ListResponse(orders: [], nextCursor: nil)
         do {
             list = try await request.api.get(
-                .order, QueryFields.url(filtered("/admin/orders", by: request), ["cursor": request["cursor"]]))
+                .order, FormFields.url(filtered("/admin/orders", by: request), ["cursor": request["cursor"]]))
         } catch let problem as Problem where problem.fieldErrors["buyer"] != nil {
             if orderID == nil {
                 request.problem = .badRequest(
@@ -63,19 +62,19 @@ struct MerchantOrderList: Sendable {
         return """
             <form class='card' role='search' action='\(path)'><div class='filters'>
             \(field("Order number, or buyer’s e-mail address or ID", "buyer", type: "search"))
-            \(HTML.select("Status", name: "status", [("", "any")] + statuses, chosen: request["status"]))
+            \(StoreParts.select("Status", name: "status", [("", "any")] + statuses, chosen: request["status"]))
             \(field("From (UTC)", "from", type: "date"))\(field("To (UTC)", "to", type: "date"))</div>
             <p class='row'><button class='primary'>Filter</button><button formaction='\(exportPath)'>Export as CSV</button>
-            \(if: filtered(path, by: request) != path, .link("Clear", to: path))</p></form>
+            \(if: filtered(path, by: request) != path, StoreParts.link("Clear", to: path))</p></form>
             """
     }
 
     private static func results(_ list: OrderAPI.ListResponse, _ request: StoreRequest) -> HTML {
-        let table: HTML = .table(
+        let table: HTML = StoreParts.table(
             ["Order", "Buyer", "Status", "Total"], list.orders, whenEmpty: "No orders were found."
         ) { order in
             [
-                "<div>\(HTML.link(order.id, to: MerchantOrderPage.path(of: order.id)))<small>\(order.placedAt)</small></div>",
+                "<div>\(StoreParts.link(order.id, to: MerchantOrderPage.path(of: order.id)))<small>\(order.placedAt)</small></div>",
                 order.buyer?.html ?? "", order.badge, .price(Money(order.total)),
             ]
         }
@@ -84,7 +83,7 @@ struct MerchantOrderList: Sendable {
     }
 
     private static func filtered(_ path: String, by request: StoreRequest) -> String {
-        QueryFields.url(
+        FormFields.url(
             path,
             ["buyer": request["buyer"], "status": request["status"], "from": request["from"], "to": request["to"]])
     }

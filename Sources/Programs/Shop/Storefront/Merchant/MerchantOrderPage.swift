@@ -1,5 +1,4 @@
 import ApusApp
-import ApusConsole
 
 struct MerchantOrderPage: Sendable {
     /// After this time, the page is shown without the steps.
@@ -25,8 +24,9 @@ struct MerchantOrderPage: Sendable {
         var order: OrderAPI.OrderResponse = try await request.api.get(.order, "/admin/orders/\(request.segment("id"))")
         order.steps = await steps(of: order)
         let buyer: HTML? = order.buyer.map {
-            let orders: String = QueryFields.url(MerchantOrderList.path, ["buyer": $0.id])
-            return .card("Buyer", "\($0.html)<p>\(HTML.link("All orders of this buyer", to: orders))</p>")
+            let orders: String = FormFields.url(MerchantOrderList.path, ["buyer": $0.id])
+            return StoreParts.card(
+                "Buyer", "\($0.html)<p>\(StoreParts.link("All orders of this buyer", to: orders))</p>")
         }
         let reason: HTML? = order.shownReason.map { "<p><bdi>\($0)</bdi></p>" }
         let stock: HTML? = order.refund?.restock.map { "<p>The units \($0 ? "go" : "do not go") on sale again.</p>" }

@@ -1,4 +1,4 @@
-import ApusConsole
+import ApusApp
 
 enum MerchantPages {
     static func tabs(_ current: String) -> HTML {

@@ -1,4 +1,4 @@
-import ApusConsole
+import ApusApp
 
 /// The merchant's list of products, which includes the withdrawn ones.
 enum MerchantProductList {
@@ -14,8 +14,8 @@ enum MerchantProductList {
         let query: String = request["q"]
         let list: ProductPage<CatalogProduct> = try await request.api.get(
             .inventory,
-            QueryFields.url("/admin/products", ["limit": String(pageSize), "q": query, "cursor": request["cursor"]]))
-        let table: HTML = .table(
+            FormFields.url("/admin/products", ["limit": String(pageSize), "q": query, "cursor": request["cursor"]]))
+        let table: HTML = StoreParts.table(
             ["Product", "Status", "Price", "Available", "Sold"], list.products, whenEmpty: "No products were found."
         ) { product in
             let name: HTML = """
@@ -29,14 +29,14 @@ enum MerchantProductList {
                 <div class='spread'><form class='row' role='search' action='\(path)'>
                 <input type='search' name='q' value='\(query)' dir='auto' maxlength='100' placeholder='Search products' aria-label='Search products'>
                 <button>Search</button></form>\(HTML.action("New product", to: MerchantProductPages.newPath))</div>
-                <div class='card records'>\(table)</div>\(request.pager(QueryFields.url(path, ["q": query]), next: list.nextCursor))
+                <div class='card records'>\(table)</div>\(request.pager(FormFields.url(path, ["q": query]), next: list.nextCursor))
                 """)
     }
 }
 
 extension CatalogProduct {
     var badge: HTML {
-        if isWithdrawn { return .badge("Withdrawn") }
-        return available > 0 ? .badge("For sale", .good) : .badge("Sold out", .warning)
+        if isWithdrawn { return StoreParts.badge("Withdrawn") }
+        return available > 0 ? StoreParts.badge("For sale", .good) : StoreParts.badge("Sold out", .warning)
     }
 }

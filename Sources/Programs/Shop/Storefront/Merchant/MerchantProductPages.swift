@@ -1,5 +1,4 @@
 import ApusApp
-import ApusConsole
 import ApusSecurity
 import ApusText
 import HTTPTypes
@@ -81,7 +80,7 @@ enum MerchantProductPages {
         let product: CatalogProduct = try await request.api.get(.inventory, request.productPath)
         func form(_ name: String, _ fields: (StoreRequest) -> HTML) -> HTML {
             let content: HTML = fields(request["form"] == name ? request : request.withoutSubmission)
-            return request.form(path(of: product.id), class: "card", "\(HTML.hidden("form", name))\(content)")
+            return request.form(path(of: product.id), class: "card", "\(StoreParts.hidden("form", name))\(content)")
         }
         let editor: HTML = form("details") {
             "<h2>Details</h2>\(details(of: product, $0))<p><button class='primary'>Save changes</button></p>"
@@ -94,7 +93,7 @@ enum MerchantProductPages {
             <p><button\(if: !product.isWithdrawn, " class='danger'")>\(product.isWithdrawn ? "Restore" : "Withdraw")</button></p>
             """
         }
-        let link: HTML = " · \(HTML.link("View in the shop", to: ProductPages.path(of: product.id)))"
+        let link: HTML = " · \(StoreParts.link("View in the shop", to: ProductPages.path(of: product.id)))"
         return StorePage(
             title: product.name, subtitle: "\(product.id)\(if: !product.isWithdrawn, link)",
             tools: MerchantPages.tabs(MerchantProductList.path),
@@ -109,7 +108,7 @@ enum MerchantProductPages {
             "shown_name": name, "shown_description": description, "shown_price": price,
         ]
         return """
-            \(shown.map { HTML.hidden($0.key, request.isPost ? request[$0.key] : fingerprint($0.value)) })
+            \(shown.map { StoreParts.hidden($0.key, request.isPost ? request[$0.key] : fingerprint($0.value)) })
             \(request.field("Name", "name", value: name, "required autocomplete='off'"))
             \(request.field("Description (optional)", "description", type: "textarea", value: description, "rows='5'"))
             \(request.field("Price in \(Money.currency)", "price", value: price, hint: "Such as 12.50 or 12,50.", "required inputmode='decimal'"))

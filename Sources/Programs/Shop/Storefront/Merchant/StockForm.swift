@@ -1,5 +1,4 @@
 import ApusApp
-import ApusConsole
 import ApusSecurity
 
 enum StockForm {
@@ -30,15 +29,16 @@ enum StockForm {
         let key: String = request.isPost ? request["key"] : Secrets.newToken()
         // The merchant is warned only once, because the stock never stops changing during a sale.
         let shown: String = request.problem?.slug == staleSlug ? "" : String(product.available)
-        let mode: HTML = .select(
+        let mode: HTML = StoreParts.select(
             "Change", name: "mode", [("add", "Add to the available units"), ("set", "Set the available units")],
             chosen: request["mode"] == "set" ? "set" : "add")
         let figures: [HTML] = [
-            .figure(Int(product.available), "available"), .figure(Int(product.reserved), "reserved"),
-            .figure(Int(product.sold), "sold"),
+            StoreParts.figure(Int(product.available), "available"),
+            StoreParts.figure(Int(product.reserved), "reserved"),
+            StoreParts.figure(Int(product.sold), "sold"),
         ]
         return """
-            <h2>Stock</h2>\(HTML.figures(figures))\(HTML.hidden("key", key))\(HTML.hidden("shown_stock", shown))\(mode)
+            <h2>Stock</h2>\(StoreParts.figures(figures))\(StoreParts.hidden("key", key))\(StoreParts.hidden("shown_stock", shown))\(mode)
             \(request.field("Units", "stock", type: "number", hint: "Add a negative number to remove units."))
             <p><button>Change stock</button></p>
             """

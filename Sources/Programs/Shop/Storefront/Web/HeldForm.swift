@@ -1,4 +1,4 @@
-import ApusConsole
+import ApusApp
 import ApusSecurity
 
 /// A form that was submitted after its session had ended. The login page carries it in a hidden field.
@@ -26,13 +26,13 @@ struct HeldForm: Sendable {
         guard request.isPost, !text.isEmpty, request.isOwnForm(bindsSession: false) else { return nil }
     }
 
-    var input: HTML { .hidden(Self.fieldName, text) }
+    var input: HTML { StoreParts.hidden(Self.fieldName, text) }
 
     /// Replaces the fields of a successful login with those of this form.
-    func restore(to request: inout StoreRequest) async throws {
+    func restore(to request: inout StoreRequest) throws {
         // No redirect follows, so the browser's history keeps the login. A new secret makes it useless after a logout.
         request.secret = Secrets.newToken()
         request.notice = "You are logged in again. Nothing was changed yet: check the form, and send it again."
-        try await request.read(form: text)
+        try request.read(form: text)
     }
 }

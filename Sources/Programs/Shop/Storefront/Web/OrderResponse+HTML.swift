@@ -1,4 +1,4 @@
-import ApusConsole
+import ApusApp
 import ApusText
 import Foundation
 
@@ -15,29 +15,29 @@ extension OrderAPI.OrderResponse {
     }
 
     var placedAt: HTML {
-        (ISOTime(createdAt)?.date).map(HTML.time) ?? ""
+        (ISOTime(createdAt)?.date).map(StoreParts.time) ?? ""
     }
 
     /// The reason for a cancellation, in which a product has its name instead of its ID.
     var shownReason: String? { refund == nil ? reason.map(lines.namingProduct(in:)) : reason }
 
     var badge: HTML {
-        if let refund { return .badge(refund.status == .done ? "Refunded" : "Refund pending", .warning) }
+        if let refund { return StoreParts.badge(refund.status == .done ? "Refunded" : "Refund pending", .warning) }
         return switch status {
-        case .pending: .badge("Pending", .accent)
-        case .confirmed: .badge("Confirmed", .good)
-        case .cancelled: .badge("Cancelled", .bad)
+        case .pending: StoreParts.badge("Pending", .accent)
+        case .confirmed: StoreParts.badge("Confirmed", .good)
+        case .cancelled: StoreParts.badge("Cancelled", .bad)
         }
     }
 
     var progress: HTML {
-        var shown: [(name: String, state: String, tone: HTML.Tone)] = (steps ?? []).map(\.shown).map {
+        var shown: [(name: String, state: String, tone: StoreParts.Tone)] = (steps ?? []).map(\.shown).map {
             (Self.stepTitles[$0.name] ?? $0.name, $0.state.replacing("compensated", with: "rolled back"), $0.tone)
         }
         if let refund {
             shown.append(refund.status == .done ? ("Refund", "done", .good) : ("Refund", "running", .accent))
         }
-        return "<div class='spread'><h2>Progress</h2>\(badge)</div>\(HTML.steps(shown))"
+        return "<div class='spread'><h2>Progress</h2>\(badge)</div>\(StoreParts.steps(shown))"
     }
 
     var summary: HTML {
@@ -48,7 +48,7 @@ extension OrderAPI.OrderResponse {
         }
         let delivery: HTML? = address.map { address in
             let rows: [HTML] = address.rows.map { "<p><bdi>\($0)</bdi></p>" }
-            return .card("Delivery address", "<div>\(rows)</div>")
+            return StoreParts.card("Delivery address", "<div>\(rows)</div>")
         }
         return "<div class='stack'>\(HTML.summary(of: items, total: Money(total)))\(delivery)</div>"
     }

@@ -1,4 +1,4 @@
-import ApusConsole
+import ApusApp
 
 /// Draws a product, since the catalog has no photos. Its ID selects the color, the landscape and the motif.
 enum ProductArt {

@@ -1,4 +1,4 @@
-import ApusConsole
+import ApusApp
 
 enum StoreAssets {
     /// Updates a live page in place, which keeps the focus and lets a screen reader announce the change.
@@ -23,8 +23,7 @@ enum StoreAssets {
         if ("pending" in document.body.dataset) addEventListener("load", () => setTimeout(() => { stop(); poll(300); }));
         """
 
-    /// The style sheet. It also covers the console's `card`, `table`, `notice`, `badge`, `steps`, `select`, `button`
-    /// and `empty`.
+    /// The style sheet. It also covers `StoreParts`.
     static let style: HTML = """
         :root { color-scheme: light dark; font: 100%/1.5 Inter, system-ui, sans-serif; --page: #faf9f7; --card: #fff; --text: #1a1d26;
           --muted: #5a606e; --line: #e4e2de; --edge: #858a96; --accent: #2f4fc4; --good: #17683c; --warning: #825000; --bad: #b3261e;

@@ -1,22 +1,23 @@
-import ApusConsole
 import Foundation
 
+/// The names of the storefront's cookies.
 struct StoreCookies: Sendable {
-    static let sessionSeconds: Int = 30 * 86_400
+    static let sessionLifetime: Duration = .seconds(30 * 86_400)
 
-    let session: PageCookie
+    let session: String
     /// Holds a random secret, which protects the forms that need no login.
-    let csrf: PageCookie
+    let csrf: String
     /// Carries a message across a redirect.
-    let notice: PageCookie
+    let notice: String
+    let isSecure: Bool
 
     init(publicURL: String) {
-        let isSecure: Bool = publicURL.hasPrefix("https:")
+        isSecure = publicURL.hasPrefix("https:")
         // Browsers share cookies between the ports of a host. The prefix keeps other subdomains from setting them.
         let port: String = URL(string: publicURL)?.port.map { "-\($0)" } ?? ""
         let prefix: String = "\(isSecure ? "__Host-" : "")shop\(port)"
-        session = PageCookie(name: "\(prefix)-session", isSecure: isSecure)
-        csrf = PageCookie(name: "\(prefix)-csrf", isSecure: isSecure)
-        notice = PageCookie(name: "\(prefix)-notice", isSecure: isSecure)
+        session = "\(prefix)-session"
+        csrf = "\(prefix)-csrf"
+        notice = "\(prefix)-notice"
     }
 }

@@ -1,5 +1,4 @@
 import ApusApp
-import ApusConsole
 import HTTPTypes
 
 enum StoreLayout {
@@ -14,13 +13,13 @@ enum StoreLayout {
         let document: HTML = """
             <!doctype html>
             <html lang='en'><head><meta charset='utf-8'><meta name='viewport' content='width=device-width, initial-scale=1'>
-            <title>\(page.title) · Apus Shop</title>\(HTML.favicon)<style>\(StoreAssets.style)</style>
+            <title>\(page.title) · Apus Shop</title>\(StoreParts.favicon)<style>\(StoreAssets.style)</style>
             <script type='module'>\(StoreAssets.script)</script></head>
             <body\(if: page.isLive, " data-pending")><a class='skip' href='#main'>Skip to the content</a>
-            <header><a class='brand' href='/'>\(HTML.logo)Apus Shop</a><nav id='menu' aria-label='Shop'>\(links)</nav></header>
+            <header><a class='brand' href='/'>\(StoreParts.logo)Apus Shop</a><nav id='menu' aria-label='Shop'>\(links)</nav></header>
             <main id='main'\(if: page.isNarrow, " class='narrow'")>
             <div class='heading'><div><h1><bdi>\(page.title)</bdi></h1><p>\(page.subtitle)</p></div>\(page.tools)</div>
-            \(notice.map { HTML.notice($0, .accent) })\(request.problem.map { alert($0, above: page.content) })
+            \(notice.map { StoreParts.notice($0, .accent) })\(request.problem.map { alert($0, above: page.content) })
             \(page.content)</main>
             <footer><span>The reference application of Apus. Payments are simulated.</span><a href='/sale'>Live sale status</a></footer>
             </body></html>
@@ -28,7 +27,7 @@ enum StoreLayout {
         let problem: Problem? = page.problem ?? request.problem
         let status: Int = problem?.status ?? 200
         // A 401 would have to offer HTTP authentication.
-        var response: Response = policy.response(document, status: status == 401 ? 403 : status)
+        var response: Response = .html(document, status: .init(code: status == 401 ? 403 : status), policy: policy)
         var headers: [String: String] = problem?.headers ?? [:]
         if page.isLive { headers["Refresh"] = "3" }
         for name in ["Refresh", "Retry-After", ServiceResponse.failedServiceHeader] {
@@ -38,7 +37,7 @@ enum StoreLayout {
     }
 
     private static func alert(_ problem: Problem, above content: HTML) -> HTML {
-        .notice(
+        StoreParts.notice(
             content.text.contains("aria-invalid='true'") ? "Please correct the marked fields." : problem.explanation,
             .bad)
     }

@@ -1,5 +1,4 @@
 import ApusApp
-import ApusConsole
 
 struct StorePage: Sendable {
     var title: String
@@ -20,7 +19,7 @@ extension StorePage {
         self.init(
             title: problem.heading, subtitle: "\(problem.explanation)", isNarrow: true,
             content: """
-                <p class='row'>\(if: mayRetry, .action("Try again", to: target))\(HTML.button("Back to the shop", to: "/"))</p>
+                <p class='row'>\(if: mayRetry, .action("Try again", to: target))\(StoreParts.button("Back to the shop", to: "/"))</p>
                 """, problem: problem)
     }
 }

@@ -1,8 +1,8 @@
-import ApusConsole
+import ApusApp
 
 extension StoreRequest {
     func form(_ action: String, class style: String = "stack", _ content: HTML) -> HTML {
-        "<form class='\(style)' method='post' action='\(action)'>\(HTML.hidden("csrf", csrfToken))\(content)</form>"
+        "<form class='\(style)' method='post' action='\(action)'>\(StoreParts.hidden("csrf", csrfToken))\(content)</form>"
     }
 
     /// Returns a labelled input. After a rejection it has the submitted text, unless that is a password, and its error.
@@ -31,9 +31,9 @@ extension StoreRequest {
     ///
     /// - Parameter path: the URL of the first page, with its filters.
     func pager(_ path: String, next cursor: String?) -> HTML {
-        let first: HTML? = self["cursor"].isEmpty ? nil : .button("First page", to: path)
+        let first: HTML? = self["cursor"].isEmpty ? nil : StoreParts.button("First page", to: path)
         let next: HTML? = cursor.map {
-            "<a class='button' rel='next' href='\(QueryFields.url(path, ["cursor": $0]))'>Next page</a>"
+            "<a class='button' rel='next' href='\(FormFields.url(path, ["cursor": $0]))'>Next page</a>"
         }
         return "\(if: first != nil || next != nil, "<nav class='pager' aria-label='Pages'>\(first)\(next)</nav>")"
     }

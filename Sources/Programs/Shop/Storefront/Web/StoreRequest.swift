@@ -1,9 +1,7 @@
 import ApusApp
-import ApusConsole
 import ApusSecurity
 import ApusText
 import HTTPTypes
-import NIOCore
 
 /// A request from a browser, with its fields and a client that calls the API in its name.
 struct StoreRequest: Sendable {
@@ -13,7 +11,7 @@ struct StoreRequest: Sendable {
     let publicURL: String
     /// The value of the CSRF cookie.
     var secret: String
-    private(set) var fields: QueryFields?
+    private(set) var fields: FormFields = [:]
     /// The URL-encoded form that `fields` was read from.
     private(set) var formText: String = ""
     /// A message for the page that responds to this request.
@@ -27,13 +25,13 @@ struct StoreRequest: Sendable {
     var target: String { SameOrigin.path(http.uri.description) ?? "/" }
 
     /// A parameter of the path, or a field of the query or form; empty if absent.
-    subscript(name: String) -> String { context.parameters.get(name) ?? fields?[name] ?? "" }
+    subscript(name: String) -> String { context.parameters.get(name) ?? fields[name] }
 
     /// Reads `fields` from the query and a URL-encoded form.
     ///
     /// - Throws: `Problem` 400.
-    mutating func read(form text: String) async throws {
-        fields = try await QueryFields(Request(head: http.head, body: .init(buffer: ByteBuffer(string: text))), context)
+    mutating func read(form text: String) throws {
+        fields = try FormFields(encoded: "\(http.uri.query ?? "")&\(text)", maxFields: 256)
         formText = text
     }
 

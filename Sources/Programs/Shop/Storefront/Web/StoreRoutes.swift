@@ -1,5 +1,4 @@
 import ApusApp
-import ApusConsole
 import ApusSecurity
 import ApusText
 import HTTPTypes
@@ -56,23 +55,26 @@ struct StoreRoutes {
         router.on(RouterPath(path), method: method) { [client, auth, publicURL] http, context -> Response in
             let origin: String = try await publicURL.text
             let cookies = StoreCookies(publicURL: origin)
-            let session: StoreSession? = cookies.session.value(in: http).flatMap { StoreSession(cookie: $0) }
-            let secret: String? = cookies.csrf.value(in: http)
+            // `isOwnForm` also trusts the public URL, which `Request.cookie` does not know.
+            let sent: Cookies = http.cookies
+            let session: StoreSession? = sent[cookies.session].flatMap { StoreSession(cookie: $0.value) }
+            let secret: String? = sent[cookies.csrf].flatMap { $0.value.isEmpty ? nil : $0.value }
             let firstSecret: String = secret ?? Secrets.newToken()
             var request = StoreRequest(
                 http: http, context: context, api: StoreClient(client: client, auth: auth), publicURL: origin,
                 secret: firstSecret)
             request.api.session = session
             let outcome: Outcome = try await Self.outcome(of: &request, access, show: show, submit: submit)
-            var response: Response = await Self.response(outcome, to: request, notices: cookies.notice)
+            var response: Response = await Self.response(outcome, to: request, cookies: cookies)
             // A form from another domain arrives without the cookie, and must not replace it.
             if secret == nil && !request.isPost || request.secret != firstSecret {
-                response.addCookie(cookies.csrf.header(setting: request.secret))
+                response.setCookie(cookies.csrf, request.secret, isSecure: cookies.isSecure)
             }
-            if request.api.session != session {
-                response.addCookie(
-                    cookies.session.header(
-                        setting: request.api.session?.cookie, maxAgeSeconds: StoreCookies.sessionSeconds))
+            if let current = request.api.session, current != session {
+                response.setCookie(
+                    cookies.session, current.cookie, maxAge: StoreCookies.sessionLifetime, isSecure: cookies.isSecure)
+            } else if request.api.session != session {
+                response.removeCookie(cookies.session, isSecure: cookies.isSecure)
             }
             response.headers[.cacheControl] = "no-store"
             return response
@@ -85,7 +87,7 @@ struct StoreRoutes {
         let deadline = Deadline(after: StoreClient.timeout, from: TimeSource.continuous.now())
         do {
             let body: ByteBuffer = try await request.http.body.collect(upTo: request.context.maxUploadSize)
-            try await request.read(form: String(buffer: body))
+            try request.read(form: String(buffer: body))
             let held: HeldForm? = access == .anyone ? nil : HeldForm(inLoginOf: request)
             if let held {
                 do {
@@ -94,7 +96,7 @@ struct StoreRoutes {
                     request.problem = problem
                     return .page(LoginPages.page(holding: held, request))
                 }
-                try await held.restore(to: &request)
+                try held.restore(to: &request)
             }
             try await deadline.run { [request] in
                 try await authorize(request, for: access, checksForm: request.isPost && held == nil)
@@ -131,26 +133,23 @@ struct StoreRoutes {
         }
     }
 
-    private static func response(_ outcome: Outcome, to request: StoreRequest, notices: PageCookie) async -> Response {
+    private static func response(_ outcome: Outcome, to request: StoreRequest, cookies: StoreCookies) async -> Response
+    {
         switch outcome {
         case .page(let page):
-            let bytes: [UInt8]? = notices.value(in: request.http).flatMap { Base64URL.decode($0.utf8) }
+            let bytes: [UInt8]? = request.http.cookie(cookies.notice).flatMap { Base64URL.decode($0.utf8) }
             let notice: String? = bytes.map { String(decoding: $0, as: UTF8.self) }
             var response: Response = await StoreLayout.response(page, to: request, notice: request.notice ?? notice)
-            if notice != nil { response.addCookie(notices.header(setting: nil)) }
+            if notice != nil { response.removeCookie(cookies.notice, isSecure: cookies.isSecure) }
             return response
         case .redirect(let target, let notice):
-            var response = Response(status: .seeOther, headers: [.location: SameOrigin.path(target) ?? "/"])
+            var response: Response = .seeOther(SameOrigin.path(target) ?? "/")
             if let notice {
-                response.addCookie(
-                    notices.header(setting: Base64URL.encode(notice.utf8.prefix(1_000)), maxAgeSeconds: 60))
+                let text: String = Base64URL.encode(notice.utf8.prefix(1_000))
+                response.setCookie(cookies.notice, text, maxAge: .seconds(60), isSecure: cookies.isSecure)
             }
             return response
         case .response(let response): return response
         }
     }
-}
-
-extension Response {
-    fileprivate mutating func addCookie(_ header: String) { headers.append(HTTPField(name: .setCookie, value: header)) }
 }

@@ -1,17 +1,17 @@
+import ApusHTTP
 import HTTPTypes
 public import Hummingbird
 
-/// Checks against cross-site request forgery and open redirects.
+/// The checks behind `Request.form(context:allowing:)` and `Response.seeOther(_:fallback:)`, for rules of your own.
 public enum SameOrigin {
     /// A proxy responds with 502 if the headers exceed its buffer, and may then eject the instance.
     private static let maxPathBytes: Int = 2_048
 
     /// Returns whether a request comes from a page of the same origin, or nil if the client does not say.
     public static func holds(for request: Request) -> Bool? {
-        // This header stays correct if a proxy rewrites the host, but browsers send it only over HTTPS and loopback.
-        if let site = HTTPField.Name("Sec-Fetch-Site").flatMap({ request.headers[$0] }) { return site == "same-origin" }
-        let authority: String = request.head.authority?.lowercased() ?? ""
-        return request.headers[.origin].map { $0 == "http://\(authority)" || $0 == "https://\(authority)" }
+        CrossSiteGuard.isSameOrigin(
+            site: HTTPField.Name("Sec-Fetch-Site").flatMap { request.headers[$0] }, origin: request.headers[.origin],
+            authority: request.head.authority ?? "")
     }
 
     /// Returns `target` if a redirect to it stays on this origin and has at most 2,048 bytes, and otherwise nil.
