@@ -875,7 +875,7 @@ house.tests(
     on: [
         "App", "Config", "Coordination", "Messaging", "Postgres", "Primitives", "RPC", "Runtime", "SQL", "Security",
         "Testing", "Channels", "KV", "Placement", "Console", "TelemetryStore", "Etcd", "PostgresStore",
-        "PostgresBroker", "Observability", "GRPC", "HTTP", "Text", "Cache",
+        "PostgresBroker", "Observability", "GRPC", "HTTP", "Text", "Cache", "Mail",
     ], support: ["SQLConformance", "TestSupport", "TestTiers"],
     using: [.argumentParser, .crypto, .cryptoExtras, .httpTypes, .lifecycle, .logging, .nioCore, .nioPosix])
 house.tests("Example", on: ["bank", "courses", "Testing"], support: ["TestSupport", "TestTiers"])

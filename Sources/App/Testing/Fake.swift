@@ -2,6 +2,7 @@
 public struct Fake: Sendable {
     var service: RPCService?
     var dependencies: [String: any Sendable] = [:]
+    var mailResponder: TestMailServer.Responder?
 }
 
 extension RPCMethod {

@@ -1,4 +1,27 @@
 extension MailAddress {
+    private static let maxTextBytes: Int = 1_024
+    private static let maxNameScalars: Int = 100
+
+    /// Parses exactly one address from untrusted text. Unlike `init(_:)`, it reads the escapes of a quoted name.
+    package init?(single text: String) {
+        guard text.utf8.count <= Self.maxTextBytes, !text.unicodeScalars.contains(where: \.breaksLine) else {
+            return nil
+        }
+        let all: [MailAddress]? = text.unicodeScalars.first == "\"" ? Self.list(text) : MailAddress(text).map { [$0] }
+        guard let all, all.count == 1 else { return nil }
+        self = all[0]
+    }
+
+    /// Returns the beginning of any text as a display name that `init(single:)` reads.
+    package static func quoted(name: String) -> String {
+        var quoted: String.UnicodeScalarView = .init()
+        for scalar in name.line(maxScalars: maxNameScalars).unicodeScalars {
+            if scalar == "\"" || scalar == "\\" { quoted.append("\\") }
+            quoted.append(scalar)
+        }
+        return "\"\(String(quoted))\""
+    }
+
     /// Parses an address list (RFC 5322, 3.4) such as `a@example.com, "Lind, Eva" <b@example.com>`, with comments and
     /// groups. Returns nil if the list is empty or any part is not an address.
     public static func list(_ text: String) -> [MailAddress]? {

@@ -18,6 +18,8 @@ public struct MailMessage: Sendable {
     public var headers: [(name: String, value: String)] = []
     /// An HTML body, which is sent as an alternative to the text, or alone if the text is empty. The caller escapes it.
     public var html: String?
+    package var copies: [MailAddress] = []
+    package var replyTo: MailAddress?
 
     /// Creates a message. The same arguments always give the same bytes.
     ///
@@ -53,10 +55,15 @@ public struct MailMessage: Sendable {
         }
         add("From: ")
         add(sender.header)
-        for index in recipients.indices {
-            add(index == 0 ? "\r\nTo: " : ",\r\n ")
-            add(recipients[index].header)
+        func addAddresses(_ addresses: [MailAddress], after start: String) {
+            for index in addresses.indices {
+                add(index == 0 ? start : ",\r\n ")
+                add(addresses[index].header)
+            }
         }
+        addAddresses(recipients, after: "\r\nTo: ")
+        addAddresses(copies, after: "\r\nCc: ")
+        if let replyTo { addAddresses([replyTo], after: "\r\nReply-To: ") }
         add("\r\nSubject: ")
         add(MIME.headerValue(subject))
         add("\r\nDate: ")

@@ -86,6 +86,13 @@ public struct SMTPSettings: Sendable, CustomStringConvertible {
         }
     }
 
+    /// Returns settings that send nothing to another host in plaintext, unless the URL has `tls=off`.
+    package func requiringTLSExceptOnLoopback() -> SMTPSettings {
+        var settings: SMTPSettings = self
+        if !allowsPlaintextLogin { settings.startTLS = .required }
+        return settings
+    }
+
     private static func pair(_ text: Substring, separator: Character, form: String) throws -> (String, String) {
         let parts: [Substring] = text.split(separator: separator, maxSplits: 1, omittingEmptySubsequences: false)
         guard parts.count == 2, !parts.contains("") else { throw invalid(form) }

@@ -88,6 +88,8 @@ extension App {
         for name in names { try DeclaredName.check(name) }
         try DeclaredName.checkDistinct(names) { "two types are named '\($0)'; set `name` in one of them" }
         for secret in components.flatMap({ $0.secrets }) { try secret.validate() }
+        let secrets: [Secret] = components.flatMap { $0.allSecrets }
+        for variable in components.flatMap({ $0.variables }) { try variable.validate(beside: secrets) }
         guard !components.isEmpty else { throw AppError("\(Self.self).components is empty") }
         let commandNames: [String] = RootCommand<Self>.configuration.subcommands.map { $0._commandName }
         try DeclaredName.checkDistinct(commandNames) { "two commands are named '\($0)'; rename yours" }
@@ -100,7 +102,9 @@ extension App {
                 components: zip(built, components).map {
                     .init(
                         name: $0.instance.component, routes: $0.publicRoutes,
-                        isPartitioned: $0.partitionKey.map { _ in true }, secrets: $1.secrets.isEmpty ? nil : $1.secrets
+                        isPartitioned: $0.partitionKey.map { _ in true },
+                        secrets: $1.allSecrets.isEmpty ? nil : $1.allSecrets,
+                        variables: $1.allVariables.isEmpty ? nil : $1.allVariables.map(AppDescription.Variable.init)
                     )
                 }, hasLogin: login.isEmpty ? nil : true)
         }
@@ -129,10 +133,10 @@ extension App {
             do {
                 try await component.install(in: context)
             } catch let error where !(error is AppError) {
-                let missing: [String] = environment.secrets.missing(component.secrets)
+                let missing: [String] = environment.secrets.missing(component.secrets, component.variables)
                 if missing.isEmpty { throw error }
                 throw AppError(
-                    "\(component.name) cannot be built with placeholders for its secrets (\(error)); "
+                    "\(component.name) cannot be built with placeholders (\(error)); "
                         + "set \(missing.joined(separator: ", ")), or declare a `placeholder` that it accepts",
                     cause: error)
             }

@@ -9,6 +9,24 @@ package struct AppDescription: Codable, Equatable, Sendable {
         package var isPartitioned: Bool?
         /// Nil for a component without secrets.
         package var secrets: [Secret]?
+        /// Nil for a component without variables.
+        package var variables: [Variable]?
+    }
+
+    package struct Variable: Codable, Equatable, Sendable {
+        package var name: String
+        /// The accepted values in words.
+        package var form: String
+        /// Nil for a required variable, and empty for one that may have no value.
+        package var defaultValue: String?
+        package var description: String?
+
+        init(_ variable: any AnyVariable) {
+            name = variable.name
+            form = variable.form
+            defaultValue = variable.defaultText
+            description = variable.description.isEmpty ? nil : variable.description
+        }
     }
 
     package struct Route: Codable, Equatable, Sendable {

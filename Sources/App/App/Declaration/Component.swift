@@ -14,6 +14,10 @@ public protocol Component: SendableMetatype {
     static var partitionKey: PartitionKey? { get }
     /// The secrets that `build` reads. A start checks this list before it touches any data.
     static var secrets: [Secret] { get }
+    /// The plain variables that the component reads. A start checks them with the secrets.
+    static var variables: [any AnyVariable] { get }
+    /// Whether the component uses `app.mail`. Outside development, its process then starts only with a mail server.
+    static var sendsMail: Bool { get }
     /// The kind of its database. The default is `.standard`.
     static var storage: ComponentStorage { get }
     /// The names of the sagas that a `SagaCoordinator` may have left unfinished before the component existed.
@@ -56,6 +60,10 @@ extension Component {
     public static var partitionKey: PartitionKey? { nil }
     /// No secrets.
     public static var secrets: [Secret] { [] }
+    /// No variables.
+    public static var variables: [any AnyVariable] { [] }
+    /// False, so the component needs no mail server.
+    public static var sendsMail: Bool { false }
     /// A database with the tables of Apus for sagas, events and jobs.
     public static var storage: ComponentStorage { .standard }
     /// No sagas from before the component existed.
@@ -137,7 +145,9 @@ extension Component {
         app.hasDatabase = hasDatabase
         if let partitionKey { app.follow(partitionKey) }
         app.router.add(middleware: CallerProblems(logger: app.logger))
+        try app.environment.secrets.check(variables)
         try await build(app)
+        if queuesMail { app.declareMailJob() }
         if let secret = app.parts.secrets.first(where: { !secrets.contains($0) }) {
             throw AppError("\(Self.self) reads the secret \(secret.name); add it to `static let secrets: [Secret]`")
         }

@@ -38,6 +38,10 @@ struct ComposeManifest {
         ManifestText.lines(["depends_on:"] + services.map { "\($0): {condition: service_healthy}" }, indent: 4)
     }
 
+    private static func passing(_ name: String, isOptional: Bool) -> String {
+        "\(ManifestText.quoted(name)): ${\(name)\(isOptional ? ":-" : ":?set it in .env")}"
+    }
+
     private func service(_ workload: ManifestPlan.Workload) -> String {
         var variables: [String] = ["APUS_INSTANCE: \(workload.instance)"]
         if plan.settings.processes {
@@ -50,8 +54,9 @@ struct ComposeManifest {
                 "BROKER_URL: ${RABBITMQ_PASSWORD:+amqp://app:${RABBITMQ_PASSWORD}@rabbitmq/app}",
             ]
         }
-        variables += workload.secrets.map {
-            "\(ManifestText.quoted($0.name)): ${\($0.name)\($0.isOptional ? ":-" : ":?set it in .env")}"
+        variables += workload.secrets.map { Self.passing($0.name, isOptional: $0.isOptional) }
+        variables += workload.variables.flatMap {
+            [ManifestText.comment(on: $0, setIn: ".env"), Self.passing($0.name, isOptional: $0.defaultValue != nil)]
         }
         // A process without public routes verifies the tokens that its peers pass on.
         if plan.workloads.contains(where: { !$0.routes.isEmpty }) {

@@ -155,6 +155,13 @@ struct KubernetesManifest {
         """
     }
 
+    /// Returns an entry of `env` for a key of the application's Secret or ConfigMap.
+    private func reference(to key: String, as kind: String, isOptional: Bool) -> String {
+        let name: String = ManifestText.quoted(key)
+        let source: String = "name: \(appName), key: \(name)\(isOptional ? ", optional: true" : "")"
+        return "- {name: \(name), valueFrom: {\(kind): {\(source)}}}"
+    }
+
     private func container(_ workload: ManifestPlan.Workload) -> String {
         var variables: [String] = ["- {name: APUS_INSTANCE, value: \(workload.instance)}"]
         var required: [String] = workload.needsTokens && !plan.hasLogin ? ["APUS_JWT_ISSUER"] : []
@@ -168,9 +175,12 @@ struct KubernetesManifest {
             required.append("DATABASE_URL")
         }
         for secret in required.map({ Secret($0, isOptional: false) }) + workload.secrets {
-            let name: String = ManifestText.quoted(secret.name)
-            let reference: String = "name: \(appName), key: \(name)\(secret.isOptional ? ", optional: true" : "")"
-            variables.append("- {name: \(name), valueFrom: {secretKeyRef: {\(reference)}}}")
+            variables.append(reference(to: secret.name, as: "secretKeyRef", isOptional: secret.isOptional))
+        }
+        for variable in workload.variables {
+            variables.append(ManifestText.comment(on: variable, setIn: "the ConfigMap \(plan.app.name)"))
+            variables.append(
+                reference(to: variable.name, as: "configMapKeyRef", isOptional: variable.defaultValue != nil))
         }
         let mounts: String = "{name: data, mountPath: /data}, {name: tmp, mountPath: /tmp}"
         return """

@@ -17,6 +17,14 @@ struct ManifestPlan {
                 Secret(name, isOptional: all.allSatisfy { $0.name != name || $0.isOptional })
             }
         }
+
+        /// Each variable once, in the order of the names. It is required if it is so in any component.
+        var variables: [AppDescription.Variable] {
+            let all: [AppDescription.Variable] = components.flatMap { $0.variables ?? [] }
+            return Set(all.map(\.name)).sorted().compactMap { name in
+                all.first { $0.name == name && $0.defaultValue == nil } ?? all.first { $0.name == name }
+            }
+        }
     }
 
     static let containerPort: Int = 8080

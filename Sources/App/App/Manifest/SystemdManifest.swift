@@ -52,6 +52,7 @@ struct SystemdManifest {
         environment += workload.secrets.map {
             "# \($0.isOptional ? "Optional" : "Required") in that file: \($0.name), or \($0.name)_FILE."
         }
+        environment += workload.variables.map { ManifestText.comment(on: $0, setIn: "that file") }
         environment.append("# To scrape /metrics, set APUS_METRICS_TOKEN in that file.")
         if workload.needsTokens, !plan.hasLogin {
             environment.append("# This makes APUS_JWT_ISSUER required on a loopback address too.")

@@ -24,7 +24,9 @@ package struct AppAssembly: Sendable {
         login: [LoginProvider] = [], logger: Logger
     ) async throws {
         var settings = settings
-        try settings.data.secrets.load(chosen.flatMap { $0.secrets })
+        try settings.data.secrets.load(chosen.flatMap { $0.secrets }, checking: chosen.flatMap { $0.variables })
+        let needsMail: Bool = Simulation.world == nil && chosen.contains { $0.sendsMail }
+        if needsMail { _ = try MailVariables(settings.variables, secrets: settings.data.secrets) }
         if chosen.contains(where: { $0.partitionKey != nil }) { settings.data.isPartitioned = true }
         settings.host.hasMillisecondDates = app.hasMillisecondDates
         settings.components = app.components
@@ -36,6 +38,8 @@ package struct AppAssembly: Sendable {
             let store = runtime.store
             runtime.connect(
                 through: try app.cluster?.openMesh(for: settings, layout: runtime.layout, store: store, logger: logger))
+            // Creating it now keeps a later mail from depending on the files of the URL and the CA.
+            if needsMail { _ = try runtime.immediateContext.dependency(MailTransport.dependency) }
             services = try runtime.sharedServices + runtime.accept(login)
             if let logs = AbandonedLogs(of: runtime) {
                 await logs.carry()

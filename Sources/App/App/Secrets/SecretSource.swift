@@ -1,11 +1,14 @@
 import ApusText
 import Foundation
 
-/// Reads secrets from `NAME` or `NAME_FILE`. No error quotes either variable, since a value may be in the wrong one.
+/// Reads secrets from `NAME` or `NAME_FILE`, and the plain variables of components from `NAME`.
+///
+/// No error quotes either variable of a secret, since a value may be in the wrong one.
 package struct SecretSource: Sendable, Equatable {
     static let maxBytes: Int = 64 * 1024
     static let keyBytes: Int = 32
-    @TaskLocal package static var testValues: [Secret: String] = [:]
+    /// The secrets and variables that a test has set, by name.
+    @TaskLocal package static var testValues: [String: String] = [:]
 
     /// Nil stands for the environment of this process.
     private var variables: [String: SecretValue]?
@@ -20,7 +23,7 @@ package struct SecretSource: Sendable, Equatable {
 
     /// The source of tests, which ignores the environment.
     package static var placeholders: SecretSource {
-        var source: SecretSource = SecretSource(Dictionary(testValues.map { ($0.name, $1) }, uniquingKeysWith: min))
+        var source: SecretSource = SecretSource(testValues)
         source.usesPlaceholders = true
         return source
     }
@@ -28,16 +31,18 @@ package struct SecretSource: Sendable, Equatable {
     /// The source with which a program builds its components without running them.
     ///
     /// A required secret has its value, which `build` may parse, or else its placeholder. An optional one is never set,
-    /// so that the declarations do not vary with the environment.
+    /// so that the declarations do not vary with the environment. The same holds for variables without and with a default.
     package var forDescribing: SecretSource {
         var source: SecretSource = self
         source.isDescribing = !usesPlaceholders
         return source
     }
 
-    /// Returns the names of the secrets for which `forDescribing` has found no value.
-    func missing(_ secrets: [Secret]) -> [String] {
-        secrets.filter { isDescribing && !$0.isOptional && (try? text($0.name)) == nil }.map(\.name)
+    /// Returns the names of the secrets and variables for which `forDescribing` has found no value.
+    func missing(_ secrets: [Secret], _ declared: [any AnyVariable]) -> [String] {
+        guard isDescribing else { return [] }
+        return secrets.filter { !$0.isOptional && (try? text($0.name)) == nil }.map(\.name)
+            + declared.filter { $0.defaultText == nil && plainText($0.name).map($0.accepts) != true }.map { $0.name }
     }
 
     /// Returns a value without its final line breaks, or nil if both variables are unset or empty.
@@ -69,11 +74,29 @@ package struct SecretSource: Sendable, Equatable {
         return (try text(secret.name) ?? placeholder).map(SecretValue.init)
     }
 
-    /// Reads the secrets once, so that a partition that starts later depends on no file. One error names all that are wrong.
-    mutating func load(_ secrets: [Secret]) throws(AppError) {
+    func value<Value>(of variable: Variable<Value>) throws(AppError) -> Value {
+        if isDescribing, let value = variable.defaultValue { return value }
+        if let text = plainText(variable.name) {
+            if let value = variable.value(of: text) { return value }
+            guard isDescribing else { throw variable.error(for: text) }
+        }
+        if let value = variable.defaultValue { return value }
+        guard isDescribing || usesPlaceholders else { throw Self.error(forMissing: variable) }
+        return variable.placeholder
+    }
+
+    /// Throws one error that names all variables which are missing or invalid.
+    func check(_ declared: [any AnyVariable]) throws(AppError) {
+        let problems: Set<String> = problems(of: declared)
+        guard problems.isEmpty else { throw .invalid(problems.sorted().joined(separator: "; ")) }
+    }
+
+    /// Reads the secrets once, so that a partition that starts later depends on no file, and checks the variables. One error
+    /// names all that are wrong.
+    mutating func load(_ secrets: [Secret], checking declared: [any AnyVariable]) throws(AppError) {
         var values: [String: SecretValue] = all
         var missing: Set<String> = []
-        var problems: Set<String> = []
+        var problems: Set<String> = problems(of: declared)
         for secret in secrets {
             do {
                 values[secret.name] = try value(of: secret)
@@ -88,6 +111,27 @@ package struct SecretSource: Sendable, Equatable {
         }
         guard problems.isEmpty else { throw .invalid(problems.sorted().joined(separator: "; ")) }
         variables = values
+    }
+
+    private func problems(of declared: [any AnyVariable]) -> Set<String> {
+        var problems: Set<String> = []
+        for variable in declared where !isDescribing {
+            if let text = plainText(variable.name) {
+                if !variable.accepts(text) { problems.insert(variable.error(for: text).description) }
+            } else if variable.defaultText == nil, !usesPlaceholders {
+                problems.insert(Self.error(forMissing: variable).description)
+            }
+        }
+        return problems
+    }
+
+    private static func error(forMissing variable: any AnyVariable) -> AppError {
+        let meaning: String = variable.description.isEmpty ? "" : " (\(variable.description))"
+        return .invalid("\(variable.name) is missing: set it to \(variable.form)\(meaning)")
+    }
+
+    private func plainText(_ name: String) -> String? {
+        variable(name)?.trimmingCharacters(in: .whitespacesAndNewlines)
     }
 
     private var all: [String: SecretValue] { variables ?? SecretSource(ProcessInfo.processInfo.environment).all }

@@ -11,7 +11,7 @@ extension App {
     ///
     /// - Parameters:
     ///   - path: a file that `ExplorationOptions.recording` has written. A relative path begins in the current directory.
-    ///   - options: only `timeLimit`, `workers`, `replay`, `startDate`, `secrets` and `fakes` apply.
+    ///   - options: only `timeLimit`, `workers`, `replay`, `startDate`, `secrets`, `variables` and `fakes` apply.
     ///   - scenario: runs in each state before the check, for example to send the signal that a workflow waits for.
     ///   - check: must hold in every state, including those in which the recorded scenario had not begun.
     /// - Throws: `ExplorationFailure` with the first state that fails; `AppError` for a missing or damaged file, and for invalid

@@ -27,6 +27,8 @@ public struct ExplorationOptions: Sendable {
     public var recording: String? = Self.variable("APUS_RECORD")
     /// The values of secrets. A required secret that is left out has its placeholder, and an optional one is not set.
     public var secrets: [Secret: String] = [:]
+    /// The values of variables. One that is left out has its default, or else its placeholder.
+    public var variables: [VariableValue] = []
     /// The replacements for dependencies, `app.http` and the methods that peers call. All simulated processes share them.
     public var fakes: [Fake] = []
     /// The names of the jobs, schedules, workflows and sagas whose runs may fail or be parked. Any other fails the exploration.

@@ -8,15 +8,19 @@ final class CallScript: Sendable {
         let matches: @Sendable (any Sendable) -> Bool
     }
 
-    let dependencies: DependencyValues = DependencyValues(Fake.offline.dependencies)
+    let mailServer: TestMailServer = TestMailServer()
+    let dependencies: DependencyValues
     private let fakes: Locked<[Fake]> = Locked([])
     private let crashes: Locked<[Crash]> = Locked([])
     private let inputs: Locked<[String: [any Sendable]]> = Locked([:])
+
+    init() { dependencies = DependencyValues([.offline, mailServer.fake].dependencies) }
 
     var fakeServices: [RPCService] { fakes.withLock { $0.compactMap(\.service) } }
 
     func replaceFakes(with new: [Fake]) {
         fakes.withLock { $0 = new }
+        mailServer.use(new)
         dependencies.values.withLock { $0.merge(new.dependencies) { $1 } }
     }
 

@@ -81,6 +81,7 @@ struct DevPlatform: Sendable {
         variables["APUS_DATA"] = root
         variables["APUS_HOST"] = Self.host
         if variables["APUS_DEV_TOKENS"] == nil { variables["APUS_DEV_TOKENS"] = "1" }
+        if variables["APUS_DEV_MAIL"] == nil { variables["APUS_DEV_MAIL"] = "1" }
         environment = LocalConsole.environment(variables, port: console, token: ingestToken)
     }
 

@@ -17,11 +17,20 @@ struct DevSummary {
               Application  \(url)
               Console      \(platform.consoleLink)
               Processes    \(processes.joined(separator: ", "))
-              Settings     apus ctl config set\(endpoints) COMPONENT KEY VALUE
+              Settings     apus ctl config set\(endpoints) COMPONENT KEY VALUE\(variables)
 
               \(await example())
 
             """
+    }
+
+    /// A further line with the values of the components' plain variables, if any has one.
+    private var variables: String {
+        let given = AppVariables(platform.environment)
+        let all: [String] = build.app.components.flatMap { $0.variables ?? [] }.compactMap { variable in
+            (given[variable.name] ?? variable.defaultValue).map { "\(variable.name)=\($0.quotedForShell)" }
+        }
+        return all.isEmpty ? "" : "\n  Variables    \(Set(all).sorted().joined(separator: " "))"
     }
 
     private func example() async -> String {

@@ -30,6 +30,7 @@ struct AppManifestTests {
                 assert specs["StatefulSet", "on"]["podManagementPolicy"] == "Parallel"
                 assert env["on"]["NO"]["valueFrom"] == {"secretKeyRef": {"name": "on", "key": "NO"}}
                 assert env["on"]["HOOK"]["valueFrom"]["secretKeyRef"]["optional"] and "APUS_STATELESS" not in env["on"]
+                assert env["on"]["SIZE"]["valueFrom"] == {"configMapKeyRef": {"name": "on", "key": "SIZE", "optional": True}}
                 assert pods["on"]["spec"]["containers"][0]["image"] == "example.com/on:1"
                 assert env["on"]["APUS_INSTANCE"]["value"] == "on-1" and "APUS_INTERNAL_HOST" not in env["on"]
                 """)

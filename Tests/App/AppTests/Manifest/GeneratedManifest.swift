@@ -14,7 +14,9 @@ struct GeneratedManifest {
                 "postgres",
                 ["PUT /seats/:id", "GET /seats/free", "GET /files/{name}.png", "GET /files/**/v*", "GET /it's $(ü)#"],
                 needsToken: true),
-            .init(name: "mailer", routes: [], secrets: [Secret("NO"), Secret("HOOK", isOptional: true), Secret("NO")]),
+            .init(
+                name: "mailer", routes: [], secrets: [Secret("NO"), Secret("HOOK", isOptional: true), Secret("NO")],
+                variables: [.init(Variable("SIZE", default: 5, description: "Two\nlines: ${X} \\"))]),
         ])
 
     let directory: TemporaryDirectory

@@ -27,6 +27,7 @@ final class World: @unchecked Sendable {
     let system: SimulatedSystem
     let options: ExplorationOptions
     let directory: URL
+    let mailServer: TestMailServer
     /// The fault with which the application starts.
     let condition: FaultPlan.Injection?
     /// The process of the test, the store, the broker and the network.
@@ -96,6 +97,7 @@ final class World: @unchecked Sendable {
         self.condition = condition
         self.options = options
         self.directory = directory
+        mailServer = TestMailServer(options.fakes)
     }
 
     var current: SimulatedProcess { byID[apus_sim_process()] ?? host }
@@ -286,8 +288,8 @@ final class World: @unchecked Sendable {
     }
 
     private func run(_ program: SimulatedSystem.Program, as process: SimulatedProcess) async throws {
-        try await SecretSource.$testValues.withValue(options.secrets) {
-            try await DependencyValues.$fakes.withValue(([.offline] + options.fakes).dependencies) {
+        try await SecretSource.withTestValues(options.secrets, variables: options.variables) {
+            try await DependencyValues.$fakes.withValue(([.offline, mailServer.fake] + options.fakes).dependencies) {
                 try await system.app.runSimulated(
                     program.components, instance: String(process.instance), in: dataDirectory,
                     logger: Logger(label: program.name) { _ in TimelineLogHandler(process: process.name) },
