@@ -42,7 +42,7 @@ struct JSONElementsWriter: UnkeyedEncodingContainer {
 
     private mutating func separate() {
         // Checks the output rather than `count`, which copies of this container do not share.
-        if output.text.last != UInt8(ascii: "[") { output.text.append(UInt8(ascii: ",")) }
+        if output.text.bytes.last != UInt8(ascii: "[") { output.text.append(UInt8(ascii: ",")) }
         count += 1
     }
 

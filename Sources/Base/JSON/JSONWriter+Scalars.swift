@@ -3,7 +3,7 @@ import Foundation
 
 /// Encodes scalars as `JSONCoding.encode` does.
 extension JSONWriter.Output {
-    func writeNull() { text += [0x6E, 0x75, 0x6C, 0x6C] }
+    func writeNull() { text.append(text: "null") }
 
     /// - Returns: false for a type that encodes itself.
     @inline(__always)
@@ -14,7 +14,7 @@ extension JSONWriter.Output {
         } else if type == String.self {
             write(value as! String)
         } else if type == Bool.self {
-            text += (value as! Bool) ? [0x74, 0x72, 0x75, 0x65] : [0x66, 0x61, 0x6C, 0x73, 0x65]
+            text.append(text: (value as! Bool) ? "true" : "false")
         } else if type == Double.self {
             try write(value as! Double)
         } else if type == Int64.self {
@@ -36,8 +36,10 @@ extension JSONWriter.Output {
         } else if type == Int16.self {
             write(value as! Int16)
         } else if type == Date.self {
-            guard let time = ISOTime(value as! Date, precision: dates) else { throw unusual() }
-            write(time.text)
+            guard let time = ISOTime(unsafeBitCast(value, to: Date.self), precision: dates) else { throw unusual() }
+            text.append(UInt8(ascii: "\""))
+            text.append(maxCount: ISOTime.maxTextBytes, time.write)
+            text.append(UInt8(ascii: "\""))
         } else if type == UUID.self {
             write((value as! UUID).uuidString.lowercased())
         } else if type == Data.self {
@@ -46,7 +48,7 @@ extension JSONWriter.Output {
             try write(value as! Float)
         } else if type == Decimal.self {
             guard !(value as! Decimal).isNaN else { throw unusual() }
-            text += (value as! Decimal).description.utf8
+            text.append(text: (value as! Decimal).description)
         } else if type == URL.self {
             write((value as! URL).absoluteString)
         } else if type == Int128.self
@@ -62,19 +64,23 @@ extension JSONWriter.Output {
     func write<Value: FixedWidthInteger>(_ value: Value) {
         var magnitude = UInt64(value.magnitude)
         if value < 0 { text.append(UInt8(ascii: "-")) }
-        let start = text.count
-        repeat {
-            text.append(UInt8(ascii: "0") + UInt8(magnitude % 10))
-            magnitude /= 10
-        } while magnitude > 0
-        if text.count > start + 1 { text[start...].reverse() }
+        text.append(maxCount: 20) { room in
+            var count: Int = 0
+            repeat {
+                room[count] = UInt8(ascii: "0") + UInt8(magnitude % 10)
+                count += 1
+                magnitude /= 10
+            } while magnitude > 0
+            for index in 0..<count / 2 { room.swapAt(index, count - 1 - index) }
+            return count
+        }
     }
 
     private func write(_ value: some BinaryFloatingPoint & CustomStringConvertible) throws {
         guard value.isFinite else { throw unusual() }
         var digits = value.description
         if digits.hasSuffix(".0") { digits.removeLast(2) }
-        text += digits.utf8
+        text.append(text: digits)
     }
 
     /// - Throws: for a name that needs escapes, or that is not ASCII and so would sort differently.
@@ -97,11 +103,11 @@ extension JSONWriter.Output {
             for index in 0..<bytes.count {
                 let byte = bytes[index]
                 guard byte < 0x20 || byte == UInt8(ascii: "\"") || byte == UInt8(ascii: "\\") else { continue }
-                text.append(contentsOf: bytes[start..<index])
+                text.append(contentsOf: bytes.extracting(start..<index))
                 start = index + 1
                 escape(byte)
             }
-            text.append(contentsOf: bytes[start...])
+            text.append(contentsOf: bytes.extracting(start...))
         }
         text.append(UInt8(ascii: "\""))
     }
@@ -115,7 +121,7 @@ extension JSONWriter.Output {
         case 0x0C: text.append(UInt8(ascii: "f"))
         case 0x0D: text.append(UInt8(ascii: "r"))
         case 0x00..<0x20:
-            text += "u00".utf8
+            text.append(text: "u00")
             for digit in [byte >> 4, byte & 15] {
                 text.append(digit < 10 ? UInt8(ascii: "0") + digit : UInt8(ascii: "a") + digit - 10)
             }

@@ -10,6 +10,8 @@ final class JSONWriter: Encoder {
     /// Room for a typical response, within the sizes that the allocator caches for each thread.
     private static let initialBytes = 960
     private static let initialMembers = 24
+    /// The members of an object of up to this size are sorted in place.
+    private static let maxInsertionSort: Int = 24
 
     final class Output {
         struct Member {
@@ -20,7 +22,7 @@ final class JSONWriter: Encoder {
         }
 
         // Accesses never overlap, and exclusivity checks would cost as much as the writing itself.
-        @exclusivity(unchecked) var text: [UInt8] = []
+        @exclusivity(unchecked) var text: Buffer = Buffer(capacity: JSONWriter.initialBytes)
         let dates: ISOTime.Precision
         /// The members of all open objects, those of the innermost last.
         @exclusivity(unchecked) var members: [Member] = []
@@ -51,10 +53,9 @@ final class JSONWriter: Encoder {
     /// - Returns: nil if the caller should fall back to `JSONEncoder`.
     static func encode(_ value: some Encodable, dates: ISOTime.Precision = .exact) -> [UInt8]? {
         let output = Output(dates)
-        output.text.reserveCapacity(initialBytes)
         output.members.reserveCapacity(initialMembers)
         guard (try? write(value, to: output)) != nil, !output.isUnusual else { return nil }
-        return output.text
+        return Array(output.text.bytes)
     }
 
     /// Returns an encoder for unsupported features. It discards its output, and forces the fallback.
@@ -134,28 +135,33 @@ final class JSONWriter: Encoder {
 
     /// Sorts the members by name, as `JSONCoding.encode` does.
     private func sortMembers() throws {
-        var next = firstMember + 1
-        while next < output.members.count, try isBefore(output.members[next - 1], output.members[next]) { next += 1 }
-        guard next < output.members.count else { return }
-        let sorted = try output.members[firstMember...].sorted(by: isBefore)
-        var text: [UInt8] = []
-        text.reserveCapacity(output.text.count - start)
-        for member in sorted {
-            text.append(text.isEmpty ? UInt8(ascii: "{") : UInt8(ascii: ","))
-            text += output.text[(member.start - 1)..<member.end]
+        let output: Output = output
+        let text: UnsafeBufferPointer<UInt8> = output.text.bytes
+        let first: Int = firstMember
+        var hasMoved: Bool = output.members.count - first > Self.maxInsertionSort
+        var hasDuplicate: Bool = false
+        func isBefore(_ one: Output.Member, _ other: Output.Member) -> Bool {
+            let length: Int = one.nameEnd - one.start
+            let otherLength: Int = other.nameEnd - other.start
+            for offset in 0..<min(length, otherLength) where text[one.start + offset] != text[other.start + offset] {
+                return text[one.start + offset] < text[other.start + offset]
+            }
+            if length == otherLength { hasDuplicate = true }
+            return length < otherLength
         }
-        output.text.replaceSubrange(start..., with: text)
-    }
-
-    private func isBefore(_ one: Output.Member, _ other: Output.Member) throws -> Bool {
-        let length = one.nameEnd - one.start
-        let otherLength = other.nameEnd - other.start
-        for offset in 0..<min(length, otherLength) {
-            let difference = Int(output.text[one.start + offset]) - Int(output.text[other.start + offset])
-            if difference != 0 { return difference < 0 }
+        output.members.withUnsafeMutableBufferPointer { all in
+            var members = UnsafeMutableBufferPointer(rebasing: all[first...])
+            if hasMoved { return members.sort(by: isBefore) }
+            for var index in members.indices {
+                while index > 0, isBefore(members[index], members[index - 1]) {
+                    members.swapAt(index, index - 1)
+                    index -= 1
+                    hasMoved = true
+                }
+            }
         }
         // A duplicate name needs the fallback, which keeps the last value.
-        guard length != otherLength else { throw output.unusual() }
-        return length < otherLength
+        if hasDuplicate { throw output.unusual() }
+        if hasMoved { output.text.rearrange(from: start + 1, as: output.members[first...]) }
     }
 }

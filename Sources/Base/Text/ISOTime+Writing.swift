@@ -13,6 +13,7 @@ extension ISOTime {
         case stored
     }
 
+    package static let maxTextBytes: Int = 30
     private static let secondsTo2001: Int64 = 978_307_200
 
     /// Returns nil for a date outside the years 1 to 9999, other than `distantPast`.
@@ -39,37 +40,39 @@ extension ISOTime {
         case .exact, .stored:
             self = time(digits: 0, unit: 1_000_000_000, adding: 0)
             let looksJulian: Bool = precision == .stored && seconds < Self.firstGregorianSecond && !isFirst
-            if looksJulian || self.date != date { self = time(digits: 3, unit: 1_000_000, adding: 500_000) }
-            if self.date != date { self = time(digits: 6, unit: 1_000, adding: 500) }
+            guard looksJulian || self.date != date else { return }
+            self = time(digits: 3, unit: 1_000_000, adding: 500_000)
+            guard self.date != date else { return }
+            self = time(digits: 6, unit: 1_000, adding: 500)
             if self.date != date { self = time(digits: 9, unit: 1, adding: 0) }
         }
     }
 
     /// The time in RFC 3339 and UTC, such as `2026-01-31T14:05:00.500Z`.
-    package var text: String {
+    package var text: String { String(unsafeUninitializedCapacity: Self.maxTextBytes, initializingUTF8With: write) }
+
+    /// Writes `text` to a buffer of `maxTextBytes`, and returns its length.
+    package func write(to buffer: UnsafeMutableBufferPointer<UInt8>) -> Int {
         let second: Int64 = (unixSeconds % 86_400 + 86_400) % 86_400
         let day = CivilDate(daysSince1970: (unixSeconds - second) / 86_400)
-        return String(unsafeUninitializedCapacity: 30) { buffer in
-            var count: Int = 0
-            func write(_ number: Int64, digits: Int, then separator: Unicode.Scalar) {
-                var rest: Int64 = number
-                for index in (count..<count + digits).reversed() {
-                    buffer[index] = UInt8(ascii: "0") + UInt8(rest % 10)
-                    rest /= 10
-                }
-                buffer[count + digits] = UInt8(ascii: separator)
-                count += digits + 1
+        @inline(__always)
+        func write(_ number: Int64, at start: Int, digits: Int, then separator: Unicode.Scalar) {
+            var rest = UInt32(number)
+            for offset in 1...digits {
+                buffer[start + digits - offset] = UInt8(ascii: "0") + UInt8(rest % 10)
+                rest /= 10
             }
-            write(day.year, digits: 4, then: "-")
-            write(day.month, digits: 2, then: "-")
-            write(day.day, digits: 2, then: "T")
-            write(second / 3_600, digits: 2, then: ":")
-            write(second / 60 % 60, digits: 2, then: ":")
-            write(second % 60, digits: 2, then: ".")
-            write(nanoseconds, digits: 9, then: "Z")
-            let end: Int = fractionDigits == 0 ? 19 : 20 + min(fractionDigits, 9)
-            buffer[end] = UInt8(ascii: "Z")
-            return end + 1
+            buffer[start + digits] = UInt8(ascii: separator)
         }
+        write(day.year, at: 0, digits: 4, then: "-")
+        write(day.month, at: 5, digits: 2, then: "-")
+        write(day.day, at: 8, digits: 2, then: "T")
+        write(second / 3_600, at: 11, digits: 2, then: ":")
+        write(second / 60 % 60, at: 14, digits: 2, then: ":")
+        write(second % 60, at: 17, digits: 2, then: ".")
+        if fractionDigits > 0 { write(nanoseconds, at: 20, digits: 9, then: "Z") }
+        let end: Int = fractionDigits == 0 ? 19 : 20 + min(fractionDigits, 9)
+        buffer[end] = UInt8(ascii: "Z")
+        return end + 1
     }
 }

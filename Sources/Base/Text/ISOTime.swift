@@ -40,7 +40,13 @@ public struct ISOTime: Hashable, Sendable {
     /// Parses the whole text. Returns nil for another syntax, and for a day, a time or an offset that does not exist,
     /// including the year 0, `24:00:00` and a leap second.
     public init?(_ text: String, syntax: Syntax = .rfc3339) {
-        var reader = Reader(rest: text.utf8[...])
+        var text: String = text
+        guard let time = text.withUTF8({ ISOTime(bytes: $0, syntax: syntax) }) else { return nil }
+        self = time
+    }
+
+    private init?(bytes: UnsafeBufferPointer<UInt8>, syntax: Syntax) {
+        var reader = Reader(rest: bytes[...])
         let isRelaxed: Bool = syntax == .relaxed
         let digits: ClosedRange<Int> = isRelaxed ? 1...2 : 2...2
         guard let year = reader.number(in: 1...9_999, digits: 4...4), reader.skip("-"),
@@ -63,7 +69,7 @@ public struct ISOTime: Hashable, Sendable {
 
         if isRelaxed, reader.rest.isEmpty { return }
         guard isRelaxed || !isDay else { return nil }
-        if !reader.skip("z"), !(isRelaxed && reader.skip("utc")) {
+        if !reader.skip("z"), !(isRelaxed && reader.skipUTC()) {
             guard !isDay, let offset = reader.offsetSeconds() else { return nil }
             unixSeconds -= offset
         }
@@ -99,17 +105,25 @@ public struct ISOTime: Hashable, Sendable {
     }
 
     private struct Reader {
-        var rest: Substring.UTF8View
+        var rest: Slice<UnsafeBufferPointer<UInt8>>
 
         var isAtDigit: Bool { rest.first.map { $0 &- UInt8(ascii: "0") < 10 } ?? false }
 
-        /// Skips `word` if it comes next, in either case. It must be given in lowercase.
-        mutating func skip(_ word: String) -> Bool {
-            let isNext: Bool = rest.starts(with: word.utf8) { (byte: UInt8, wanted: UInt8) in
-                byte == wanted || wanted >= UInt8(ascii: "a") && byte | 0x20 == wanted
+        /// Skips an ASCII character if it comes next, in either case. It must be given in lowercase.
+        mutating func skip(_ character: Unicode.Scalar) -> Bool {
+            let wanted = UInt8(ascii: character)
+            guard let byte = rest.first, byte == wanted || wanted >= UInt8(ascii: "a") && byte | 0x20 == wanted else {
+                return false
             }
-            if isNext { rest = rest.dropFirst(word.utf8.count) }
-            return isNext
+            rest.removeFirst()
+            return true
+        }
+
+        mutating func skipUTC() -> Bool {
+            var ahead: Reader = self
+            guard ahead.skip("u"), ahead.skip("t"), ahead.skip("c") else { return false }
+            self = ahead
+            return true
         }
 
         mutating func number(in range: ClosedRange<Int64>, digits: ClosedRange<Int> = 2...2) -> Int64? {
