@@ -5,7 +5,8 @@
 public protocol SQLDatabase: Sendable {
     /// Runs `body` on one consistent snapshot of committed data. A write in it throws `readOnly`.
     ///
-    /// `body` is run again when the connection to a server breaks.
+    /// `body` may run again, so it must have no other effects. That happens when the connection to a server breaks, or when a
+    /// read with which it shares a connection fails or is slow.
     ///
     /// - Throws: what `body` throws, `SQLError`, or `CancellationError`.
     func read<T: Sendable>(_ body: @escaping @Sendable (any SQLConnection) throws -> T) async throws -> T
@@ -44,6 +45,18 @@ extension SQLDatabase {
 
     @discardableResult public func execute(_ query: SQLQuery) async throws -> Int {
         try await transaction { try $0.execute(query) }
+    }
+
+    /// Runs one statement like `query`, and returns its only row, or nil if there is none.
+    ///
+    /// - Throws: `SQLError`, which is `misuse` if there are several rows.
+    public func queryOne(_ query: SQLQuery) async throws -> SQLRow? {
+        try await self.query(query).onlyRow(of: query)
+    }
+
+    /// Runs one statement like `queryOne`, and returns the first column of its row.
+    public func queryValue<T: SQLDecodable>(_ query: SQLQuery, as type: T.Type = T.self) async throws -> T? {
+        try await queryOne(query)?.decode(at: 0)
     }
 }
 
@@ -121,15 +134,18 @@ extension SQLConnection {
     ///
     /// - Throws: `SQLError.Code.misuse` when there are several.
     public func queryOne(_ query: SQLQuery) throws -> SQLRow? {
-        let rows = try self.query(query)
-        guard rows.count <= 1 else {
-            throw SQLError(.misuse, "\(rows.count) rows, expected at most one", sql: query.sql)
-        }
-        return rows.first
+        try self.query(query).onlyRow(of: query)
     }
 
     /// The first column of the only row, or nil when there is no row.
     public func queryValue<T: SQLDecodable>(_ query: SQLQuery, as type: T.Type = T.self) throws -> T? {
         try queryOne(query)?.decode(at: 0)
+    }
+}
+
+extension [SQLRow] {
+    fileprivate func onlyRow(of query: SQLQuery) throws(SQLError) -> SQLRow? {
+        guard count <= 1 else { throw SQLError(.misuse, "\(count) rows, expected at most one", sql: query.sql) }
+        return first
     }
 }

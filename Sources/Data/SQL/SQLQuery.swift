@@ -13,6 +13,17 @@ public struct SQLQuery: Sendable {
         var text: String
     }
 
+    /// What the platform wants from a statement, which an engine may then serve in its own way.
+    package enum Purpose: Sendable {
+        case ordinary
+        /// It reads a page, which may take long, and which a replica may serve.
+        case page
+        /// It lists the columns of the table that is its only binding. See `SQLTable`.
+        case columns
+        /// The same, but a cached list is not good enough.
+        case currentColumns
+    }
+
     package static let emptyList = "SELECT NULL WHERE 1 = 0"
 
     /// The text before the first binding, and that after each. A batch builds a query for each item, and joins the text of only one.
@@ -26,6 +37,7 @@ public struct SQLQuery: Sendable {
     package var resultBound: SQLResultSize.Bound = .limit
     /// Whether it either fails or changes nothing, so that later statements see the same data as without it.
     package var isAssertion: Bool = false
+    package var purpose: Purpose = .ordinary
 
     /// Creates a statement whose text is built at run time. Never put user input into `sql`.
     ///
@@ -219,13 +231,22 @@ extension SQLQuery: ExpressibleByStringInterpolation {
             query.isReusable = false
         }
 
+        /// Inserts a name from the catalog, which may be a reserved word, or have any characters.
+        mutating func appendInterpolation(name: String) {
+            query.isReusable = false
+            let isPlain: Bool = !name.utf8.contains(UInt8(ascii: "\""))
+            appendLiteral("\"")
+            appendLiteral(isPlain ? name : name.unicodeScalars.map { $0 == "\"" ? "\"\"" : String($0) }.joined())
+            appendLiteral("\"")
+        }
+
         private static func isIdentifier(_ text: String) -> Bool {
             guard text.utf8.count <= 128 else { return false }
-            return text.split(separator: ".", omittingEmptySubsequences: false).allSatisfy { part in
-                guard let first = part.utf8.first, !(UInt8(ascii: "0")...UInt8(ascii: "9")).contains(first) else {
+            return text.utf8.split(separator: UInt8(ascii: "."), omittingEmptySubsequences: false).allSatisfy { part in
+                guard let first = part.first, !(UInt8(ascii: "0")...UInt8(ascii: "9")).contains(first) else {
                     return false
                 }
-                return part.utf8.allSatisfy { byte in
+                return part.allSatisfy { byte in
                     switch byte {
                     case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"),
                         UInt8(ascii: "0")...UInt8(ascii: "9"), UInt8(ascii: "_"):

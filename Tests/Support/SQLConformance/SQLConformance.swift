@@ -17,7 +17,7 @@ public enum SQLConformance {
 
     public static let checks: [Check] =
         values + types + expressions + queries + transactions + batches + forEachItem + batched + migrations + fences
-        + rows + pages + shared + sizes + parameters + numbers
+        + rows + records + pages + shared + sizes + parameters + numbers
 
     static func expect(
         _ condition: Bool, _ message: @autoclosure () -> String, line: Int = #line

@@ -75,6 +75,11 @@ extension PartitionKey {
             guard column.isUsable else {
                 throw AppError("\(table).\(name) is \(subject), so it must be TEXT or an integer, and NOT NULL")
             }
+            if let id = try sql.strings(Self.generatedKey(of: table, isOnServer: isOnServer)).first {
+                throw AppError(
+                    "\(table).\(id) is a generated ID, and each partition would generate the same ones; use a UUID that the "
+                        + "handler creates, with \(name) in the primary key, or add the table to `local`")
+            }
             guard try sql.query(Self.uniqueKeys(of: table, without: name, isOnServer: isOnServer)).isEmpty else {
                 throw AppError(
                     "\(table).\(name) is \(subject), so it must be part of the table's primary key and unique indexes")
@@ -97,6 +102,20 @@ extension PartitionKey {
             SELECT lower(t.name), lower(c.name),
                 (c."notnull" OR c.pk) AND (c.type LIKE 'TEXT' OR c.type LIKE 'VARCHAR%' OR c.type LIKE '%INT%')
             FROM sqlite_master t, pragma_table_info(t.name) c WHERE t.type = 'table' AND t.name NOT GLOB 'sqlite_*'
+            """
+    }
+
+    /// Finds a generated column that is the whole primary key.
+    private static func generatedKey(of table: String, isOnServer: Bool) -> SQLQuery {
+        isOnServer
+            ? """
+            SELECT attname FROM pg_index JOIN pg_class ON pg_class.oid = indrelid JOIN pg_attribute ON attrelid = indrelid
+            WHERE relnamespace = to_regnamespace(current_schema()) AND lower(relname) = \(table)
+                AND indisprimary AND indnkeyatts = 1 AND attnum = indkey[0] AND attidentity <> ''
+            """
+            : """
+            SELECT c.name FROM sqlite_master t, pragma_table_info(t.name) c
+            WHERE t.type = 'table' AND lower(t.name) = \(table) AND t.sql LIKE '%AUTOINCREMENT%' AND c.pk > 0
             """
     }
 

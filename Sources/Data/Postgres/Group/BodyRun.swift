@@ -52,7 +52,7 @@ final class BodyRun: @unchecked Sendable {
     let isBesideTurn: Bool
     /// The migrations that its group's session knew to be applied.
     let appliedMigrations: [(group: String, name: String)]
-    private let notes: RehearsalNotes
+    let notes: RehearsalNotes
     private let state: Locked<State> = Locked(State())
     private let bell = DispatchSemaphore(value: 0)
 

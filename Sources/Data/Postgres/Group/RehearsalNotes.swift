@@ -1,11 +1,12 @@
 import ApusPrimitives
 import ApusSQL
 
-/// What the rehearsals of one database have learned about its statements and tables.
+/// What the sessions and rehearsals of one database have learned about its statements and tables.
 final class RehearsalNotes: Sendable {
     private struct State {
         var shapes: [String: StatementShape] = [:]
         var tables: [String: TableFacts] = [:]
+        var columns: [SQLValue: (rows: [SQLRow], readAt: ContinuousClock.Instant)] = [:]
         var avoidedUntil: [String: ContinuousClock.Instant] = [:]
     }
 
@@ -52,9 +53,23 @@ final class RehearsalNotes: Sendable {
         return facts
     }
 
-    func forgetTables() { state.withLock { $0.tables = [:] } }
+    /// Returns a recent result of `PostgresSession.columns(of:)`.
+    func columns(of table: SQLValue) -> [SQLRow]? {
+        state.withLock { $0.columns[table] }.flatMap { .now - $0.readAt < Self.tableLifetime ? $0.rows : nil }
+    }
 
-    private static func put<Value>(_ value: Value, for key: String, into dictionary: inout [String: Value]) {
+    func keep(columns rows: [SQLRow], of table: SQLValue) {
+        state.withLock { Self.put((rows, .now), for: table, into: &$0.columns) }
+    }
+
+    func forgetTables() {
+        state.withLock { state in
+            state.tables = [:]
+            state.columns = [:]
+        }
+    }
+
+    private static func put<Key, Value>(_ value: Value, for key: Key, into dictionary: inout [Key: Value]) {
         if dictionary.count >= maxCount { dictionary = [:] }
         dictionary[key] = value
     }

@@ -53,6 +53,7 @@ final class PostgresConnection: SQLConnection, SQLMigrationCache, SQLSavepoints,
     }
 
     func query(_ query: SQLQuery) throws -> [SQLRow] {
+        if query.purpose == .columns || query.purpose == .currentColumns { return try columns(for: query) }
         let first: FirstWord = try Self.admit(query)
         run?.latest = query
         if let rows = run?.rehearse(read: query) { return rows }
@@ -218,6 +219,21 @@ final class PostgresConnection: SQLConnection, SQLMigrationCache, SQLSavepoints,
         guard let error = try runEach(bodies).lazy.compactMap({ $0 }).first else { return }
         guard let own = error as? SQLError, own.code == .needsOwnTransaction else { throw error }
         throw try withSession { session, _ in session.fail(own) }
+    }
+
+    /// A cached list needs no session, so that the write that follows can still be rehearsed.
+    private func columns(for query: SQLQuery) throws -> [SQLRow] {
+        try query.validate()
+        let table: SQLValue = query.bindings[0]
+        if query.purpose == .columns, !hasChangedSchema, let known = (run?.notes ?? session?.notes)?.columns(of: table)
+        {
+            return known
+        }
+        return try withSession(for: query) { session, _ in
+            let rows: [SQLRow] = try session.columns(of: table)
+            if !hasChangedSchema, !rows.isEmpty { session.notes.keep(columns: rows, of: table) }
+            return rows
+        }
     }
 
     /// Returns whether any of them changes the schema.

@@ -8,8 +8,12 @@ struct SQLColumnDecoder: Decoder, SingleValueDecodingContainer {
 
     let value: SQLValue
     var origin: SQLNumberOrigin = .stored(scale: nil)
-    let codingPath: [any CodingKey] = []
-    let userInfo: [CodingUserInfoKey: Any] = [:]
+    var codingPath: [any CodingKey] { [] }
+    var userInfo: [CodingUserInfoKey: Any] { [:] }
+
+    /// Whether the program has left these types without a conformance of its own. The look-up costs more than the conversion.
+    private static let convertsDates: Bool = !(Date.self is any SQLDecodable.Type)
+    private static let convertsUUIDs: Bool = !(UUID.self is any SQLDecodable.Type)
 
     /// Returns whether a type that may have a keyed `init(from:)` is nevertheless stored in one column.
     static func isScalar(_ type: Any.Type) -> Bool {
@@ -26,11 +30,18 @@ struct SQLColumnDecoder: Decoder, SingleValueDecodingContainer {
             guard let result, let result = result as? T else { throw Mismatch() }
             return result
         }
+        if type == Date.self, Self.convertsDates {
+            guard case .text(let text) = value, let time = ISOTime(text, syntax: .relaxed) else { throw Mismatch() }
+            return unsafeBitCast(time.date, to: type)
+        }
+        if type == UUID.self, Self.convertsUUIDs {
+            guard case .text(let text) = value, let id = UUID(uuidString: text) else { throw Mismatch() }
+            return unsafeBitCast(id, to: type)
+        }
+        // Such a number is text if it comes straight from its column, but not after a `UNION`, as in a page.
+        if type == String.self, case .exact(let digits) = origin { return try typed(digits) }
         if let own = type as? any SQLDecodable.Type { return try typed(own.decode(value)) }
         switch value {
-        case .text(let text) where type == Date.self: return try typed(ISOTime(text, syntax: .relaxed)?.date)
-        // `Date(from:)` would read a number as seconds since 2001.
-        case _ where type == Date.self: throw Mismatch()
         case .blob(let bytes) where type == Data.self: return try typed(Data(bytes))
         case .integer(let number) where type == Decimal.self: return try typed(Decimal(number))
         case .real(let real) where type == Decimal.self:

@@ -39,7 +39,7 @@ extension SQLDatabase {
         limit: Int? = nil, maxLimit: Int = 100
     ) async throws -> SQLPage<Item> {
         let keyset = try Keyset(query, order: order, cursor: cursor ?? "", limit: min(limit ?? maxLimit, maxLimit))
-        let page: SQLPage<SQLRow> = try await read { try keyset.page(on: $0) }
-        return SQLPage(items: try page.items.map { try $0.decode(as: type) }, nextCursor: page.nextCursor)
+        let page: SQLPage<SQLRow> = try await keyset.page(in: self)
+        return SQLPage(items: try page.items.decodeEach(as: type), nextCursor: page.nextCursor)
     }
 }

@@ -4,8 +4,15 @@ extension SQLRow {
     ///
     /// - Throws: `SQLError`: `noSuchColumn`, or `typeMismatch` with the column and the type, but not the value.
     @_disfavoredOverload public func decode<T: Decodable>(as type: T.Type = T.self) throws -> T {
-        if SQLColumnDecoder.isScalar(type) { return try decode(at: 0) }
-        do { return try T(from: SQLRowDecoder(row: self)) } catch is SQLRowDecoder.NoKeys { return try decode(at: 0) }
+        SQLColumnDecoder.isScalar(type) ? try decode(at: 0) : try decodeProperties(positions: nil)
+    }
+
+    fileprivate func decodeProperties<T: Decodable>(positions: SQLRowDecoder.Positions?) throws -> T {
+        do {
+            return try T(from: SQLRowDecoder(row: self, positions: positions))
+        } catch is SQLRowDecoder.NoKeys {
+            return try decode(at: 0)
+        }
     }
 
     /// Decodes a `Date`, `UUID`, `Data`, `Decimal` or enum, or a nested value from JSON. It throws `noSuchColumn` or `typeMismatch`.
@@ -28,10 +35,19 @@ extension SQLRow {
     }
 }
 
+extension [SQLRow] {
+    /// Decodes the rows of one result like `SQLRow.decode(as:)`, and finds the column of each property only once.
+    func decodeEach<T: Decodable>(as type: T.Type) throws -> [T] {
+        if SQLColumnDecoder.isScalar(type) { return try map { try $0.decode(at: 0) } }
+        let positions: SQLRowDecoder.Positions? = count > 1 ? SQLRowDecoder.Positions() : nil
+        return try map { try $0.decodeProperties(positions: positions) }
+    }
+}
+
 extension SQLConnection {
     /// Returns the rows, each decoded by `SQLRow.decode(as:)`.
     @_disfavoredOverload public func query<T: Decodable>(_ query: SQLQuery, as type: T.Type) throws -> [T] {
-        try self.query(query).map { try $0.decode(as: type) }
+        try self.query(query).decodeEach(as: type)
     }
 
     /// Returns the only row, decoded by `SQLRow.decode(as:)`, or nil if there is none. It throws `misuse` if there are several.
@@ -49,6 +65,17 @@ extension SQLConnection {
 extension SQLDatabase {
     /// Returns the rows, each decoded by `SQLRow.decode(as:)`.
     @_disfavoredOverload public func query<T: Decodable>(_ query: SQLQuery, as type: T.Type) async throws -> [T] {
-        try await self.query(query).map { try $0.decode(as: type) }
+        try await self.query(query).decodeEach(as: type)
+    }
+
+    /// Returns the only row, decoded by `SQLRow.decode(as:)`, or nil if there is none. It throws `misuse` if there are several.
+    @_disfavoredOverload public func queryOne<T: Decodable>(_ query: SQLQuery, as type: T.Type) async throws -> T? {
+        try await queryOne(query).map { try $0.decode(as: type) }
+    }
+
+    /// Returns the first column of the only row, or nil if there is no row.
+    @_disfavoredOverload
+    public func queryValue<T: Decodable>(_ query: SQLQuery, as type: T.Type = T.self) async throws -> T? {
+        try await queryOne(query).map { try $0.decode(at: 0, as: type) }
     }
 }

@@ -25,6 +25,11 @@ final class SQLiteConnection: SQLConnection, SQLSavepoints, SQLMigrationCache, M
     }
 
     func query(_ query: SQLQuery) throws -> [SQLRow] {
+        guard query.purpose == .columns, let database, failure == nil else { return try rows(of: query) }
+        return try texts.schema.listing(of: query.bindings[0], in: database) { try rows(of: query) }
+    }
+
+    private func rows(of query: SQLQuery) throws -> [SQLRow] {
         var size = SQLResultSize()
         return try run(query) { statement, _, _ in try statement.rows(of: query, size: &size, limit: maxResultBytes) }
     }
@@ -120,7 +125,8 @@ final class SQLiteConnection: SQLConnection, SQLSavepoints, SQLMigrationCache, M
             let isKept = query.isReusable || texts.admits(sql)
             // Other programs must be able to use the schema, so it never gets a function of Apus.
             let text: String =
-                word.isSchemaChange ? sql : try texts.schema.exactText(of: sql, isKept: isKept, in: database)
+                word.isSchemaChange
+                ? try SQLiteIdentity.translate(sql) : try texts.schema.exactText(of: sql, isKept: isKept, in: database)
             let statement: Statement =
                 try isKept ? database.cachedStatement(sql: text) : database.makeStatement(sql: text)
             let result: T = try audit.around { try body(statement, word, database) }

@@ -18,7 +18,7 @@ final class SQLiteShortReads: Sendable {
 
     /// On nil, the caller falls back to the reader threads, which wait if necessary and report errors.
     func rows(of query: SQLQuery, _ texts: SQLiteKeptTexts, maxBytes: Int) -> [SQLRow]? {
-        guard query.firstWord.word == "SELECT", let queue = take() else { return nil }
+        guard query.purpose != .page, query.firstWord.word == "SELECT", let queue = take() else { return nil }
         defer {
             state.withLock { if !$0.isClosed { $0.idle.append(queue) } }
         }

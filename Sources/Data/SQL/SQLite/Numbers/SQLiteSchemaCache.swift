@@ -39,6 +39,8 @@ struct SQLiteSchemaCache: Sendable {
         var schema: Schema?
         /// It has only the statements that stay prepared, so it is bounded as they are.
         var exactTexts: [String: String] = [:]
+        /// The results from which `SQLTable` is made. It has only tables that exist.
+        var listings: [SQLValue: [SQLRow]] = [:]
     }
 
     static let decimalTypes: [String] = ["NUMERIC", "DECIMAL"]
@@ -63,6 +65,15 @@ struct SQLiteSchemaCache: Sendable {
 
     func columns(of table: String, in database: Database) throws -> [Column] {
         try schema(of: database).tables[table] ?? []
+    }
+
+    /// Returns the result of `read`, which it calls once for each table and version of the schema.
+    func listing(of table: SQLValue, in database: Database, read: () throws -> [SQLRow]) throws -> [SQLRow] {
+        let version: Int64 = try schema(of: database).version
+        if let known = state.withLock({ $0.schema?.version == version ? $0.listings[table] : nil }) { return known }
+        let rows: [SQLRow] = try read()
+        state.withLock { if $0.schema?.version == version, !rows.isEmpty { $0.listings[table] = rows } }
+        return rows
     }
 
     /// Returns the columns as they were last read, or nil. It runs no statement, so a hook may call it.

@@ -1,6 +1,6 @@
 /// Advances the target's sequences to the source's values, so that the IDs of a key go on rising after it has moved.
 ///
-/// SQLite needs nothing like it, because a generated ID there is a whole primary key, and so a partition key.
+/// SQLite needs nothing like it, because a generated ID there is a whole primary key, which no partitioned table may generate.
 struct SequenceCopy: Sendable {
     /// Finds the sequences of the schema, and those elsewhere that its columns use.
     private static let sequences: SQLQuery = """
