@@ -120,7 +120,8 @@ public final class PostgresDatabase: SQLDatabase {
     }
 
     public func query(_ query: SQLQuery) async throws -> [SQLRow] {
-        try await SQLSpan("query", on: "postgresql").around(query) {
+        if query.purpose == .page, replicas.isAnyUsable { return try await read { try $0.query(query) } }
+        return try await SQLSpan("query", on: "postgresql").around(query) {
             try await pool.run(query, .init(lane: .queries, shares: true)).rows
         }
     }

@@ -58,17 +58,17 @@ struct PostgresReplicas: Sendable {
         }
     }
 
+    var isAnyUsable: Bool { replicas.contains(where: \.isUsable) }
+
     /// Runs `body` on a replica, or on the primary if none can serve it.
     func read<T: Sendable>(_ body: @escaping @Sendable (any SQLConnection) throws -> T) async throws -> T {
-        let route = PostgresJob.Route(lane: .open, use: PostgresDatabase.use == .brief ? .reading : .brief)
-        func readPrimary() async throws -> T { try await primary.run(route) { try $0.reading(body) } }
-        guard let replica = replicas.filter(\.isUsable).randomElement() else { return try await readPrimary() }
+        guard let replica = replicas.filter(\.isUsable).randomElement() else { return try await primary.read(body) }
         let position: Position
         do {
             position = try await primaryPosition()
         } catch let error as SQLError where error.retry != .soon && error.code != .closed {
             replica.skip(after: error, logger: logger)
-            return try await readPrimary()
+            return try await primary.read(body)
         }
         let source: Locked<ErrorSource> = Locked(.replica)
         do {
@@ -92,12 +92,12 @@ struct PostgresReplicas: Sendable {
             case .body: throw error
             case .replica: replica.skip(after: error, logger: logger)
             case .statement:
-                let value: T = try await readPrimary()
+                let value: T = try await primary.read(body)
                 replica.skip(after: error, logger: logger)
                 return value
             }
         }
-        return try await readPrimary()
+        return try await primary.read(body)
     }
 
     func close() {

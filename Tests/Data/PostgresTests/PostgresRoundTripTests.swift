@@ -68,5 +68,35 @@ private func checkRoundTrips(at url: String) async throws {
         increments.withLock { $0 += 1 }
     }
     try #require(try await bank.gain(of: 199) == increments.withLock { $0 })
+
+    var settings = PostgresDatabase.Settings()
+    settings.maxConnections = 1
+    let single = try await PostgresDatabase(PostgresAddress(url), settings: settings)
+    defer { single.close() }
+    let numbers: SQLQuery = "SELECT n / 10 AS tens, n FROM generate_series(1, 30) AS n"
+    let order: [SQLOrder] = [.descending("tens"), .ascending("n")]
+    let cursor = try await single.page(numbers, as: Int.self, orderedBy: order, limit: 5).nextCursor
+    let reads: [(name: String, calls: Int, goal: Int, call: @Sendable (Int) async throws -> Void)] = [
+        ("a page", 1, 1, { _ in _ = try await single.page(numbers, as: Int.self, orderedBy: order, after: cursor) }),
+        ("32 rows", 32, 1, { _ = try await single.queryOne("SELECT \($0)") }),
+        ("a read", 1, 1, { n in _ = try await single.read { try $0.query("SELECT \(n)").count } }),
+        (
+            "32 reads of two statements", 32, 8,
+            { n in
+                _ = try await single.read { try $0.query("SELECT \(n)").count + $0.query("SELECT \(n)").count }
+            }
+        ),
+    ]
+    for (name, calls, goal, call) in reads {
+        func total() -> Int { Int(SQLCounts(of: "postgresql", in: registry.exposition()).roundTrips) }
+        let best = try await bestOfTries(goal: goal) {
+            var before = 0
+            let tasks = try await PostgresSharedReadTests.waitingTogether(
+                calls, on: single, meanwhile: { before = total() }, call)
+            for task in tasks { try await task.value }
+            return total() - before
+        }
+        if best > goal { excesses.append("\(name): \(best) round trips instead of \(goal)") }
+    }
     try #require(excesses.isEmpty, "\(excesses)")
 }

@@ -15,6 +15,7 @@ final class RehearsalNotes: Sendable {
     /// Another process may add a trigger. A count that this changes is caught before the commit in any case.
     private static let tableLifetime: Duration = .seconds(30)
 
+    let slowReads: SlowReads = SlowReads()
     private let state: Locked<State> = Locked(State())
 
     func shape(of query: SQLQuery) -> StatementShape {

@@ -8,11 +8,15 @@ final class PostgresBatch {
     static let maxCount = 128
     /// Fewer waiting jobs are no sign of load, and more already spend little on their turn and their commit.
     private static let worthGathering: Range<Int> = 4..<24
+    /// The same for queries, which have no commit to spread.
+    private static let worthYielding: Range<Int> = 2..<16
     private static let gatheringMicroseconds: UInt32 = 200
     /// After this time, a pipelined batch frees its slot in the lane, so that other jobs can overtake it.
     private static let slow = Duration.milliseconds(20)
     /// Statements younger than this are left to finish, because cancelling one closes its connection.
     private static let worthCancelling = Duration.milliseconds(100)
+    /// Reads that share a connection give it up after a round trip of this length, and each runs again alone.
+    private static let maxSharedRead: Duration = .seconds(1)
     private static let unexpectedWriters = SQLError(.conflict, "a transaction has begun beside the turn")
     private static let rowIsFree = SQLError(.conflict, "the transaction has only waited for a row")
 
@@ -29,8 +33,9 @@ final class PostgresBatch {
     private var begun: PostgresReply?
     private var expectsOthers: Bool = false
     private var blockedRetries: Int = 0
-    /// Whether it was cancelled to free its connection for writes.
+    /// Whether it was cancelled to free its connection for writes, or its reads from each other.
     private var hasYielded: Bool = false
+    private var reads: ReadGroup?
 
     init(_ route: PostgresJob.Route, on session: PostgresSession, of pool: PostgresPool) {
         (self.route, lane, self.session, self.pool) = (route, route.lane, session, pool)
@@ -70,12 +75,37 @@ final class PostgresBatch {
         return true
     }
 
-    private func admitCompanion() -> Bool {
-        guard route.shares, let lane, jobs.count < Self.maxCount else { return false }
-        while let job = pool.companion(in: lane) {
-            if admit(job) { return true }
+    private func admitCompanions() {
+        guard route.shares, let lane else { return }
+        let limit: Int = lane == .open ? ReadGroup.maxCount : Self.maxCount
+        var hasSkipped: Bool = true
+        while exchange(&hasSkipped, with: false) {
+            for job in pool.companions(in: lane, limit: limit - jobs.count) where !admit(job) { hasSkipped = true }
         }
-        return false
+    }
+
+    /// Lets the threads that are ready to run submit their queries first. It costs no time while a processor is idle.
+    ///
+    /// A worker that has just been woken overtakes those threads, and would spend its system calls on a few queries.
+    private func gatherQueries() {
+        while Self.worthYielding.contains(jobs.count) {
+            let count: Int = jobs.count
+            sched_yield()
+            admitCompanions()
+            if jobs.count == count { return }
+        }
+    }
+
+    /// Sends the queries that have been slow to connections of their own.
+    private func displaceSlowQueries() {
+        guard jobs.count > 1 else { return }
+        jobs.removeAll { job in
+            guard case .statement(let query, _) = job.work, session.notes.slowReads.contains(query) else {
+                return false
+            }
+            displaced.append(job.asLongRead())
+            return true
+        }
     }
 
     /// Waits briefly for further jobs, for as long as they keep arriving. Small groups spend most of their time on the commit.
@@ -83,7 +113,7 @@ final class PostgresBatch {
         while Self.worthGathering.contains(jobs.count) {
             let count: Int = jobs.count
             usleep(Self.gatheringMicroseconds)
-            while admitCompanion() {}
+            admitCompanions()
             if jobs.count == count { return }
         }
     }
@@ -95,10 +125,17 @@ final class PostgresBatch {
         defer { session.givesUp = previous }
         // All jobs join before the snapshot, or one would miss what any program has committed since.
         if route.turn == .grouped { pool.waitForGap() }
-        while admitCompanion() {}
+        admitCompanions()
         if route.turn == .grouped { gatherUnderLoad() }
         guard route.writes else {
-            if case .statement = jobs[0].work { try session.pinned(performAlone) } else { try performAlone() }
+            switch jobs[0].work {
+            case .statement:
+                if route.shares { gatherQueries() }
+                displaceSlowQueries()
+                if !jobs.isEmpty { try session.pinned(performAlone) }
+            case .read where jobs.count > 1: try performReads()
+            case .read, .body, .transaction: try performAlone()
+            }
             return nil
         }
         let begun: PostgresReply = try begin()
@@ -160,10 +197,30 @@ final class PostgresBatch {
             case .statement(let query, let keep): replies.append((try session.queue(query), keep))
             case .body(let body): try body(session)
             case .transaction(let body): try PostgresConnection.lend(session, to: body)
+            case .read(let body): try session.reading(body)
             }
         }
         if !replies.isEmpty { try session.roundTrip() }
         for (reply, keep) in replies { keep(StatementResult(reply)) }
+    }
+
+    /// The group resumes or repeats its jobs itself. So `jobs` has only those of a running round trip, for `givesUp`.
+    private func performReads() throws {
+        try session.beginReading()
+        let group = ReadGroup(on: session)
+        group.start(exchange(&jobs, with: []), of: pool)
+        reads = group
+        session.rejectsState = true
+        defer {
+            jobs = []
+            session.rejectsState = false
+            group.end()
+        }
+        while let round = group.nextRound() {
+            jobs = round.map(\.job)
+            try group.serve(round, on: session)
+        }
+        try session.endReading()
     }
 
     private func performInGroup() throws {
@@ -200,7 +257,9 @@ final class PostgresBatch {
         }
         if route.lane == .eviction, waited > TurnLimits.silence { return true }
         if let limit = settings.maxSilence, waited > limit, !route.mayIdle { return true }
-        if route.lane == .queries, waited > TurnLimits.statement, pool.starvesWriters {
+        let holdsUpReads: Bool =
+            !route.writes && waited > Self.maxSharedRead && (jobs.count > 1 || reads?.hasOtherBodies == true)
+        if holdsUpReads || route.lane == .queries && waited > TurnLimits.statement && pool.starvesWriters {
             hasYielded = true
             return true
         }

@@ -3,7 +3,7 @@ import ApusSQL
 
 /// A queue of jobs. In a lane with few connections, jobs accumulate and share a round trip or a commit.
 enum PostgresLane: Int, CaseIterable {
-    /// Each job runs on its own connection.
+    /// Each job runs on its own connection, except that the reads which wait for one form a `ReadGroup`.
     case open
     /// Single statements that read.
     case queries
@@ -39,6 +39,8 @@ struct PostgresJob: Sendable {
         case body(@Sendable (PostgresSession) throws -> Void)
         /// A body that needs only a connection, and so can run in a group.
         case transaction(SQLBody)
+        /// A body that runs on one snapshot, which other reads may share.
+        case read(SQLBody)
     }
 
     struct Route: Sendable {
@@ -100,7 +102,7 @@ struct PostgresJob: Sendable {
             switch work {
             case .statement(let query, let keep): GroupMember(.statement(query, keep: keep))
             case .transaction(let body): GroupMember(.body(body))
-            case .body: preconditionFailure("a job that needs the session has a route that shares it")
+            case .body, .read: preconditionFailure("a job that cannot write in a group has the route of one")
             }
         member = joined
         return joined

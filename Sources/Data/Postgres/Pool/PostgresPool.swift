@@ -85,6 +85,13 @@ final class PostgresPool: @unchecked Sendable {
         try await submit(route) { keep in .transaction { keep(try body($0)) } }
     }
 
+    /// Runs `body` on one snapshot.
+    func read<T: Sendable>(_ body: @escaping @Sendable (any SQLConnection) throws -> T) async throws -> T {
+        let isOrdinary: Bool = PostgresDatabase.use == .brief
+        let route = PostgresJob.Route(lane: .open, shares: isOrdinary, use: isOrdinary ? .reading : .brief)
+        return try await submit(route) { keep in .read { keep(try body($0)) } }
+    }
+
     func run(_ query: SQLQuery, _ route: PostgresJob.Route) async throws -> StatementResult {
         try PostgresConnection.admit(query)
         return try await submit(route) { keep in .statement(query, keep: keep) }
@@ -120,7 +127,7 @@ final class PostgresPool: @unchecked Sendable {
         let limit = target.settings.maxWaiting
         // Behind other jobs of a busy lane it cannot start, and whoever leaves the lane updates the schedule.
         let isBehindOthers: Bool = login.schedule.withLock { _ in
-            guard !isShut, queue.count < limit, queue.isBackedUp(job.route.lane) else { return false }
+            guard !isShut, queue.count < limit, queue.isBackedUp(for: job) else { return false }
             queue.append(job)
             return true
         }
@@ -133,8 +140,8 @@ final class PostgresPool: @unchecked Sendable {
         if !hasRoom { job.resume(SQLError(.overloaded, "\(limit) calls are already waiting")) }
     }
 
-    private func recordWait(of job: PostgresJob?) {
-        if let job { waits.recordNanoseconds((ContinuousClock.now - job.submitted).nanoseconds) }
+    private func recordWait(of job: PostgresJob) {
+        waits.recordNanoseconds((ContinuousClock.now - job.submitted).nanoseconds)
     }
 
     /// Changes the schedule, and then starts the jobs that can run.
@@ -162,10 +169,21 @@ final class PostgresPool: @unchecked Sendable {
 
 /// The methods that workers call.
 extension PostgresPool {
-    func companion(in lane: PostgresLane) -> PostgresJob? {
-        let job = login.schedule.withLock { _ in queue.companion(in: lane) }
-        recordWait(of: job)
-        return job
+    /// Takes up to `limit` jobs that may join those that are running in a lane.
+    func companions(in lane: PostgresLane, limit: Int) -> [PostgresJob] {
+        var jobs: [PostgresJob] = []
+        login.schedule.withLock { _ in
+            while jobs.count < limit, let job = queue.companion(in: lane) { jobs.append(job) }
+        }
+        for job in jobs { recordWait(of: job) }
+        // The jobs behind them may be of a kind for which a connection is free.
+        if lane == .open, !jobs.isEmpty { update { _ in } }
+        return jobs
+    }
+
+    /// Queues a job that has begun, at the place that its time of submission gives it.
+    func putBack(_ job: PostgresJob) {
+        update { _ in queue.putBack([job]) }
     }
 
     func leave(_ lane: PostgresLane) { update { _ in queue.leave(lane) } }
@@ -231,7 +249,7 @@ extension PostgresPool {
                 // The time that its body has computed is no wait for others.
                 var job: PostgresJob = job
                 job.submitted = .now
-                update { _ in queue.putBack([job]) }
+                putBack(job)
             }
         }
         update { schedule in

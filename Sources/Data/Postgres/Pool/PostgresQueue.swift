@@ -10,7 +10,13 @@ struct PostgresQueue {
     /// Whether a job of the lane could start if it had a connection.
     func isReady(_ lane: PostgresLane) -> Bool { room[lane.rawValue] > 0 && !jobs[lane.rawValue].isEmpty }
 
-    func isBackedUp(_ lane: PostgresLane) -> Bool { room[lane.rawValue] == 0 && !jobs[lane.rawValue].isEmpty }
+    /// Whether a new job would wait behind others, so that it cannot change what the schedule may start.
+    func isBackedUp(for job: PostgresJob) -> Bool {
+        let lane: Int = job.route.lane.rawValue
+        guard let last = jobs[lane].indices.last else { return false }
+        let isReadBehindRead: Bool = job.route.lane == .open && job.route.shares && jobs[lane][last].route.shares
+        return room[lane] == 0 || isReadBehindRead && job.headStart == .zero
+    }
 
     func isVacant(_ lane: PostgresLane) -> Bool { room[lane.rawValue] == lane.width && jobs[lane.rawValue].isEmpty }
 

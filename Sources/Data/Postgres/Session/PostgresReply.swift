@@ -25,6 +25,7 @@ final class PostgresReply {
     private let pq: LibPQ
     private let sql: String?
     private let bound: SQLResultSize.Bound
+    private var columns: [String] = []
     private var page: SQLResultSize = SQLResultSize()
 
     init(_ pq: LibPQ, sql: String? = nil, result: LibPQ.Handle? = nil, bound: SQLResultSize.Bound = .unlimited) {
@@ -34,6 +35,8 @@ final class PostgresReply {
 
     deinit { pq.clear(result) }
 
+    /// The text, if it is a query of the program and not a command of the engine.
+    var statement: String? { bound == .limit ? sql : nil }
     var status: Status? { Status(rawValue: pq.resultStatus(result)) }
 
     var hasFailed: Bool { result != nil && status == .error }
@@ -59,11 +62,12 @@ final class PostgresReply {
         defer { if isRow { pq.clear(next) } else { result = next } }
         for row in 0..<pq.ntuples(next) where !page.fillsPage {
             let indices: Range<Int32> = 0..<pq.nfields(next)
+            if rows.isEmpty { columns = indices.map { String(cString: pq.fname(next, $0)) } }
             var origins: [SQLNumberOrigin] = []
             let values: [SQLValue] = indices.map { value(row, $0, of: next, origins: &origins) }
-            let columns: [String] = rows.first?.columns ?? indices.map { String(cString: pq.fname(next, $0)) }
-            rows.append(SQLRow(columns: columns, values: values))
-            rows[rows.count - 1].origins = origins
+            var taken = SQLRow(columns: columns, values: values)
+            taken.origins = origins
+            rows.append(taken)
             if bound == .page { page.add(values) }
             guard bound == .limit else { continue }
             size.add(values)
@@ -77,7 +81,7 @@ final class PostgresReply {
     /// Returns the rows of each item of an `ArrayStatement`, whose last column is the item's index from 1.
     func rows(ofItems count: Int) -> [[SQLRow]] {
         var items = [[SQLRow]](repeating: [], count: count)
-        let columns: [String] = (rows.first?.columns ?? []).dropLast()
+        let columns: [String] = columns.dropLast()
         for row in rows {
             guard case .integer(let index)? = row.values.last else { continue }
             var item = SQLRow(columns: columns, values: row.values.dropLast())
@@ -141,9 +145,9 @@ final class PostgresReply {
 
     /// Converts a `NUMERIC`, sum or average as SQLite would, but keeps a whole number as text if it would lose digits.
     private static func number(_ text: String) -> SQLValue {
-        let parts = text.split(separator: ".")
-        if parts.count == 1 || parts[1].allSatisfy({ $0 == "0" }) {
-            return Int64(parts[0]).map(SQLValue.integer) ?? .text(text)
+        let point: String.Index = text.utf8.firstIndex(of: UInt8(ascii: ".")) ?? text.endIndex
+        if text.utf8[point...].dropFirst().allSatisfy({ $0 == UInt8(ascii: "0") }) {
+            return Int64(text[..<point]).map(SQLValue.integer) ?? .text(text)
         }
         return Double(text).map(SQLValue.real) ?? .text(text)
     }

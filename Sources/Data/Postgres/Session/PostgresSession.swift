@@ -120,6 +120,7 @@ final class PostgresSession {
     func synchronize() throws {
         defer { pending.removeAll(keepingCapacity: true) }
         let began = ContinuousClock.now
+        defer { if !isInTransaction || !isWriting { notes.slowReads.note(pending, took: .now - began) } }
         guard pq.pipelineSync(handle) == 1 else { throw lose() }
         roundTrips.increment()
         received = SQLResultSize()
