@@ -85,9 +85,14 @@ extension AuthStore {
     }
 
     /// Marks the revocations of unexpired tokens as unpublished, in case the coordination store has lost them.
-    func forgetPublications(now: Int64) async throws {
+    ///
+    /// - Parameter limit: leaves out the tokens that expire after this time.
+    func forgetPublications(now: Int64, until limit: Int64 = .max) async throws {
         try await database.execute(
-            "UPDATE sessions SET is_published = 0 WHERE revoked_at IS NOT NULL AND access_expires_at > \(now)")
+            """
+            UPDATE sessions SET is_published = 0
+            WHERE revoked_at IS NOT NULL AND access_expires_at > \(now) AND access_expires_at <= \(limit)
+            """)
     }
 
     /// Deletes at most `limit` sessions that no token can use any more.

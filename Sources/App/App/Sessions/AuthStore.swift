@@ -81,7 +81,8 @@ public struct AuthStore: Sendable {
         try connection.execute(
             """
             UPDATE sessions SET revoked_at = \(now) WHERE id IN (
-                SELECT id FROM sessions WHERE user_id = \(userID) AND revoked_at IS NULL AND expires_at > \(now)
+                SELECT id FROM sessions WHERE user_id = \(userID) AND revoked_at IS NULL
+                    AND (expires_at > \(now) OR access_expires_at > \(now))
                 ORDER BY created_at DESC, id DESC LIMIT 1000 OFFSET \(Self.maxSessions - 1))
             """)
         try connection.execute(

@@ -29,7 +29,12 @@ extension SessionIssuer {
                     } else {
                         // The coordination store may have lost what the previous process published. And when the
                         // clock is set back, tokens live longer than the leases of their revocations.
-                        try await store.forgetPublications(now: clock.milliseconds)
+                        // Each start would add a lease for every logout of the last weeks, so it leaves the revocations of
+                        // long tokens to the reconciliation, which publishes only those that are missing.
+                        let now: Int64 = clock.milliseconds
+                        let isStart: Bool = greatestLead.withLock { $0 == nil }
+                        try await store.forgetPublications(
+                            now: now, until: isStart ? now + RevokedSessions.standardSeconds * 1000 : .max)
                         greatestLead.withLock { $0 = lead }
                     }
                     try await publishRevocations()

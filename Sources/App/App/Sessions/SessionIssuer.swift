@@ -119,21 +119,24 @@ public struct SessionIssuer: Sendable {
             let user: String? = caller.claims["sub"] ?? caller.subject
             if let other, other.userID == user, other.id != caller.sessionID { sessions.append(other.id) }
         }
-        for id in sessions { try await end(id, wasIssued: true) }
+        // The token may have been issued under a longer lifetime than the current one.
+        let expiry: Int64 = min(caller.claims["exp"].flatMap { Int64($0) } ?? 0, .max / 2000) * 1000
+        for id in sessions { try await end(id, provenUntil: expiry) }
     }
 
     /// Ends a session or an OAuth grant. An unknown ID is not an error.
     ///
     /// - Throws: the errors of `logout`.
-    public func end(sessionID: String) async throws { try await end(sessionID, wasIssued: false) }
+    public func end(sessionID: String) async throws { try await end(sessionID, provenUntil: nil) }
 
-    /// - Parameter wasIssued: whether a token proves the session, which a database may have lost in a failover.
-    private func end(_ sessionID: String, wasIssued: Bool) async throws {
+    /// - Parameter provenUntil: the expiry of a token that proves the session, which a database may have lost in a
+    ///   failover; nil without such a token.
+    private func end(_ sessionID: String, provenUntil: Int64?) async throws {
         let now: Int64 = clock.milliseconds
-        let until: Int64 = now + settings.lifetimes().accessSeconds * 1000
+        let until: Int64 = max(now + settings.lifetimes().accessSeconds * 1000, provenUntil ?? 0)
         try await settings.beforeRevocation(sessionID, until)
         var found: StoredSession? = try await store.revoke(sessionID: sessionID, now: now)
-        if found == nil, wasIssued {
+        if found == nil, provenUntil != nil {
             try await store.database.transaction {
                 try AuthStore.revoke(sessionID: sessionID, until: until, now: now, on: $0)
             }

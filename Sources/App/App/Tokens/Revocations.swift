@@ -7,8 +7,8 @@ public import ServiceLifecycle
 ///
 /// Each is a key in the coordination store, with a lease for the tokens' remaining lifetime. Every token check reads that
 /// key, or a shared cache of it, so a logout applies to every service as soon as it returns. While the store is
-/// unavailable, the set last seen through the watch decides: tokens live for minutes, which bounds how long a missed logout
-/// matters. A session that this object knows stays ended until its tokens expire, even if the store loses its key.
+/// unavailable, the set last seen through the watch decides, so a logout is missed until the store
+/// responds again. A session that this object knows stays ended until its tokens expire, even if the store loses its key.
 public final class Revocations: Service, Sendable {
     /// The value of a key, before the seconds of its lease, which may be missing.
     private static let valuePrefix: String = "revoked "
@@ -121,6 +121,12 @@ public final class Revocations: Service, Sendable {
     /// Returns whether a key of the store is a revocation, under any prefix.
     static func isEntry(_ entry: KeyValue) -> Bool { (entry.value + " ").hasPrefix(Bytes(valuePrefix)) }
 
+    /// Returns the time to live that suffices for all revocations that move to another store.
+    static func leaseSeconds(for contents: StoreContents) -> Int64 {
+        let longest: Int64 = contents.entries.values.filter(isEntry).compactMap(seconds).max() ?? 0
+        return min(max(longest, RevokedSessions.standardSeconds), RevokedSessions.maxSeconds)
+    }
+
     static func session(of key: Bytes, prefix: Bytes) -> String {
         String(decoding: key.array.dropFirst(prefix.count), as: UTF8.self)
     }
@@ -145,7 +151,10 @@ public final class Revocations: Service, Sendable {
     }
 
     private func revocation(in entry: KeyValue) -> (id: String, seconds: Int64?) {
-        let seconds = String(decoding: entry.value.array.dropFirst(Self.valuePrefix.utf8.count), as: UTF8.self)
-        return (Self.session(of: entry.key, prefix: prefix), Int64(seconds))
+        (Self.session(of: entry.key, prefix: prefix), Self.seconds(of: entry))
+    }
+
+    private static func seconds(of entry: KeyValue) -> Int64? {
+        Int64(String(decoding: entry.value.array.dropFirst(valuePrefix.utf8.count), as: UTF8.self))
     }
 }

@@ -14,6 +14,8 @@ struct RevokedSessions {
     static let maxCount: Int = 200_000
     /// The longest time for which a revocation matters.
     static let maxSeconds: Int64 = TokenLifetimes.maxAccessSeconds + SessionIssuer.clockMarginSeconds
+    /// The lifetime of a revocation whose own is not known. The watch corrects it for a longer one.
+    static let standardSeconds: Int64 = TokenLifetimes.maxOAuthAccessSeconds + SessionIssuer.clockMarginSeconds
     private static let sweepInterval: Duration = .seconds(10)
 
     private var entries: [String: Entry] = [:]
@@ -31,7 +33,7 @@ struct RevokedSessions {
     }
 
     /// - Parameters:
-    ///   - seconds: the lifetime of the revocation; nil for the longest lifetime of a token.
+    ///   - seconds: the lifetime of the revocation; nil if it is not known.
     ///   - isPublished: whether the watch will report the end of its key.
     mutating func insert(_ id: String, seconds: Int64?, isPublished: Bool, at now: MonotonicTime) {
         sweep(at: now)
@@ -40,7 +42,7 @@ struct RevokedSessions {
             isComplete = false
             return
         }
-        let expiry: MonotonicTime = now + .seconds(max(0, min(seconds ?? Self.maxSeconds, Self.maxSeconds)))
+        let expiry: MonotonicTime = now + .seconds(max(0, min(seconds ?? Self.standardSeconds, Self.maxSeconds)))
         entries[id] = Entry(
             isPublished: isPublished || known?.isPublished == true, expiry: max(expiry, known?.expiry ?? now))
     }

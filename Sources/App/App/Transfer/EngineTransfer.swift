@@ -147,7 +147,7 @@ struct EngineTransfer: Service {
         let reached: Revision =
             contents.revision > Revision(1) ? try await raise(successor, to: contents.revision) : .zero
         try await engines.set(.store, to: "")
-        try await contents.merge(into: successor, leaseSeconds: RevokedSessions.maxSeconds)
+        try await contents.merge(into: successor, leaseSeconds: Revocations.leaseSeconds(for: contents))
         try await engines.set(.copied, to: "\(reached)")
     }
 

@@ -94,7 +94,7 @@ struct LocalEngines: Sendable {
         let path: String = directory.appending(path: DataDirectory.registry).path
         let store = try EmbeddedStore(directory: path, logger: logger)
         try await closing(store.close) {
-            try await contents.merge(into: store, leaseSeconds: RevokedSessions.maxSeconds)
+            try await contents.merge(into: store, leaseSeconds: Revocations.leaseSeconds(for: contents))
         }
         try contents.advanceStore(in: path)
     }

@@ -57,7 +57,7 @@ extension PostgresEngines {
         try await withReceipts(contents.entries.keys.map { Self.receipt($0.array) }) { known in
             try await contents.merge(
                 into: store, known: Set(contents.entries.keys.filter { known.contains(Self.receipt($0.array)) }),
-                leaseSeconds: RevokedSessions.maxSeconds)
+                leaseSeconds: Revocations.leaseSeconds(for: contents))
         }
     }
 

@@ -19,13 +19,19 @@ public struct AuthorizationServer: Sendable {
     /// - Parameters:
     ///   - issuer: the origin under which clients know the server, such as `https://shop.example`.
     ///   - audience: the audience of all access tokens.
-    ///   - lifetimes: called for each token response.
+    ///   - lifetimes: called for each token response. An access token lasts at most `maxOAuthAccessSeconds`.
     public init(
         issuer: String, audience: String, store: any AuthorizationStore, keys: SigningKeys, clock: WallClock = .system,
         lifetimes: @escaping @Sendable () -> TokenLifetimes = { TokenLifetimes() }
     ) {
         (self.issuer, self.audience, self.store, self.keys) = (issuer, audience, store, keys)
-        (self.clock, self.lifetimes) = (clock, lifetimes)
+        self.clock = clock
+        self.lifetimes = {
+            let wanted: TokenLifetimes = lifetimes()
+            return TokenLifetimes(
+                accessSeconds: min(wanted.accessSeconds, TokenLifetimes.maxOAuthAccessSeconds),
+                refreshSeconds: wanted.refreshSeconds)
+        }
         let published = PublishedKeys { try await keys.published() }
         verifier = JWTVerifier(issuer: issuer, audiences: [audience], keys: published, clock: clock)
     }

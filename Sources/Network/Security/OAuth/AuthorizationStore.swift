@@ -24,7 +24,7 @@ public protocol AuthorizationStore: Sendable {
     func rotate(refreshToken key: String, to next: String, expiry: TokenLifetimes.Expiry) async throws -> Bool
 
     /// Ends a grant with all its tokens. A grant of client credentials was never stored: remember its end for
-    /// `TokenLifetimes.maxAccessSeconds`.
+    /// `TokenLifetimes.maxOAuthAccessSeconds`.
     func end(grant id: String) async throws
 
     /// Returns whether a grant has ended; false for an unknown grant.

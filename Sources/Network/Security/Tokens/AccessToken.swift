@@ -38,6 +38,9 @@ public struct AccessToken: Encodable, Sendable {
         (self.issuedAt, notBefore, self.expiresAt) = (issuedAt, issuedAt, expiresAt)
     }
 
+    /// The lifetime, without the second that rounding up its end may have added.
+    var lifetimeSeconds: Int64 { expiresAt - issuedAt - 1 }
+
     /// The token, signed with ES256.
     public func signed(with key: P256.Signing.PrivateKey, keyID: String) throws -> String {
         let encoder = JSONEncoder()

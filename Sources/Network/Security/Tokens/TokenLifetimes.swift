@@ -6,8 +6,10 @@ public struct TokenLifetimes: Hashable, Sendable {
         public let refresh: Int64
     }
 
-    /// The maximum lifetime of an access token. `SigningKeys` keeps a replaced key published for at least this long.
-    public static let maxAccessSeconds: Int64 = 3600
+    /// The maximum lifetime of an access token, which is 90 days.
+    public static let maxAccessSeconds: Int64 = 90 * 86_400
+    /// The maximum lifetime of the access tokens of an `AuthorizationServer`, whose clients can always get new ones.
+    public static let maxOAuthAccessSeconds: Int64 = 3600
     public static let maxRefreshSeconds: Int64 = 366 * 86_400
 
     public let accessSeconds: Int64

@@ -48,7 +48,7 @@ extension AuthStore {
                 "UPDATE sessions SET revoked_at = \(now) WHERE client_id = \(id) AND revoked_at IS NULL")
             guard try connection.execute("DELETE FROM oauth_clients WHERE id = \(id)") == 1 else { return false }
             // Client credentials have no rows, so verifiers also look for a session with the ID of their client.
-            let until: Int64 = now + TokenLifetimes.maxAccessSeconds * 1000
+            let until: Int64 = now + TokenLifetimes.maxOAuthAccessSeconds * 1000
             try Self.revoke(sessionID: id, until: until, now: now, on: connection)
             return true
         }

@@ -88,7 +88,7 @@ struct GrantStore: AuthorizationStore {
     }
 
     func end(grant id: String) async throws {
-        let end = TokenLifetimes(accessSeconds: TokenLifetimes.maxAccessSeconds).expiry(from: now).access
+        let end = TokenLifetimes(accessSeconds: TokenLifetimes.maxOAuthAccessSeconds).expiry(from: now).access
         // Client credentials get a row only now.
         try await database.execute(
             """
