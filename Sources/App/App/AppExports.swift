@@ -11,6 +11,7 @@
 @_exported public import enum ApusPlacement.PartitionRoute
 @_exported public import struct ApusSecurity.PasswordHash
 @_exported public import struct ApusSecurity.PasswordHasher
+@_exported public import enum ApusSecurity.Secrets
 @_exported public import struct ApusSecurity.TokenLifetimes
 // Exporting these modules whole would make names such as `Service` and `Option` ambiguous in programs that have their own.
 @_exported public import struct ArgumentParser.CommandConfiguration

@@ -59,6 +59,8 @@ public struct HostSettings: Sendable {
     /// A call without a bearer token is anonymous, and reaches its handler. A malformed token or two `Authorization`
     /// headers get 400. Health checks and metrics are exempt. With nil, tokens are ignored.
     public var authenticate: (@Sendable (_ bearerToken: String) async throws -> Caller)?
+    /// The further places in which clients may send the token that `authenticate` gets.
+    package var tokenPlaces: [TokenPlace] = []
     /// The bearer token for `/metrics`, and for the reasons of failed health checks. With nil, nobody gets them. The
     /// default is `APUS_METRICS_TOKEN`, or the content of the file that `APUS_METRICS_TOKEN_FILE` names.
     public var metricsToken: String? = MetricsToken.ofProcess

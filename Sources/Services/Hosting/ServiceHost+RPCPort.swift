@@ -120,7 +120,8 @@ extension ServiceHost {
         var (all, described): ([GRPCService], [RPCService]) = ([], [])
         for service in services {
             do {
-                all.append(try GRPCService(service, bindsHead: settings.needsRequestRules))
+                all.append(
+                    try GRPCService(service, bindsHead: settings.needsRequestRules, tokenPlaces: settings.tokenPlaces))
                 described.append(service)
                 rpcHealth.set(service.name, isServing: true)
             } catch {

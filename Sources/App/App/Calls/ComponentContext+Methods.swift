@@ -54,10 +54,9 @@ extension ComponentContext {
     }
 
     private func addPublic(_ service: RPCService, for audience: Audience) {
-        let checked = DatabaseProblems(logger: logger).around(service).within(AudienceCheck(audience: audience))
+        let checked = restricting(service, to: audience)
         let routes = service.signatures.filter { $0.streaming == .none }.map {
-            AppDescription.Route(
-                method: $0.restMethod, path: $0.restPath, needsToken: audience.needsToken, scope: audience.scope)
+            AppDescription.Route(method: $0.restMethod, path: $0.restPath, for: audience)
         }
         declare { parts in
             parts.exposed.append(checked)
@@ -71,9 +70,7 @@ extension ComponentContext {
     var plainRoutes: [AppDescription.Route] {
         let plain = Router(context: ServiceContext.self).addRoutes(router).routes.map {
             let audience: Audience = parts.audiences["\($0.method.rawValue) \($0.path)"] ?? .anyone
-            return AppDescription.Route(
-                method: $0.method.rawValue, path: $0.path.description, needsToken: audience.needsToken,
-                scope: audience.scope)
+            return AppDescription.Route(method: $0.method.rawValue, path: $0.path.description, for: audience)
         }
         return plain.sorted { ($0.path, $0.method) < ($1.path, $1.method) }
     }

@@ -8,9 +8,12 @@ extension AppContract {
             let components: [ComponentEntry] = zip(app.components, contexts)
                 .sorted { $0.0.name < $1.0.name }
                 .map { ComponentEntry($0.0, builtIn: $0.1, catalog: catalog) }
+            let errorBody: String? = app.errorFormat.bodyType.map { catalog.expression(for: $0) }
+            let places: [String] = app.tokenPlaces.map(\.description).sorted()
             return AppContract(
                 application: app.name, components: components, types: catalog.definitions(),
-                hasMillisecondDates: app.hasMillisecondDates ? true : nil)
+                hasMillisecondDates: app.hasMillisecondDates ? true : nil,
+                tokenPlaces: places.isEmpty ? nil : places, errorBody: errorBody)
         }
     }
 }

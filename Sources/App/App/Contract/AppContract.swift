@@ -23,7 +23,7 @@ package struct AppContract: Codable, Equatable, Sendable {
 
     struct Method: ContractEntry {
         var name: String
-        /// `internal`, `anyone`, `users`, or `scope` and its name.
+        /// `internal`, or the `Audience.text`, such as `users (author of the article) or scope admin`.
         var audience: String
         /// `safe`, `idempotent`, `other`, or `step` for a `StepMethod`.
         var effect: String
@@ -133,6 +133,10 @@ package struct AppContract: Codable, Equatable, Sendable {
     var components: [ComponentEntry]
     var types: [Definition]
     var hasMillisecondDates: Bool?
+    /// The places of tokens besides `Authorization: Bearer`, such as `header X-API-Key`.
+    var tokenPlaces: [String]?
+    /// The type of the body of errors; nil for `Problem`.
+    var errorBody: String?
 
     /// Returns whether a group of migrations belongs to Apus. Such a group has only its own tables, and databases do not
     /// compare its checksums.

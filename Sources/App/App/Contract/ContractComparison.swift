@@ -32,6 +32,8 @@ struct ContractComparison {
         if old.hasMillisecondDates != new.hasMillisecondDates {
             reject("The precision of dates changed. Check that existing clients read both forms.")
         }
+        compareTokenPlaces()
+        compareErrorBodies()
         for before in old.components {
             guard let after = new.components[named: before.name] else {
                 reject(
@@ -86,17 +88,6 @@ struct ContractComparison {
             reject("Existing clients may send empty parameters to `\(rule.name)`. Keep `ignoresEmptyParameters`.")
         }
         for added in after.methods.missing(from: before.methods) { allow("The method `\(added.name)` is new.") }
-    }
-
-    private mutating func compareAudiences(of subject: String, _ before: String, _ after: String) {
-        guard before != after else { return }
-        let change: String = "The audience of \(subject) changed from `\(before)` to `\(after)`."
-        // A scope admits machines, which `users` rejects.
-        if before == "internal" || after == "anyone" {
-            allow(change)
-        } else {
-            reject("\(change) Existing clients may be rejected. Give them the access that they need first.")
-        }
     }
 
     private mutating func compareDeclarations(_ before: AppContract.Method, _ after: AppContract.Method) {

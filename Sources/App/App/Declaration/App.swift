@@ -90,6 +90,9 @@ extension App {
         for secret in components.flatMap({ $0.secrets }) { try secret.validate() }
         let secrets: [Secret] = components.flatMap { $0.allSecrets }
         for variable in components.flatMap({ $0.variables }) { try variable.validate(beside: secrets) }
+        if let place = tokenPlaces.first(where: { !$0.isValid }) {
+            throw AppError("clients cannot send a token in '\(place)'; correct it in `App.login`")
+        }
         guard !components.isEmpty else { throw AppError("\(Self.self).components is empty") }
         let commandNames: [String] = RootCommand<Self>.configuration.subcommands.map { $0._commandName }
         try DeclaredName.checkDistinct(commandNames) { "two commands are named '\($0)'; rename yours" }

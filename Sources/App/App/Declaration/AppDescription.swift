@@ -35,6 +35,8 @@ package struct AppDescription: Codable, Equatable, Sendable {
         package var path: String
         package var needsToken: Bool
         package var scope: String?
+        /// The audience as the contract has it, unless `needsToken` and `scope` say all about it.
+        package var audience: String?
         /// The percent-encoded path and query of a valid request, if the component declares an example.
         package var exampleTarget: String?
         /// The JSON body of that request.

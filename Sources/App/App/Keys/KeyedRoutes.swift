@@ -54,6 +54,8 @@ struct KeyedRoutes: RouterMiddleware {
             "\(Self.prefix)/\(request.uri.path.trimmingPrefix("/"))" + (request.uri.query.map { "?\($0)" } ?? "")
         head.headerFields[Self.forwarded] = nil
         head.headerFields[Self.firstHop] = "1"
+        // The private port takes only bearer tokens, and the client may have sent its token in another place.
+        if let token = Caller.current.token { head.headerFields[.authorization] = token.field }
         // The route is public, but the private port would reject the client of a gateway.
         head.headerFields[Self.gatewayRules] = nil
         // The public port has checked the origin, and the private one does not know which are allowed.

@@ -26,6 +26,7 @@ package enum PublicPort {
         settings.recordsClientAddresses = components.contains { !$0.parts.limits.isEmpty || !$0.parts.streams.isEmpty }
         settings.hasMillisecondDates = app.hasMillisecondDates
         settings.errorFormat = app.errorFormat
+        settings.tokenPlaces = app.tokenPlaces
         settings.servesJSONRPC = app.servesJSONRPC
         settings.gatewayReach = .all
         let hubs: [StreamHub] = components.compactMap(\.parts.streamHub)

@@ -11,6 +11,7 @@ extension ComponentContext {
         configure(&settings)
         if let own = environment.login.first(where: { $0.issuer?.component?.name == instance.component }) {
             settings.users = UserNamespace(of: own, among: environment.login)
+            settings.cookies = own.places.filter { $0.kind == .cookie }.map(\.name)
             settings.hasClients = own.issuer?.names != [settings.issuer]
         }
         let issuer = SessionIssuer(database: database, revocations: store, settings: settings, clock: clock)

@@ -1,4 +1,5 @@
 import ApusSecurity
+import HTTPTypes
 
 extension SessionIssuer {
     private struct RefreshRequest: Decodable, Sendable {
@@ -39,7 +40,9 @@ extension SessionIssuer {
             let caller: Caller = try await identify(request)
             let body: LogoutRequest? = try await request.decodeIfPresent(as: LogoutRequest.self, context: context)
             try await logout(caller, refreshToken: body?.refreshToken)
-            return .noContent
+            var response: Response = .noContent
+            response.headers[values: .setCookie] = settings.cookies.map { CookieHeader.removing($0) }
+            return response
         }
         router.get("/.well-known/jwks.json") { _, _ in
             try Response.json(try await acceptedKeys(), cacheControl: "public, max-age=\(JSONWebKeySet.maxAgeSeconds)")

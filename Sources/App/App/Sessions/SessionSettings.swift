@@ -9,6 +9,8 @@ public struct SessionSettings: Sendable {
     var users: UserNamespace = .whole
     /// Whether OAuth clients are callers too, so that no user may have an ID of their form.
     var hasClients: Bool = false
+    /// The cookies that a logout deletes.
+    var cookies: [String] = []
     /// The claim `client_id` of a login's tokens. The default is the audience.
     public var clientID: String
     /// Returns the lifetimes of tokens. It is called for each response, so that a setting can change them.

@@ -77,16 +77,23 @@ extension ComponentContext {
             reject(subject, because: AppError("it must begin with 'GET /', and needs a `key` for parameters"))
             return handle
         }
+        let check: AudienceCheck = check(of: audience)
         var keyMethod: RESTMethod?
         if let key {
+            checkRules(of: audience, for: subject) { try $0.checkApplies(to: Input.self) }
             requireKey(in: Input.self, of: subject, hasCaller: audience.needsToken)
             let method = RPCMethod<Input, String>("ApusStreams." + DeclaredName.escaping(route), .safe, rest: route)
-            let service: RPCService = service(for: method, hasCaller: audience.needsToken, key)
+            let service: RPCService = service(for: method, hasCaller: audience.needsToken) { input in
+                if !audience.rules.isEmpty { try await check.checkRules(for: .input(input)) }
+                return try await key(input)
+            }
             if partition != nil { addInternal(service) }
             keyMethod = RESTMethod.all(of: [service]).first
         }
         let stream = DeclaredStream(
-            path: path, audience: audience, input: Input.self, output: Output.self, topics: topics, key: keyMethod
+            path: path, audience: check,
+            rules: key == nil && !audience.rules.isEmpty ? rules(of: check, for: NoContent.self, of: route) : nil,
+            input: Input.self, output: Output.self, topics: topics, key: keyMethod
         ) { received in
             try messages(received).map {
                 try handle.row(of: $0, maxBytes: StreamLog.maxMessageBytes, error: PoisonMessage.init)
@@ -113,7 +120,7 @@ extension ComponentContext {
         endRouteMiddleware()
         for stream in parts.streams {
             router.get(RouterPath(stream.path)) { try await stream.respond(to: $0, $1, from: hub) }
-            declare { $0.audiences["GET \(RouterPath(stream.path))"] = stream.audience }
+            declare { $0.audiences["GET \(RouterPath(stream.path))"] = stream.audience.audience }
             for topic in stream.topics { subscribe(stream, to: topic, feeding: hub) }
         }
     }

@@ -17,7 +17,9 @@ struct DeclaredStream: Sendable {
     }
 
     let path: String
-    let audience: Audience
+    let audience: AudienceCheck
+    /// Runs the rules of the audience, if there are any and `key` does not run them.
+    let rules: (@Sendable (NoContent) async throws -> Void)?
     let input: any (Codable & Sendable).Type
     let output: any (Codable & Sendable).Type
     let topics: [String]
@@ -39,7 +41,7 @@ struct DeclaredStream: Sendable {
 
     /// Admits a client. The port's timeout and concurrency limit end with this call, before the body is written.
     func respond(to request: Request, _ context: ServiceContext, from hub: StreamHub) async throws -> Response {
-        try await AudienceCheck(audience: audience).handle(request, context: context) { request, context in
+        try await audience.handle(request, context: context) { request, context in
             let channels: [String] = try await channels(for: request, context)
             let position: Int64? = request.headers[.lastEventID].flatMap { $0.isEmpty ? nil : Int64($0) ?? -1 }
             let connectedAt: Int64 = request.headers[.streamConnectedAt].flatMap { Int64($0) } ?? .max
@@ -73,8 +75,9 @@ struct DeclaredStream: Sendable {
         }
     }
 
-    /// Returns the channels of the current caller, or throws the error of the key closure.
+    /// Returns the channels of the current caller, or throws the error of a rule or of the key closure.
     private func channels(for request: Request, _ context: ServiceContext) async throws -> [String] {
+        try await rules?(NoContent())
         let json: ByteBuffer? = try await key?.answer(
             path: key?.pathNames.map { context.parameters.get($0) ?? "" } ?? [], query: request.uri.query ?? "",
             body: request.body.collect(upTo: context.maxUploadSize))
@@ -88,9 +91,9 @@ struct DeclaredStream: Sendable {
         _ head: HTTPRequest, _ context: ServiceContext, stillGets admitted: [String], at port: StreamHub.Port
     ) async throws {
         var caller: Caller = .anonymous
-        if let authenticate = port.authenticate {
+        if let authenticator = port.authenticator {
             caller = try await Revocations.$trustsWatch.withValue(true) {
-                try await Caller.authenticated(head.headerFields[values: .authorization], by: authenticate)
+                try await authenticator.caller(of: head)
             }
         }
         var context: ServiceContext = context
@@ -102,7 +105,7 @@ struct DeclaredStream: Sendable {
             current.withLock { $0 = found }
             return Response(status: .ok)
         }
-        for middleware in (port.middleware + [AudienceCheck(audience: audience)]).reversed() {
+        for middleware in (port.middleware + [audience]).reversed() {
             respond = { [next = respond] in try await middleware.handle($0, context: $1, next: next) }
         }
         let response: Response = try await Caller.$current.withValue(caller) {

@@ -11,7 +11,7 @@ struct StreamHub: Sendable {
     /// The settings that the public port gives a hub.
     struct Port: Sendable {
         var maxClients: Int = 0
-        var authenticate: Caller.Authenticate?
+        var authenticator: RequestAuthenticator?
         var middleware: [any MiddlewareProtocol<Request, Response, ServiceContext>] = []
         /// The time limit for one check of a client's permission.
         var timeout: Duration = .seconds(10)
@@ -76,7 +76,7 @@ struct StreamHub: Sendable {
         // Streams leave half of the connections to other requests.
         let new: Port = Port(
             maxClients: min(settings.maxConnections, FileLimit.forConnections) / 2 / hubs,
-            authenticate: settings.authenticate, middleware: middleware,
+            authenticator: RequestAuthenticator(settings, remembersCallers: false), middleware: middleware,
             timeout: settings.requestTimeout)
         port.withLock { $0 = new }
         messages.setCapacity(bytes: StreamMessages.maxCachedBytes / hubs)

@@ -45,7 +45,9 @@ extension Caller {
     public var isMachine: Bool { claims[Self.machineClaim] != nil }
 
     /// Creates the caller for a program that acts for itself.
-    public init(machine: String, scopes: [String]? = nil) {
-        self.init(user: machine, scopes: scopes, claims: [Self.machineClaim: "true"])
+    ///
+    /// - Parameter claims: further facts for handlers and rules, such as the tenant of an API key.
+    public init(machine: String, scopes: [String]? = nil, claims: [String: String] = [:]) {
+        self.init(user: machine, scopes: scopes, claims: claims.merging([Self.machineClaim: "true"]) { $1 })
     }
 }

@@ -1,7 +1,7 @@
 import ApusPrimitives
 import ApusSecurity
 
-/// A source of the bearer tokens that an application accepts, for `App.login`.
+/// A source of the tokens that an application accepts, for `App.login`.
 ///
 /// The start fails unless the IDs of the sources cannot collide: all but one need a `userPrefix` or `sharingUsers()`, and no
 /// prefix may begin with another. The source without a prefix cannot name an ID that begins with another's.
@@ -25,6 +25,7 @@ public struct LoginProvider: Sendable {
     var verify: Verify?
     var userPrefix: String = ""
     var sharesUsers: Bool = false
+    var places: [TokenPlace] = []
 
     /// Accepts the sessions of a component that calls `app.sessions()`, until they end.
     ///
@@ -94,6 +95,29 @@ public struct LoginProvider: Sendable {
         provider.sharesUsers = true
         return provider
     }
+
+    /// Declares where clients send the tokens of this source, besides `Authorization: Bearer`, which always works.
+    ///
+    /// A place does not restrict its tokens to this source: the token of a request is checked alike wherever it was.
+    public func sent(in places: TokenPlace...) -> LoginProvider {
+        var provider: LoginProvider = self
+        provider.places += places
+        return provider
+    }
+}
+
+extension [LoginProvider] {
+    /// The places besides `Authorization: Bearer`, each once, in the order of their declaration.
+    var tokenPlaces: [TokenPlace] {
+        var seen: Set<String> = [TokenPlace.authorization(scheme: "Bearer").description.lowercased()]
+        return flatMap(\.places).filter {
+            seen.insert($0.kind == .cookie ? $0.description : $0.description.lowercased()).inserted
+        }
+    }
+}
+
+extension App {
+    static var tokenPlaces: [TokenPlace] { login.tokenPlaces }
 }
 
 extension KeySetLocation {

@@ -7,7 +7,26 @@ package final class LoginVerifier: Sendable {
     private typealias Issuer = (
         rules: LoginProvider.Issuer, tokens: JWTVerifier, revocations: Revocations?, users: UserNamespace
     )
-    private typealias Checked = (issuer: Int, token: JWTVerifier.Verified, caller: Caller)
+
+    /// A verified token, with all that its next use needs. It is a class, so that a lookup retains one object.
+    private final class Checked: Sendable {
+        let token: JWTVerifier.Verified
+        let caller: Caller
+        let verifier: JWTVerifier
+        let revocations: Revocations?
+        let sessionID: String?
+        /// The client whose removal also ends the token.
+        let clientID: String?
+
+        init(_ token: JWTVerifier.Verified, of caller: Caller, from issuer: Issuer) {
+            self.token = token
+            self.caller = caller
+            verifier = issuer.tokens
+            revocations = issuer.revocations
+            sessionID = caller.sessionID
+            clientID = caller.isMachine ? token.claims.clientID : nil
+        }
+    }
 
     /// Anybody can cause a warning, so each kind is logged once in this interval, with a limited part of the token.
     private static let warningInterval: Duration = .seconds(10)
@@ -56,39 +75,45 @@ package final class LoginVerifier: Sendable {
     /// - Throws: `Problem` 401 for a rejected token, and 503 while keys or revocations are unavailable; a verifier's error.
     package func caller(for text: String) async throws -> Caller {
         do {
-            if let known = checked[text], try issuers[known.issuer].tokens.recheck(known.token) {
-                return try await admit(known)
+            guard let known = checked[text], try known.verifier.recheck(known.token) else {
+                return try await verify(text)
             }
-            let parsed: Result<JSONWebToken, any Error> = Result { try JSONWebToken(text) }
-            let token: JSONWebToken? = try? parsed.get()
-            let name: String = token?.claimedIssuer ?? ""
-            if let token, let index = issuers.firstIndex(where: { $0.rules.names.contains(name) }) {
-                let known: Checked = try await check(token, of: index)
-                checked.remember(text, known)
-                return try await admit(known)
-            }
-            for (verify, users) in verifiers {
-                // A call to a peer must not pass the token on, or it would be verified without end.
-                if let caller = try await Caller.anonymously({ try await verify(text, environment) }) {
-                    return try place(caller, in: users)
-                }
-            }
-            if case .failure(let error) = parsed {
-                if error as? TokenError == .malformed { return .anonymous }
-                throw error
-            }
-            warn("a token has another issuer", found: [name], expected: issuers.flatMap(\.rules.names))
-            throw TokenError.issuer
+            return try await admit(known)
         } catch {
             throw TokenVerifier.problem(for: error, realm: nil)
         }
+    }
+
+    /// It is not inlined, so that a cached token needs only a small async frame.
+    @inline(never)
+    private func verify(_ text: String) async throws -> Caller {
+        let parsed: Result<JSONWebToken, any Error> = Result { try JSONWebToken(text) }
+        let token: JSONWebToken? = try? parsed.get()
+        let name: String = token?.claimedIssuer ?? ""
+        if let token, let index = issuers.firstIndex(where: { $0.rules.names.contains(name) }) {
+            let known: Checked = try await check(token, of: index)
+            checked.remember(text, known)
+            return try await admit(known)
+        }
+        for (verify, users) in verifiers {
+            // A call to a peer must not pass the token on, or it would be verified without end.
+            if let caller = try await Caller.anonymously({ try await verify(text, environment) }) {
+                return try place(caller, in: users)
+            }
+        }
+        if case .failure(let error) = parsed {
+            if error as? TokenError == .malformed { return .anonymous }
+            throw error
+        }
+        warn("a token has another issuer", found: [name], expected: issuers.flatMap(\.rules.names))
+        throw TokenError.issuer
     }
 
     private func check(_ token: JSONWebToken, of index: Int) async throws -> Checked {
         let issuer: Issuer = issuers[index]
         do {
             let (verified, members) = try await issuer.tokens.verify(token)
-            return (index, verified, try caller(of: verified.claims, members, from: issuer))
+            return Checked(verified, of: try caller(of: verified.claims, members, from: issuer), from: issuer)
         } catch let error as TokenError where error == .audience {
             let found: [String] = issuer.tokens.rules.audiences(of: try JWTClaims(token.payload))
             warn(
@@ -125,16 +150,13 @@ package final class LoginVerifier: Sendable {
         return users.addingPrefix(to: caller)
     }
 
+    @inline(__always)
     private func admit(_ known: Checked) async throws -> Caller {
-        guard let revocations = issuers[known.issuer].revocations else { return known.caller }
-        guard let id = known.caller.sessionID, try await !revocations.contains(sessionID: id) else {
+        guard let revocations = known.revocations else { return known.caller }
+        guard let id = known.sessionID, try await !revocations.contains(sessionID: id) else {
             throw TokenError.revoked
         }
-        if known.caller.isMachine, let client = known.token.claims.clientID,
-            try await revocations.contains(sessionID: client)
-        {
-            throw TokenError.revoked
-        }
+        if let client = known.clientID, try await revocations.contains(sessionID: client) { throw TokenError.revoked }
         return known.caller
     }
 

@@ -54,7 +54,7 @@ package enum CallerKey {
     }
 
     private static func rememberedUser(of authorization: String) -> Int? {
-        let hash: Int = authorization.dropFirst("Bearer ".count).hashValue
+        let hash: Int = Substring(authorization.utf8.drop { $0 != UInt8(ascii: " ") }.dropFirst()).hashValue
         return users.withLock { $0[hash] }
     }
 }

@@ -64,8 +64,11 @@ package final class RouteDeclarations: RouterMethods {
     /// Adds a route inside all middleware so far.
     func add(_ method: HTTPRequest.Method, _ path: RouterPath, kind: Route.Kind, _ handler: @escaping Route.Respond) {
         let needsCaller: Bool = rules(of: method, path).needsCaller
-        let innermost: Route.Respond = { [translate = settings.translateError] request, context in
-            if needsCaller, context.identity == nil { _ = try Caller.current.user }
+        let innermost: Route.Respond = {
+            [translate = settings.translateError, places = settings.tokenPlaces] request, context in
+            if needsCaller, context.identity == nil, Caller.current.subject == nil {
+                throw Problem.missingToken(besides: places)
+            }
             do {
                 return try await handler(request, context)
             } catch {

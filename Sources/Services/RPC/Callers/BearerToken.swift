@@ -1,18 +1,21 @@
 /// A token that is safe to put in a header, and that neither descriptions nor `dump` reveal.
-struct BearerToken: Equatable, Sendable, CustomStringConvertible, CustomReflectable {
+package struct BearerToken: Equatable, Sendable, CustomStringConvertible, CustomReflectable {
     /// The name of the HTTP header, the gRPC metadata and the JSON member that carry a token.
     static let fieldName: String = "authorization"
     static let maxBytes: Int = 16_384
+    static let repeatedField: Problem = .badRequest(
+        "A call must not have more than one Authorization header.", field: fieldName)
 
     let text: String
 
+    /// - Parameter field: the name of the token's place, for the error.
     /// - Throws: 400 for a malformed token.
-    init(_ text: String) throws(Problem) {
+    package init(_ text: String, field: String = "authorization") throws(Problem) {
         var text: String = text
-        let isVisible: Bool = text.withUTF8 { $0.allSatisfy { (0x21...0x7E).contains($0) } }
-        guard (1...Self.maxBytes).contains(text.utf8.count), isVisible else {
-            throw .badRequest(
-                "A bearer token must have 1 to \(Self.maxBytes) visible ASCII characters.", field: Self.fieldName)
+        // The loop has no early exit, so that the compiler can vectorize it.
+        let greatest: UInt8 = text.withUTF8 { $0.reduce(0) { max($0, $1 &- 0x21) } }
+        guard (1...Self.maxBytes).contains(text.utf8.count), greatest <= 0x7E - 0x21 else {
+            throw .badRequest("A bearer token must have 1 to \(Self.maxBytes) visible ASCII characters.", field: field)
         }
         self.text = text
     }
@@ -23,17 +26,29 @@ struct BearerToken: Equatable, Sendable, CustomStringConvertible, CustomReflecta
     ///   may have verified a different field than the one that would be used here.
     init?(fields: [String]) throws(Problem) {
         guard let field = fields.first else { return nil }
-        guard fields.count == 1 else {
-            throw .badRequest("A call must not have more than one Authorization header.", field: Self.fieldName)
-        }
-        let space = UInt8(ascii: " ")
-        let scheme = field.utf8.prefix { $0 != space }
-        guard scheme.lazy.map({ $0 | 0x20 }).elementsEqual("bearer".utf8) else { return nil }
-        try self.init(String(Substring(field.utf8[scheme.endIndex...].drop { $0 == space })))
+        guard fields.count == 1 else { throw Self.repeatedField }
+        try self.init(field: field, scheme: "bearer")
     }
 
-    var field: String { "Bearer " + text }
+    /// Reads the token from the value of `Authorization`. Returns nil if that has another scheme.
+    ///
+    /// - Parameter scheme: in lowercase.
+    init?(field: String, scheme: String) throws(Problem) {
+        var field: String = field
+        let text: String? = field.withUTF8 { bytes in
+            let space: UInt8 = UInt8(ascii: " ")
+            let given: Slice<UnsafeBufferPointer<UInt8>> = bytes.prefix { $0 != space }
+            guard given.elementsEqual(scheme.utf8, by: { $0 == $1 || $0 | 0x20 == $1 }) else { return nil }
+            let rest: Slice<UnsafeBufferPointer<UInt8>> = bytes[given.endIndex...].drop { $0 == space }
+            return String(decoding: UnsafeBufferPointer(rebasing: rest), as: UTF8.self)
+        }
+        guard let text else { return nil }
+        try self.init(text)
+    }
 
-    var description: String { "<redacted>" }
-    var customMirror: Mirror { Mirror(self, children: []) }
+    /// The value of an `Authorization` field with this token.
+    package var field: String { "Bearer " + text }
+
+    package var description: String { "<redacted>" }
+    package var customMirror: Mirror { Mirror(self, children: []) }
 }

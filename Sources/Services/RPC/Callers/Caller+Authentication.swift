@@ -11,6 +11,11 @@ extension Caller {
     /// - Throws: `Problem` 400 for several fields or a malformed token, or what `authenticate` throws.
     package static func authenticated(_ fields: [String], by authenticate: Authenticate) async throws -> Caller {
         guard let token = try BearerToken(fields: fields) else { return .anonymous }
+        return try await authenticated(token, by: authenticate)
+    }
+
+    /// Returns the caller of a token, which keeps the token for the calls that it makes.
+    package static func authenticated(_ token: BearerToken, by authenticate: Authenticate) async throws -> Caller {
         var caller = try await authenticate(token.text)
         caller.token = caller.subject == nil ? nil : token
         return caller

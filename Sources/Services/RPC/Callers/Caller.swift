@@ -18,7 +18,7 @@ public struct Caller: Sendable, Hashable, CustomStringConvertible {
     /// The other claims of the token, such as a tenant or a role.
     public let claims: [String: String]
     /// The verified token of this caller. A client with `ServiceClientSettings.forwardsCaller` sends it downstream.
-    var token: BearerToken?
+    package internal(set) var token: BearerToken?
 
     /// Creates an authenticated caller whose subject is `user`.
     public init(user: String, scopes: [String]? = nil, claims: [String: String] = [:]) {
@@ -38,9 +38,20 @@ public struct Caller: Sendable, Hashable, CustomStringConvertible {
     /// - Throws: `Problem` 401 with `WWW-Authenticate` if the caller is anonymous.
     public var user: String {
         get throws {
-            guard let subject else { throw Problem.unauthorized("This call needs a bearer token.") }
+            guard let subject else { throw Problem.missingToken() }
             return subject
         }
+    }
+
+    /// Returns the token with which the caller has authenticated, for an API that must send it back.
+    ///
+    /// Whoever has it can act as the caller, so do not log or store it. A response with it lets scripts read the token of
+    /// an `HttpOnly` cookie.
+    ///
+    /// - Throws: `Problem` 401 if the caller is anonymous, or was not made from a token.
+    public func revealToken() throws -> String {
+        guard let token else { throw Problem.missingToken() }
+        return token.text
     }
 
     /// The subject, or "anonymous".

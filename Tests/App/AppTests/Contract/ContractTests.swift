@@ -112,6 +112,43 @@ struct ContractTests {
         expect(try await changes { $0.jobs = [] }, breaks: nil)
     }
 
+    @Test func `the contract names the rules of an audience, and losing one needs a review`() async throws {
+        let owners = Audience.users.where("owner or heir") { (_: Int) in true }
+        let old = try await with({ $0.audience = owners }) { try await AppContract.of(Shop.self) }
+        func changes(to audience: Audience) async throws -> [ContractChange] {
+            try await with({ $0.audience = audience }) { try await AppContract.of(Shop.self) }.changes(since: old)
+        }
+        #expect(old.components[0].methods.map(\.audience) == ["users (owner or heir)"])
+        expect(try await changes(to: owners.or(.scope("admin"))), breaks: nil)
+        expect(try await changes(to: .users.where("owner") { (_: Int) in true }), breaks: "to `users (owner)`")
+        for wider in [.users, .anyone, owners.or(.users)] {
+            expect(try await changes(to: wider), breaks: "now admitted")
+        }
+    }
+
+    @Test func `clients keep the places of their tokens, and the body of errors`() async throws {
+        let old = try await AppContract.of(Forum.self)
+        #expect(old.tokenPlaces == ["Authorization: Token", "cookie session", "header X-API-Key"])
+        var new = old
+        new.tokenPlaces?.removeLast()
+        expect(new.changes(since: old), breaks: "`header X-API-Key`")
+        expect(old.changes(since: new), breaks: nil)
+
+        struct Terse: App {
+            struct Failure: Codable { let message: String }
+
+            static let components: [any Component.Type] = [Notes.self]
+            static let errorFormat: ErrorFormat = .json { Failure(message: $0.title) }
+        }
+        let own = try await AppContract.of(Terse.self)
+        var standard = own
+        standard.errorBody = nil
+        expect(own.changes(since: standard), breaks: "The body of errors changed from `Problem`")
+        var renamed = own
+        renamed.types[0].fields?[0].name = "text"
+        #expect(renamed.changes(since: own).contains { !$0.isCompatible && $0.message.contains("App.errorFormat") })
+    }
+
     @Test func `existing clients keep their methods, routes and access`() async throws {
         let route = "GET /orders/{id}"
         expect(try await changes { $0.method = .init("Orders.Find", .idempotent, rest: route) }, breaks: "`Orders.Get`")

@@ -30,6 +30,23 @@ struct StreamPermissionTests {
         }
     }
 
+    @Test func `a stream ends when its rule rejects the client, or the session of its cookie ends`() async throws {
+        try await Forum.test { app in
+            var clients: [OpenClient] = []
+            var cookies: [HTTPFields] = []
+            for user in ["ada", "bob", "cy"] {
+                try await app.call(Forum.Boards.join, Forum.Post(board: "swift"), as: user)
+                cookies.append([.cookie: "session=" + (try await app.call(Forum.Accounts.logIn, user).accessToken)])
+                clients.append(try await OpenClient.connect("/boards/swift/news", to: app, headers: cookies.last!))
+            }
+            try await app.database(of: Forum.Boards.self).execute("DELETE FROM members WHERE member = 'ada'")
+            #expect(try await app.request(.post, "/auth/logout", headers: cookies[1]).status == 204)
+            try await app.advance(by: .seconds(3))
+            try await eventually(within: .seconds(20)) { clients[0].hasEnded && clients[1].hasEnded }
+            #expect(!clients[2].hasEnded)
+        }
+    }
+
     @Test func `an idle stream ends when the middleware no longer admits its request`() async throws {
         try await Chat.test { app in
             var clients: [OpenClient] = []
