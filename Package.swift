@@ -142,11 +142,14 @@ struct House {
     }
 
     /// A program that the documentation shows; it is built with everything else, so that it stays true.
-    mutating func example(_ name: String, product: String, on modules: [String], using libraries: [Library] = []) {
+    mutating func example(
+        _ name: String, product: String, on modules: [String], using libraries: [Library] = [],
+        except files: [String] = []
+    ) {
         targets.append(
             .executableTarget(
                 name: product, dependencies: dependencies(modules, libraries), path: "\(directory)/\(name)",
-                swiftSettings: settings))
+                exclude: files, swiftSettings: settings))
     }
 
     /// Code that several test targets share; it lives beside the tests and ships with no product.
@@ -562,7 +565,7 @@ house.example(
     using: [.hummingbird, .logging])
 house.example("Tickets", product: "tickets", on: ["App"])
 house.example("Bank", product: "bank", on: ["App", "Coordination"])
-house.example("Courses", product: "courses", on: ["App"])
+house.example("Courses", product: "courses", on: ["App"], except: ["contract.json"])
 house.example("Arith", product: "arith", on: ["RPC", "Hosting"])
 house.example(
     "Counter", product: "counter", on: ["Primitives", "Raft", "Node", "RPC", "Hosting"],

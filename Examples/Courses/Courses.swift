@@ -1,11 +1,13 @@
 import ApusApp
 import Foundation
 
-/// A booking service. Administrators publish courses, and users book seats and pay for them.
+/// A booking service. Administrators publish courses, and users book seats, alone or for their organisation.
 @main
 struct Courses: App {
     static let apiVersion: String = "1.2.0"
-    static let components: [any Component.Type] = [Accounts.self, Catalog.self, Bookings.self, Mailer.self]
+    static let components: [any Component.Type] = [
+        Accounts.self, Organisations.self, Catalog.self, Bookings.self, Mailer.self,
+    ]
     static let commands: [any ParsableCommand.Type] = [AddAdmin.self]
     static let cors: CORSSettings = .init(origins: ["https://courses.example"])
     static let hasMillisecondDates: Bool = true
@@ -13,9 +15,9 @@ struct Courses: App {
 
     /// Staff can also use the school's single sign-on. The prefix keeps their IDs apart from those of the accounts.
     static var login: [LoginProvider] {
-        let own: LoginProvider = .sessions(of: Accounts.self)
-        guard let issuer = ProcessInfo.processInfo.environment["SSO_ISSUER"] else { return [own] }
-        return [own, .oidc(issuer: issuer, audiences: ["courses"], scopeClaims: ["roles"], userPrefix: "sso:")]
+        let own: [LoginProvider] = [.sessions(of: Accounts.self), Organisations.keyLogin]
+        guard let issuer = ProcessInfo.processInfo.environment["SSO_ISSUER"] else { return own }
+        return own + [.oidc(issuer: issuer, audiences: ["courses"], scopeClaims: ["roles"], userPrefix: "sso:")]
     }
 
     /// Each process sends heartbeats to an outside monitor, which raises an alarm when they stop.

@@ -80,7 +80,7 @@ struct DeclaredStream: Sendable {
         try await rules?(NoContent())
         let json: ByteBuffer? = try await key?.answer(
             path: key?.pathNames.map { context.parameters.get($0) ?? "" } ?? [], query: request.uri.query ?? "",
-            body: request.body.collect(upTo: context.maxUploadSize))
+            headers: [], body: request.body.collect(upTo: context.maxUploadSize))
         let chosen: String? = try json.map { try JSONCoding.decode(String.self, from: $0.readableBytesView) }
         return try Set([nil, Caller.current.subject]).map { try Self.channel(of: path, chosen, $0) }.sorted()
     }
