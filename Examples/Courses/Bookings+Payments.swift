@@ -6,7 +6,7 @@ struct Payment: Codable { let id: String, booking: UUID, amount: Decimal }
 struct Refund: Codable { let id: String }
 
 extension Bookings {
-    static let paymentsURL: Secret = .init("PAYMENTS_URL")
+    static let paymentsURL: Variable<URL> = .init("PAYMENTS_URL", description: "The API of the payment provider.")
     static let paymentsKey: Secret = .init("PAYMENTS_KEY")
     static let hookSecret: Secret = .init("PAYMENTS_HOOK_SECRET")
     static let hookFormat: WebhookFormat = .hex(header: "X-Signature")
@@ -40,7 +40,7 @@ extension Bookings {
             return .noContent
         }
 
-        let url: String = app.secret(paymentsURL).reveal() + "/refunds"
+        let url: String = app.variable(paymentsURL).appending(path: "refunds").absoluteString
         let key: SecretValue = app.secret(paymentsKey)
         app.job(refund) { payment, attempt in
             let headers: [String: String] = [

@@ -38,7 +38,8 @@ struct Bookings: Component {
         ])
     static let changed: Event<Booking> = .init("booking-changed")
     static let subscriptions: [any AnyEvent] = [changed]
-    static let secrets: [Secret] = [paymentsURL, paymentsKey, hookSecret]
+    static let secrets: [Secret] = [paymentsKey, hookSecret]
+    static let variables: [any AnyVariable] = [paymentsURL]
     static let book: RPCMethod<BookingRequest, Booking> = .init(
         "Bookings.Book", .idempotent, rest: "PUT /bookings/{id}")
     static let cancel: RPCMethod<ByID, NoContent> = .init("Bookings.Cancel", .idempotent, rest: "DELETE /bookings/{id}")

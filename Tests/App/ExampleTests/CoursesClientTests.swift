@@ -57,7 +57,8 @@ struct CoursesClientTests {
         let unused = "http://127.0.0.1:\(port)/unused"
         let variables: [String] = [
             "-i", "DATABASE_URL=\(database)", "PORT=\(port)", "APUS_DATA=\(directory.file("data-\(port)"))",
-            "APUS_REQUEST_TIMEOUT_SECONDS=60", "APUS_READ_TIMEOUT_SECONDS=59", "MAIL_URL=\(unused)",
+            "APUS_REQUEST_TIMEOUT_SECONDS=60", "APUS_READ_TIMEOUT_SECONDS=59", "SMTP_URL=smtp://127.0.0.1:\(port)",
+            "MAIL_FROM=courses@example.com",
             "PAYMENTS_URL=\(unused)", "PAYMENTS_KEY=key", "PAYMENTS_HOOK_SECRET=hook",
         ]
         return variables + [try BuiltProgram.url("courses").path] + arguments

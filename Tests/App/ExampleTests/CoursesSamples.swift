@@ -6,10 +6,7 @@ import Foundation
 extension Courses {
     /// A Sunday evening in March 2030, which is also after the beginning of an exploration.
     static let testStart = Date(timeIntervalSince1970: 1_900_000_000)
-    static let testSecrets: [Secret: String] = [
-        Bookings.hookSecret: "hook", Bookings.paymentsKey: "key", Bookings.paymentsURL: "https://pay.example",
-        Mailer.relayURL: "https://mail.example",
-    ]
+    static let testSecrets: [Secret: String] = [Bookings.hookSecret: "hook", Bookings.paymentsKey: "key"]
 }
 
 extension Course {

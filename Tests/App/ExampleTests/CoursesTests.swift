@@ -127,70 +127,58 @@ struct CoursesTests {
     }
 
     @Test func `within a month, seats are paid or released, reminders sent, and bookings purged`() async throws {
-        let (mails, refunds) = (Recorder<String>(), Recorder<String>())
-        let relay = MailRelay { mail, _ in await mails.add("\(mail.to): \(mail.text)") }
+        let refunds = Recorder<String>()
         let provider = Fake.http { request in
             let refund = try JSONCoding.decode([String: String].self, from: request.body)
             await refunds.add(refund["payment"] ?? "")
             return try OutboundResponse(json: Refund(id: "1"))
         }
-        try await run(faking: [Mailer.relay.faked(relay), provider]) { app in
+        try await run(faking: [provider]) { app in
             let course = Course.sample(inDays: 10, seats: 3)
             try await app.publish(course)
-            let ada = try await app.book(course, as: "ada")
-            let bob = try await app.book(course, as: "bob")
-            let eve = try await app.book(course, as: "eve")
+            let ada = try await app.book(course, as: "ada@example.com")
+            let bob = try await app.book(course, as: "bob@example.com")
+            let eve = try await app.book(course, as: "eve@example.com")
             for _ in 1...2 { try await app.deliver(PaymentDelivery("ada", for: ada)) }
             try await app.deliver(PaymentDelivery("bob", for: bob))
-            try await app.call(Bookings.cancel, ByID(id: bob), as: "bob")
+            try await app.call(Bookings.cancel, ByID(id: bob), as: "bob@example.com")
             try await app.deliver(PaymentDelivery("too little", for: eve, amount: "0.01"))
             try await app.deliver(PaymentDelivery("forged", for: eve, secret: "a guess"), expecting: 401)
 
             try await app.advance(by: .seconds(8 * Self.day))
             try await app.deliver(PaymentDelivery("too late", for: eve))
-            #expect(try await app.statuses(of: "ada") == [.paid])
-            #expect(try await app.statuses(of: "eve") == [.cancelled])
-            let early = await mails.values
-            #expect(early.sorted() == ["ada: You have a seat in Swimming.", "bob: You have a seat in Swimming."])
+            #expect(try await app.statuses(of: "ada@example.com") == [.paid])
+            #expect(try await app.statuses(of: "eve@example.com") == [.cancelled])
+            for user in ["ada@example.com", "bob@example.com"] {
+                #expect(app.mails(to: user).map(\.text) == ["You have a seat in Swimming."])
+            }
 
             try await app.advance(by: .seconds(22 * Self.day))
-            let (late, refunded) = (await mails.values, await refunds.values)
-            #expect(late == early + ["ada: Swimming begins soon."])
+            let refunded = await refunds.values
+            #expect(app.mails(to: "ada@example.com").last?.text == "Swimming begins soon.")
+            #expect(app.mails.count == 3)
             #expect(refunded.sorted() == ["bob", "too late", "too little"])
-            #expect(try await app.statuses(of: "ada") == [])
+            #expect(try await app.statuses(of: "ada@example.com") == [])
         }
     }
 
-    @Test func `a process sends heartbeats, and repeats a failed mail with its key`() async throws {
-        let (beats, keys) = (Recorder<String>(), Recorder<String>())
+    @Test func `a process sends heartbeats`() async throws {
+        let beats = Recorder<String>()
         let outside = Fake.http { request in
-            guard request.url == "https://mail.example" else {
-                await beats.add(request.url)
-                return OutboundResponse()
-            }
-            await keys.add(request.headers["idempotency-key"] ?? "")
-            let isFirst = await keys.values.count == 1
-            return OutboundResponse(status: isFirst ? 408 : 202)
+            await beats.add(request.url)
+            return OutboundResponse()
         }
         var secrets = Courses.testSecrets
         secrets[Courses.monitorURL] = "https://monitor.example"
-        try await Courses.test(startingAt: Courses.testStart, secrets: secrets, faking: [outside]) { app in
-            let course = Course.sample()
-            try await app.publish(course)
-            let id = try await app.book(course, as: "ada")
-            try await app.deliver(PaymentDelivery("1", for: id))
-            try await app.advance(by: .seconds(150))
-        }
-        let (urls, sent) = (await beats.values, await keys.values)
+        try await Courses.test(secrets: secrets, faking: [outside]) { try await $0.advance(by: .seconds(150)) }
+        let urls = await beats.values
         #expect(urls == Array(repeating: "https://monitor.example", count: 3))
-        #expect(sent.count == 2 && sent[0] == sent[1] && !sent[0].isEmpty, "\(sent)")
     }
 
     @Test func `under faults, a booking is made once, and a payment is never refunded by mistake`() async throws {
+        // There is no fake for `app.http`, so a refund would keep the application from settling.
         var options = ExplorationOptions(combinations: Search.count(0, of: 200))
         options.secrets = Courses.testSecrets
-        // There is no fake for `app.http`, so a refund would keep the application from settling.
-        options.fakes = [Mailer.relay.faked(MailRelay { _, _ in })]
         if !Search.isWhole { (options.faults, options.workers) = ([.lostResponse], 1) }
         try await Courses.explore(options) { app in
             let course = Course.sample()
