@@ -1,36 +1,41 @@
 import ApusPrimitives
-import ApusRPC
-import ApusResilience
+package import ApusRPC
+package import ApusResilience
 import HTTPTypes
 import Hummingbird
-import Logging
+package import Logging
 import NIOCore
 
 /// Turns the error of a request or a call into the `Problem` that its client gets, on every protocol of a host.
-struct ErrorMapper: Sendable {
+package struct ErrorMapper: Sendable {
     /// The body of Hummingbird's `HTTPError`.
     private struct HummingbirdBody: Decodable {
         let error: [String: String]
     }
 
     let format: ErrorFormat
-    private let policy: ResiliencePolicy
+    private let policy: ResiliencePolicy?
     private let translate: HostSettings.ErrorTranslation?
 
-    init(_ settings: HostSettings, policy: ResiliencePolicy) {
-        format = settings.errorFormat
+    /// - Parameter policy: the host's own, whose rejections say that the handler has not run.
+    package init(
+        format: ErrorFormat = .problem, policy: ResiliencePolicy? = nil, translate: HostSettings.ErrorTranslation?
+    ) {
+        self.format = format
         self.policy = policy
-        translate = settings.translateError
+        self.translate = translate
     }
 
     /// Returns the problem for an error. An unexpected one is logged, and becomes a 500 without details.
     ///
     /// - Parameter place: names the route or the method in the log.
-    func problem(of error: any Error, logger: Logger, at place: @autoclosure () -> Logger.Metadata) -> Problem {
-        let error: any Error = translate?(error, logger) ?? error
-        if let rejection = error as? ResilienceError, let problem = Problem(rejection: rejection, of: policy) {
+    package func problem(of error: any Error, logger: Logger, at place: @autoclosure () -> Logger.Metadata) -> Problem {
+        if let policy, let rejection = error as? ResilienceError,
+            let problem = Problem(rejection: rejection, of: policy)
+        {
             return problem
         }
+        let error: any Error = translate?(error, logger) ?? error
         if let problem = Problem(thrown: error), problem.status != 500 || error is Problem || error is HTTPError {
             return problem
         }

@@ -105,7 +105,7 @@ public struct ServiceHost: Service {
         config.identify(as: self.id)
         ownStore = store == nil ? EmbeddedStore() : nil
         self.store = store ?? ownStore!
-        errors = ErrorMapper(settings, policy: policy)
+        errors = ErrorMapper(format: settings.errorFormat, policy: policy, translate: settings.translateError)
         StandardRoutes(health: health, metrics: self.metrics, settings: settings).add(to: declarations)
         if !rpc.isEmpty { declarations.addMethods(of: rpc, describesProto: settings.rpcPort != nil) }
         if !rpc.isEmpty, settings.servesJSONRPC { declarations.addJSONRPC(of: rpc, further: batchResponder, errors) }

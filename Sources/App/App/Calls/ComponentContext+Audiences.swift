@@ -46,7 +46,6 @@ extension ComponentContext {
         for method in service.outlines where !audience.rules.isEmpty {
             restricted = applyingRules(of: check, to: method.signature, taking: method.input, in: restricted)
         }
-        restricted = DatabaseProblems(logger: logger).around(restricted)
         return audience.needsToken ? restricted.checkingCallers { try check.checkToken() } : restricted
     }
 

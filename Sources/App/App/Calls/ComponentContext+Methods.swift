@@ -20,7 +20,6 @@ extension ComponentContext {
     }
 
     func addInternal(_ service: RPCService) {
-        let service = DatabaseProblems(logger: logger).around(service)
         declare { $0.methods.append(service) }
     }
 

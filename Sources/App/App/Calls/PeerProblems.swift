@@ -6,12 +6,10 @@ public struct PeerProblems: RouterMiddleware {
     public typealias Context = ServiceContext
 
     private let detail: String
-    private let logger: Logger
 
     /// Creates the middleware. Clients get `detail` in place of the original text.
-    public init(detail: String, logger: Logger) {
+    public init(detail: String) {
         self.detail = detail
-        self.logger = logger
     }
 
     /// Calls `next`, and rethrows the `Problem` of a failed peer call with its detail replaced.
@@ -22,13 +20,11 @@ public struct PeerProblems: RouterMiddleware {
         do {
             return try await next(request, context)
         } catch {
-            throw request.uri.path.hasPrefix("/internal/") ? error : hiding(error, context.logger)
+            throw request.uri.path.hasPrefix("/internal/") ? error : Self.hiding(error, behind: detail, context.logger)
         }
     }
 
-    package func around(_ service: RPCService) -> RPCService { service.mappingErrors { hiding($0, logger) } }
-
-    private func hiding(_ error: any Error, _ logger: Logger) -> any Error {
+    static func hiding(_ error: any Error, behind detail: String, _ logger: Logger) -> any Error {
         guard var problem = error as? Problem, problem.failedService != nil, problem.slug == nil else { return error }
         // A 503 is routine under overload.
         logger.log(

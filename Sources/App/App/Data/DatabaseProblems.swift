@@ -1,32 +1,25 @@
 public import ApusHosting
-public import ApusRPC
+import ApusRPC
 public import Hummingbird
-public import Logging
+import Logging
 
 /// Maps database failures to responses: 409, 413 or 422 if the values of the request cannot be stored, 503 if nothing was done,
 /// and 502 if the outcome is unknown.
+///
+/// The hosts of an `App` do this by themselves. Add it to the router of a `ServiceHost`, or inside a middleware that must see the result.
 public struct DatabaseProblems: RouterMiddleware {
     /// The request context of a `ServiceHost`.
     public typealias Context = ServiceContext
 
-    private let logger: Logger
-
-    /// Creates the middleware. `logger` is for RPC calls; a request uses the logger of its context.
-    public init(logger: Logger) {
-        self.logger = logger
-    }
+    /// Creates the middleware, which logs to the logger of each request.
+    public init() {}
 
     /// Calls `next`, and rethrows a database failure as a `Problem`.
     public func handle(
         _ request: Request, context: ServiceContext,
         next: @concurrent (Request, ServiceContext) async throws -> Response
     ) async throws -> Response {
-        do { return try await next(request, context) } catch { throw problem(for: error, context.logger) }
-    }
-
-    /// Returns `service` with the same responses to its calls.
-    public func around(_ service: RPCService) -> RPCService {
-        service.mappingErrors { problem(for: $0, logger) }
+        do { return try await next(request, context) } catch { throw Self.problem(for: error, context.logger) }
     }
 
     /// The details name no table or constraint, which only the log shows.
@@ -46,7 +39,7 @@ public struct DatabaseProblems: RouterMiddleware {
         }
     }
 
-    private func problem(for error: any Error, _ logger: Logger) -> any Error {
+    static func problem(for error: any Error, _ logger: Logger) -> any Error {
         if (error as? SQLError)?.code == .invalidCursor { return Problem.badRequest("The cursor is not valid here.") }
         if let failure = error as? SQLError, !failure.isProgramError,
             var problem = Self.problem(forValues: failure.code)

@@ -30,6 +30,9 @@ public protocol App: SendableMetatype {
     /// Returns services that start with each process, and stop after its components. If one ends, the process stops.
     static func services(_ app: AppContext) throws -> [any Service]
     /// The middleware around all requests to the public HTTP port. The default is none.
+    ///
+    /// Its task is cancelled when the client disconnects. It must not call Hummingbird's `consumeWithInboundCloseHandler`
+    /// or `consumeWithCancellationOnInboundClose`, which trap for the request of a method.
     static var middleware: [any MiddlewareProtocol<Request, Response, ServiceContext>] { get }
     /// The body of the public port's errors. The default is `.problem`, which is RFC 9457.
     static var errorFormat: ErrorFormat { get }

@@ -144,7 +144,6 @@ extension Component {
         app.component = Self.self
         app.hasDatabase = hasDatabase
         if let partitionKey { app.follow(partitionKey) }
-        app.router.add(middleware: CallerProblems(logger: app.logger))
         try app.environment.secrets.check(variables)
         try await build(app)
         if queuesMail { app.declareMailJob() }

@@ -40,10 +40,9 @@ extension ComponentContext {
         declare("the limits of \(route)") { $0.limits.append(limit) }
     }
 
-    /// Puts `CallerProblems` around the methods, and the limits around the exposed methods and the routes.
+    /// Puts the limits around the exposed methods and the routes.
     func applyRequestRules() throws {
-        let problems = CallerProblems(logger: logger)
-        var exposed: [RPCService] = parts.exposed.map { $0.mappingErrors(problems.problem) }
+        var exposed: [RPCService] = parts.exposed
         for limit in parts.limits {
             let (name, bytes): (String, Int?) = (limit.rule.name, limit.rule.maxBodyBytes)
             if plainRoutes.contains(where: { RequestRules.key($0.method, $0.path) == limit.route }) {
@@ -65,6 +64,6 @@ extension ComponentContext {
             hostSettings.requestTimeout = max(hostSettings.requestTimeout, limit.timeout ?? .zero)
         }
         declare { $0.exposed = exposed }
-        declare { $0.methods = $0.methods.map { $0.mappingErrors(problems.problem) } + $0.limits.compactMap(\.counter) }
+        declare { $0.methods += $0.limits.compactMap(\.counter) }
     }
 }

@@ -19,7 +19,7 @@ struct RunRoutes: Sendable {
     var announcement: any Service { token.announcement(of: "the runs") }
 
     func add(to router: Router<ServiceContext>) {
-        let routes = router.group().add(middleware: DatabaseProblems(logger: logger))
+        let routes = router.group().add(middleware: DatabaseProblems())
         routes.post(RouterPath(RunAPI.listPath)) { request, context -> Response in
             try await Response.json(runs.list(token.input(of: request, context)))
         }

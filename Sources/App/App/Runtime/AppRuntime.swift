@@ -230,6 +230,7 @@ public struct AppRuntime: Sendable {
         hostSettings.configCenter = context.config ?? hostSettings.configCenter
         // Only the owner of a partition encodes responses for clients, which are those of its plain routes.
         if partition == nil { hostSettings.hasMillisecondDates = false }
+        hostSettings.translateError = AppProblems.translate
         let runs: RunRoutes? = RunRoutes(context)
         let eventRoutes: EventRoutes? = EventRoutes(context, brokers: events, subscriptions: subscriptions)
         let announcements: [(any Service)?] = [runs?.announcement, eventRoutes?.announcement]
@@ -247,7 +248,7 @@ public struct AppRuntime: Sendable {
             eventRoutes?.add(to: router)
             for middleware in context.parts.internalMiddleware { router.add(middleware: middleware) }
             if let injected { router.add(middleware: injected) }
-            router.add(middleware: DatabaseProblems(logger: logger))
+            router.add(middleware: DatabaseProblems())
             for add in context.parts.internalRoutes { try add(router) }
         }
         policies?.add(host.policy, as: LivePolicies.host(of: instance.component))

@@ -53,18 +53,15 @@ package enum PublicPort {
         cors.origins += corsOrigins
         if !cors.origins.isEmpty { settings.corsHeaders = { [cors] in cors.headers(for: $0) ?? unlisted } }
         settings.foreignOriginDetail = "To allow pages of other origins, list them in App.cors or APUS_CORS_ORIGINS."
-        let peerProblems = PeerProblems(detail: "A part of the application is unavailable.", logger: logger)
-        let methods = RPCService.merged(components.flatMap(\.parts.exposed)).map(peerProblems.around)
-        settings.translateError = { CallerProblems(logger: $1).problem(for: $0) }
+        settings.translateError = AppProblems.translateForClients
         let routes = RouteDeclarations(settings)
         if !cors.origins.isEmpty { routes.add(middleware: try CORSHandler(cors)) }
         if !hubs.isEmpty, !app.middleware.isEmpty { routes.add(middleware: DeclaredStream.OriginalHead()) }
         for middleware in app.middleware + innermost { routes.add(middleware: middleware) }
-        let plain = routes.group().add(middleware: peerProblems).add(middleware: DatabaseProblems(logger: logger))
-        for component in components { plain.addRoutes(component.router) }
+        for component in components { routes.addRoutes(component.router) }
         return ServiceHost(
             name ?? app.name, declarations: routes, id: id, store: components[0].store, settings: settings,
-            health: health, logger: logger, rpc: methods)
+            health: health, logger: logger, rpc: RPCService.merged(components.flatMap(\.parts.exposed)))
     }
 
     private static func routeRules(of components: [ComponentContext]) -> [String: RouteRules] {

@@ -2,15 +2,11 @@ extension Harness {
     /// The attempts at an idempotent call whose component crashes.
     private static let maxAttempts: Int = 3
 
-    var peerProblems: PeerProblems { PeerProblems(detail: "A part of the application is unavailable.", logger: logger) }
-
     func callExposed<Input, Output>(_ method: RPCMethod<Input, Output>, _ input: Input) async throws -> Output {
         guard let owner = processes.first(where: { $0.context.parts.exposed.handling(method.signature) != nil }) else {
             throw Problem.notFound("No component exposes \(method.signature.name).")
         }
-        return try await call(method, input, at: owner.name, isPublic: true) { [peerProblems] in
-            $0.exposed.map(peerProblems.around)
-        }
+        return try await call(method, input, at: owner.name, isPublic: true) { $0.exposed }
     }
 
     func callPeer<Input, Output>(_ method: RPCMethod<Input, Output>, _ input: Input, at component: String) async throws

@@ -15,7 +15,7 @@ extension ComponentContext {
         // The gateway appends to X-Forwarded-For, by which the host tells anonymous callers apart.
         hostSettings.trustedProxies = 1
         let detail: String = "A part of the shop is unavailable at the moment. Please try again shortly."
-        internalMiddleware(PeerProblems(detail: detail, logger: logger))
+        internalMiddleware(PeerProblems(detail: detail))
         if let partition, let buyers {
             internalMiddleware(
                 BuyerMiddleware(component: instance.component, partition: partition, client: client, verifier: buyers))

@@ -48,15 +48,6 @@ extension RPCService {
         }
     }
 
-    package func mappingErrors(_ transform: @escaping @Sendable (any Error) -> any Error) -> RPCService {
-        replacingBodies { _, body in
-            switch body {
-            case .unary(let body): .unary { do { return try await body($0) } catch { throw transform(error) } }
-            case .streaming(let body): .streaming { do { try await body($0) } catch { throw transform(error) } }
-            }
-        }
-    }
-
     /// Returns a copy of the service in which the unary method `name` is wrapped in `limit`, and rejects inputs larger
     /// than `maxBytes`. If `isStrict` is false, that method also ignores unknown members in JSON input.
     package func limiting(

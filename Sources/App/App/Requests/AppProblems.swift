@@ -1,18 +1,9 @@
 import ApusSecurity
 
-/// Maps the errors of a component's handlers that callers cause: a duplicate key, an exceeded rate limit, too many logins,
-/// and large saga states and events.
-struct CallerProblems: RouterMiddleware {
-    let logger: Logger
-
-    func handle(
-        _ request: Request, context: ServiceContext,
-        next: @concurrent (Request, ServiceContext) async throws -> Response
-    ) async throws -> Response {
-        do { return try await next(request, context) } catch { throw problem(for: error) }
-    }
-
-    func problem(for error: any Error) -> any Error {
+/// The errors that only an application knows, and the problems that its hosts make of them. See `ErrorMapper`.
+package enum AppProblems {
+    /// Translates the errors of the database, an exceeded rate limit, too many logins, and large saga states and events.
+    package static func translate(_ error: any Error, _ logger: Logger) -> any Error {
         if let error = error as? ResilienceError, error.code == .rateLimited {
             return Problem.tooManyRequests("The rate limit is exceeded.", retryAfter: error.retryAfter ?? .seconds(1))
         }
@@ -28,8 +19,15 @@ struct CallerProblems: RouterMiddleware {
         if let error = error as? SagaError, error.code == .overloaded {
             return Problem.unavailable(error.message, policy: "sagas", retryAfter: .seconds(1))
         }
-        guard (error as? SQLError)?.code == .uniqueViolation else { return error }
+        guard (error as? SQLError)?.code == .uniqueViolation else {
+            return DatabaseProblems.problem(for: error, logger)
+        }
         logger.info("a request has a duplicate key", metadata: ["error": "\(error)"])
         return Problem("duplicate-key", status: 409, title: "Duplicate Key", detail: "This already exists.")
+    }
+
+    /// Is like `translate`, for the public port, whose clients must not learn the addresses of peers.
+    static func translateForClients(_ error: any Error, _ logger: Logger) -> any Error {
+        PeerProblems.hiding(translate(error, logger), behind: "A part of the application is unavailable.", logger)
     }
 }
