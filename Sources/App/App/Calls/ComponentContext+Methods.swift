@@ -40,8 +40,10 @@ extension ComponentContext {
         addInternal(service)
         addPublic(service, for: audience)
         guard let example, let request = try? method.exampleRequest(example) else { return }
+        let headers: [String] = request.headers.map { "\($0.name): \($0.value)" }
         declare { parts in
             parts.exposedRoutes[parts.exposedRoutes.count - 1].exampleTarget = request.target
+            parts.exposedRoutes[parts.exposedRoutes.count - 1].exampleHeaders = headers.isEmpty ? nil : headers
             parts.exposedRoutes[parts.exposedRoutes.count - 1].exampleBody = request.body
         }
     }

@@ -84,6 +84,13 @@ extension AppContract.Method {
         route = audience != nil && signature.streaming == .none ? "\(signature.restMethod) \(signature.restPath)" : nil
         request = catalog.expression(for: stepInput ?? method.input)
         response = catalog.expression(for: method.output)
+        idempotencyKey = signature.idempotencyKey
+        guard route != nil else { return }
+        // A contract that names no status stays the same for a method that declares none.
+        statuses = signature.statuses == [usualStatus] ? nil : signature.statuses
+        let names: [(String, String)] = signature.headers.map { ($0.member, $0.name) }
+        headers = names.isEmpty ? nil : Dictionary(names) { first, _ in first }
+        responseHeaders = signature.responseHeaders.isEmpty ? nil : signature.responseHeaders.sorted()
     }
 }
 

@@ -31,8 +31,17 @@ package struct AppContract: Codable, Equatable, Sendable {
         var route: String?
         var request: String
         var response: String
+        /// The statuses of a success, with the default first; nil for an internal method, and for the usual 200 or 204.
+        var statuses: [Int]?
+        /// The request headers of the route, by the members that they carry.
+        var headers: [String: String]?
+        var responseHeaders: [String]?
+        /// The member by which a repeated call is recognized.
+        var idempotencyKey: String?
 
         var isPublic: Bool { audience != "internal" }
+        /// The status of a success if `statuses` is nil.
+        var usualStatus: Int { ["NoContent", "Reply<NoContent>"].contains(response) ? 204 : 200 }
     }
 
     struct Subscription: ContractEntry {

@@ -67,6 +67,8 @@ struct ContractComparison {
         for method in before.methods {
             if let current = after.methods[named: method.name] {
                 compareDeclarations(method, current)
+                compareIdempotencyKeys(method, current)
+                compareStatusesAndHeaders(method, current)
                 let isPublic: Bool = method.isPublic && current.isPublic
                 compareTypes(method.request, current.request, in: .request(of: method.name, isPublic: isPublic))
                 compareTypes(method.response, current.response, in: .response(of: method.name, isPublic: isPublic))

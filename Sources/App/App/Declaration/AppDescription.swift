@@ -39,6 +39,8 @@ package struct AppDescription: Codable, Equatable, Sendable {
         package var audience: String?
         /// The percent-encoded path and query of a valid request, if the component declares an example.
         package var exampleTarget: String?
+        /// The header lines of that request; nil if it has none.
+        package var exampleHeaders: [String]?
         /// The JSON body of that request.
         package var exampleBody: String?
     }

@@ -36,6 +36,7 @@ extension ComponentContext {
             var found: OpenAPIRoute = method ?? parts.documented[RequestRules.key(route.method, route.path)] ?? .init()
             (found.method, found.path, found.tag) = (route.method, route.path, found.tag ?? instance.component)
             if route.needsToken { found.scopes = route.scope.map { [$0] } ?? [] }
+            found.audience = route.audience
             return found
         }
     }
@@ -51,7 +52,7 @@ extension App {
     static func openAPIDocument(of built: [ComponentContext]) -> [UInt8] {
         let issuers: [String] = login.compactMap { $0.issuer?.names.first }.filter { $0.contains("://") }
         return OpenAPIDocument.encode(
-            name, version: apiVersion, issuers: issuers, errorType: errorFormat.bodyType,
+            name, version: apiVersion, issuers: issuers, tokenPlaces: tokenPlaces, errorType: errorFormat.bodyType,
             routes: built.flatMap(\.operations))
     }
 }

@@ -10,24 +10,24 @@ package enum OpenAPIDocument {
     package static func encode(_ title: String, _ services: [RPCService], errorType: (any Decodable.Type)? = nil)
         -> [UInt8]
     {
-        encode(title, version: "1.0.0", issuers: [], errorType: errorType, routes: OpenAPIRoute.all(of: services))
+        encode(
+            title, version: "1.0.0", issuers: [], tokenPlaces: [], errorType: errorType,
+            routes: OpenAPIRoute.all(of: services))
     }
 
     /// Returns the OpenAPI document for `routes`, as indented JSON with sorted keys.
     ///
     /// - Parameters:
     ///   - issuers: the URLs of the OpenID Connect providers whose tokens are accepted.
+    ///   - tokenPlaces: the places of tokens besides `Authorization: Bearer`.
     ///   - errorType: the body of errors, or nil for `Problem`.
     package static func encode(
-        _ title: String, version: String, issuers: [String], errorType: (any Decodable.Type)?, routes: [OpenAPIRoute]
+        _ title: String, version: String, issuers: [String], tokenPlaces: [TokenPlace],
+        errorType: (any Decodable.Type)?, routes: [OpenAPIRoute]
     ) -> [UInt8] {
         var (schemas, names): (OpenAPISchemas, UniqueNames) = (OpenAPISchemas(), UniqueNames())
         let failure: JSONValue = failure(of: errorType, &schemas)
-        var schemes: [String: JSONValue] = ["bearer": ["type": "http", "scheme": "bearer"]]
-        for (index, issuer) in issuers.enumerated() {
-            let url: String = issuer + (issuer.hasSuffix("/") ? "" : "/") + ".well-known/openid-configuration"
-            schemes["oidc\(index + 1)"] = ["type": "openIdConnect", "openIdConnectUrl": .string(url)]
-        }
+        let schemes: [String: JSONValue] = securitySchemes(issuers: issuers, tokenPlaces: tokenPlaces)
         var (paths, shapes): ([String: [String: JSONValue]], [String: String]) = ([:], [:])
         for var route in routes where methods.contains(route.method) {
             var wildcards = UniqueNames()
@@ -58,6 +58,30 @@ package enum OpenAPIDocument {
         return [UInt8](json) + [0x0A]
     }
 
+    private static func securitySchemes(issuers: [String], tokenPlaces: [TokenPlace]) -> [String: JSONValue] {
+        var schemes: [String: JSONValue] = ["bearer": ["type": "http", "scheme": "bearer"]]
+        for (index, issuer) in issuers.enumerated() {
+            let url: String = issuer + (issuer.hasSuffix("/") ? "" : "/") + ".well-known/openid-configuration"
+            schemes["oidc\(index + 1)"] = ["type": "openIdConnect", "openIdConnectUrl": .string(url)]
+        }
+        var names = UniqueNames()
+        for place in tokenPlaces {
+            switch place.kind {
+            case .authorization:
+                // Tools support only the registered schemes of the type `http`.
+                let description: JSONValue = .string("The word `\(place.name)`, a space, and the token")
+                schemes[names.take("authorization")] = [
+                    "type": "apiKey", "in": "header", "name": "Authorization", "description": description,
+                ]
+            case .header:
+                schemes[names.take("header")] = ["type": "apiKey", "in": "header", "name": .string(place.name)]
+            case .cookie:
+                schemes[names.take("cookie")] = ["type": "apiKey", "in": "cookie", "name": .string(place.name)]
+            }
+        }
+        return schemes
+    }
+
     /// Returns the names of a path's parameters, or the text around the parameters if `areNames` is false.
     private static func parts(of path: String, areNames: Bool = true) -> [String] {
         let all: [Substring] = path.split(omittingEmptySubsequences: false) { $0 == "{" || $0 == "}" }
@@ -76,7 +100,9 @@ package enum OpenAPIDocument {
         }
         var responses: [String: JSONValue] = successes(route, &schemas)
         responses["default"] = failure
+        if route.audience != nil { responses["403"] = failure }
         var operation: [String: JSONValue] = ["responses": .object(responses)]
+        if let audience = route.audience { operation["description"] = .string("Who may call: \(audience).") }
         if let tag = route.tag { operation["tags"] = [.string(tag)] }
         if !parameters.isEmpty { operation["parameters"] = .array(parameters) }
         operation["requestBody"] = json

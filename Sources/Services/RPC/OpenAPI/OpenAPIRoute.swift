@@ -20,6 +20,8 @@ package struct OpenAPIRoute: Sendable {
     var responseHeaders: [String] = []
     /// The scopes that the token must have; nil if the route needs no token.
     package var scopes: [String]?
+    /// The callers that the route admits, if `scopes` does not say all about them.
+    package var audience: String?
 
     package init() {}
 

@@ -79,6 +79,25 @@ struct AppOpenAPITests {
         static func build(_ app: ComponentContext) { app.document("GET /lost") }
     }
 
+    @Test func `the document has the places of tokens and the rules of audiences`() async throws {
+        let document = try await APIDocument(of: Forum.self)
+        #expect(document["components", "securitySchemes", "authorization", "name"] == "Authorization")
+        #expect(
+            document["components", "securitySchemes", "header"] == [
+                "type": "apiKey", "in": "header", "name": "X-API-Key",
+            ])
+        #expect(
+            document["components", "securitySchemes", "cookie"] == [
+                "type": "apiKey", "in": "cookie", "name": "session",
+            ])
+        #expect(
+            document["paths", "/token", "get", "security"] == [
+                ["authorization": []], ["bearer": []], ["cookie": []], ["header": []],
+            ])
+        #expect(document["paths", "/token", "get", "description"] == "Who may call: users (not banned).")
+        #expect(document["paths", "/token", "get", "responses", "403"] != .null)
+    }
+
     @Test func `the port serves the exported document, also without methods`() async throws {
         let (museum, depot) = (try await APIDocument(of: Museum.self), try await APIDocument(of: Depot.self))
         #expect(museum["info"] == ["title": "museum", "version": "2.1.0"])
