@@ -145,10 +145,15 @@ private struct TypeComparison {
                     "Keep it until nothing uses it. To rename a property, keep its key in `CodingKeys`.")
                 continue
             }
-            if (field.optional == true) != (current.optional == true) {
+            let earlierForm = MemberForm(field, among: old)
+            let currentForm = MemberForm(current, among: new)
+            if let change = currentForm.change(from: earlierForm, in: use) {
+                let text: String = "\(subject) \(change.text)"
+                if let advice = change.advice { reject(text, advice) } else { allow(text) }
+            } else if (field.optional == true) != (current.optional == true) {
                 compareOptionality(of: subject, isNowOptional: current.optional == true)
             }
-            pending.append(Pair(before: field.type, after: current.type, subject: subject))
+            pending.append(Pair(before: earlierForm.valueType, after: currentForm.valueType, subject: subject))
         }
         for field in after.missing(from: before) {
             if field.optional == true {

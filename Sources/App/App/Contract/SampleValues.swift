@@ -65,7 +65,7 @@ final class SampleValues {
     }
 }
 
-/// A type of the standard library that a contract describes by its elements.
+/// A generic type that a contract describes by its elements.
 protocol ContainerType: Decodable {
     static func expression(in catalog: TypeCatalog) -> String
     static func sample(from samples: SampleValues) -> Self
@@ -99,4 +99,17 @@ extension Optional: ContainerType, OptionalType where Wrapped: Decodable {
 
     static func expression(in catalog: TypeCatalog) -> String { "\(catalog.expression(for: Wrapped.self))?" }
     static func sample(from samples: SampleValues) -> Wrapped? { nil }
+}
+
+/// A type whose key may be missing, although the property is no optional.
+protocol OmissibleType {}
+
+extension Nullable: ContainerType, OmissibleType where Wrapped: Decodable {
+    static func expression(in catalog: TypeCatalog) -> String { Wrapped?.expression(in: catalog) }
+    static func sample(from samples: SampleValues) -> Nullable<Wrapped> { Nullable(wrappedValue: nil) }
+}
+
+extension Patch: ContainerType, OmissibleType where Value: Decodable {
+    static func expression(in catalog: TypeCatalog) -> String { "Patch<\(catalog.expression(for: Value.self))>" }
+    static func sample(from samples: SampleValues) -> Patch<Value> { .absent }
 }

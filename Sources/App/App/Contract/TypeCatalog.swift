@@ -74,10 +74,9 @@ final class TypeCatalog {
             for (name, key) in probe.declaredKeys where !reads.contains(where: { $0.path == key.stringValue }) {
                 guard let stored = (properties[name] ?? properties["_\(name)"]) as? any Decodable.Type else { continue }
                 let wrapped: (any Decodable.Type)? = (stored as? any OptionalType.Type)?.wrappedType
+                let isOptional: Bool = wrapped != nil || stored is any OmissibleType.Type
                 reads.append(
-                    .init(
-                        path: key.stringValue, number: key.intValue, type: wrapped ?? stored, isOptional: wrapped != nil
-                    ))
+                    .init(path: key.stringValue, number: key.intValue, type: wrapped ?? stored, isOptional: isOptional))
             }
             definition.opaque = "It did not decode from sample values, so fields may be missing or inexact."
         }

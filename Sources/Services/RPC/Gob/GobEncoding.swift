@@ -54,6 +54,6 @@ private struct GobWritableSingleValue: SingleValueEncodingContainer {
     let writer: GobWriter
     var codingPath: [any CodingKey] { [] }
 
-    func encodeNil() throws { throw writer.error(0, "gob allows nil only in fields") }
+    func encodeNil() throws { throw writer.error(0, "gob has no null, so only an optional field can be nil") }
     func encode<Value: Encodable>(_ value: Value) throws { try writer.single(value) }
 }

@@ -89,6 +89,7 @@ private struct GobPlanBuilder {
         case .string, .decimal: return add(.string, GobTypes.string)
         case .bytes, .byteArray: return add(.bytes, GobTypes.bytes)
         case .enumeration(let enumeration): return try add(enumeration.rawValue)
+        case .nullable(let wrapped): return try add(wrapped)
         case .date:
             let node = addDefined(.time)
             define(node, 4, "Time", [])

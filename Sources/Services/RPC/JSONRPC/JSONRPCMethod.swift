@@ -35,7 +35,7 @@ struct JSONRPCMethod: Sendable {
             let fields = zip(structure.fields.lazy.map(\.name), elements).map { (name: $0, value: $1) }
             return JSONPayload(input: .object(fields))
         case .array: return JSONPayload(input: params ?? .array([]), name: "params")
-        case .dictionary, .reference, nil: return JSONPayload(input: params ?? .emptyObject)
+        case .dictionary, .reference, .nullable, nil: return JSONPayload(input: params ?? .emptyObject)
         case .bool, .integer, .float, .double, .string, .bytes, .byteArray, .date, .decimal, .enumeration, .json:
             let elements = params?.elements ?? []
             guard elements.count == 1 else {

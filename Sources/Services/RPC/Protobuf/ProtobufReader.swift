@@ -153,8 +153,9 @@ final class ProtobufReader {
         _ type: Value.Type, _ field: ProtobufField.Pointer, _ own: Int
     ) throws -> Value {
         let shape = field.pointee.message!
-        if shape.pointee.isBox { return try value(type, shape.pointee.fields.baseAddress!, slot(own + 1)) }
-        return try Value(from: ProtobufDecoder(reader: self, field: field, own: own))
+        guard shape.pointee.isBox else { return try Value(from: ProtobufDecoder(reader: self, field: field, own: own)) }
+        if shape.pointee.requiresValue, slot(own + 1).count == 0 { throw DecodingError.invalid("it cannot be null.") }
+        return try value(type, shape.pointee.fields.baseAddress!, slot(own + 1))
     }
 
     /// Pushes a nested message and its fields onto the reader's stack. `body` gets the stack index of the message.

@@ -5,6 +5,8 @@ struct ProtobufShape {
     let name: String
     /// Whether this message only wraps a non-struct type, such as `Int` or an optional, in one field named `value`.
     let isBox: Bool
+    /// Whether this is the box of a `Patch` that rejects null, so that it must not be empty.
+    let requiresValue: Bool
     let fields: UnsafeBufferPointer<ProtobufField>
     let keys = ProtobufKeys()
     /// Maps a field number to its index in `fields`, or to -1 if unused. Numbers above `maximumDense` need a search.
@@ -12,9 +14,10 @@ struct ProtobufShape {
 
     static let maximumDense = 1024
 
-    init(name: String, isBox: Bool, fields: [ProtobufField]) {
+    init(name: String, isBox: Bool, requiresValue: Bool = false, fields: [ProtobufField]) {
         self.name = name
         self.isBox = isBox
+        self.requiresValue = requiresValue
         let storage = UnsafeMutableBufferPointer<ProtobufField>.allocate(capacity: max(fields.count, 1))
         _ = storage.initialize(from: fields)
         self.fields = UnsafeBufferPointer(rebasing: storage[..<fields.count])

@@ -55,18 +55,40 @@ struct ProtobufShapes {
             guard !fields.contains(where: { $0.number == field.number }) else {
                 throw .init(place: "\(structure.name).\(field.name)", reason: "two fields are number \(field.number)")
             }
-            fields.append(try self.field(field.name, field.number, field.schema, isOptional: field.isOptional))
+            if field.form.isPatch {
+                fields.append(try patch(field))
+            } else {
+                fields.append(try self.field(field.name, field.number, field.schema, isOptional: field.isOptional))
+            }
         }
         shape.initialize(to: ProtobufShape(name: structure.name, isBox: false, fields: fields))
         return ProtobufShape.Pointer(shape)
     }
 
+    /// Describes a `Patch`. It is a box, which is missing if the patch is absent, and empty for null.
+    ///
+    /// The box is the same whether or not null is allowed, so that a field can become nullable without breaking clients.
+    /// A list that rejects null is the exception, because other programs send an empty list as an empty box.
+    private mutating func patch(_ field: TypeSchema.Field) throws(TypeSchema.Unknown) -> ProtobufField {
+        let isList: Bool =
+            switch field.schema {
+            case .array, .dictionary: true
+            default: false
+            }
+        let rejectsNull: Bool = field.form == .patch
+        let box: ProtobufShape.Pointer = try box(
+            field.schema, isOptional: !(isList && rejectsNull), requiresValue: rejectsNull && !isList)
+        return ProtobufField(
+            name: field.name, number: field.number, form: .message, tag: UInt32(field.number) << 3 | 2, writesZero: true,
+            isOptional: true, schema: field.schema, message: box, element: nil, packed: nil)
+    }
+
     private mutating func box(
-        _ schema: TypeSchema, isOptional: Bool = false
+        _ schema: TypeSchema, isOptional: Bool = false, requiresValue: Bool = false
     ) throws(TypeSchema.Unknown) -> ProtobufShape.Pointer {
         let field = try field("value", 1, schema, isOptional: isOptional)
-        return Self.keep(
-            ProtobufShape(name: (isOptional ? "Optional" : "") + schema.word + "Value", isBox: true, fields: [field]))
+        let name: String = (isOptional ? "Optional" : "") + schema.word + "Value"
+        return Self.keep(ProtobufShape(name: name, isBox: true, requiresValue: requiresValue, fields: [field]))
     }
 
     private mutating func field(
@@ -85,6 +107,8 @@ struct ProtobufShapes {
         case .string, .decimal: form = .text
         case .bytes, .byteArray: form = .bytes
         case .date: form = .date
+        case .nullable(let wrapped):
+            return try field(name, number, wrapped, isOptional: isOptional, writesZero: writesZero, hasTag: hasTag)
         case .json:
             throw .init(
                 place: (enclosing.last.map { "\($0.name)." } ?? "") + name,
@@ -102,7 +126,7 @@ struct ProtobufShapes {
         case .array(let inner):
             form = .repeated
             element = try item(name, number, inner)
-            own = inner
+            own = inner.nonNull
             if let wire = element?.wire, wire != 2 {
                 packed = try field(name, number, inner, writesZero: true, hasTag: false)
             }
@@ -123,6 +147,7 @@ struct ProtobufShapes {
         _ name: String, _ number: Int, _ schema: TypeSchema
     ) throws(TypeSchema.Unknown) -> ProtobufField {
         switch schema {
+        case .nullable(let wrapped): return try item(name, number, wrapped)
         case .array, .dictionary:
             let box = try box(schema)
             return ProtobufField(
@@ -157,6 +182,7 @@ extension TypeSchema {
         case .enumeration(let enumeration): enumeration.name
         case .structure(let structure): structure.name
         case .reference(let name): name
+        case .nullable(let wrapped): wrapped.word
         case .array(let element): element.word + "List"
         case .dictionary(let key, let value): "\(key.word)\(value.word)Map"
         }

@@ -57,6 +57,7 @@ extension TypeSchema {
     fileprivate func layout(within around: [String]) -> String {
         switch self {
         case .decimal: "Decimal"
+        case .nullable(let wrapped): wrapped.layout(within: around)
         case .enumeration(let enumeration): enumeration.rawValue.word
         case .array(let element): "[\(element.layout(within: around))]"
         case .dictionary(let key, let value): "[\(key.word):\(value.layout(within: around))]"
@@ -70,7 +71,18 @@ extension TypeSchema {
 extension TypeSchema.Structure {
     fileprivate func fieldLayouts(within around: [String]) -> [String] {
         fields.sorted { $0.number < $1.number }.map {
-            "\($0.number) \($0.name)\($0.isOptional ? "?" : ""):\($0.schema.layout(within: around + [name]))"
+            "\($0.number) \($0.name)\($0.presenceLayout):\($0.schema.layout(within: around + [name]))"
+        }
+    }
+}
+
+extension TypeSchema.Field {
+    /// A patch is encoded inside a wrapper message, whereas a nullable field is encoded like a plain one.
+    fileprivate var presenceLayout: String {
+        switch form {
+        case .plain, .nullable: isOptional ? "?" : ""
+        case .patch: "~"
+        case .nullablePatch: "~?"
         }
     }
 }

@@ -100,7 +100,7 @@ extension Set: SchemaContainer where Element: Decodable {
 
 extension Dictionary: SchemaContainer where Key: Decodable, Value: Decodable {
     static func schema(within around: [SchemaRecorder]) throws(TypeSchema.Unknown) -> TypeSchema {
-        let key = try SchemaRecorder.schema(of: Key.self, within: around)
+        let key = try SchemaRecorder.schema(of: Key.self, within: around).nonNull
         switch key {
         case .string, .integer:
             return .dictionary(key: key, value: try SchemaRecorder.schema(of: Value.self, within: around))
@@ -112,7 +112,28 @@ extension Dictionary: SchemaContainer where Key: Decodable, Value: Decodable {
 
 extension Optional: SchemaContainer where Wrapped: Decodable {
     static func schema(within around: [SchemaRecorder]) throws(TypeSchema.Unknown) -> TypeSchema {
-        try SchemaRecorder.schema(of: Wrapped.self, within: around)
+        .nullable(try SchemaRecorder.schema(of: Wrapped.self, within: around).nonNull)
     }
     static var empty: Wrapped? { nil }
+}
+
+/// A type that changes how the enclosing type codes a field.
+protocol SchemaMember: SchemaContainer {
+    static func form(isNullable: Bool) -> TypeSchema.Field.Form
+}
+
+extension Nullable: SchemaContainer, SchemaMember where Wrapped: Decodable {
+    static func schema(within around: [SchemaRecorder]) throws(TypeSchema.Unknown) -> TypeSchema {
+        try Wrapped?.schema(within: around)
+    }
+    static var empty: Nullable<Wrapped> { Nullable(wrappedValue: nil) }
+    static func form(isNullable: Bool) -> TypeSchema.Field.Form { .nullable }
+}
+
+extension Patch: SchemaContainer, SchemaMember where Value: Decodable {
+    static func schema(within around: [SchemaRecorder]) throws(TypeSchema.Unknown) -> TypeSchema {
+        try SchemaRecorder.schema(of: Value.self, within: around)
+    }
+    static var empty: Patch<Value> { .absent }
+    static func form(isNullable: Bool) -> TypeSchema.Field.Form { isNullable ? .nullablePatch : .patch }
 }

@@ -128,16 +128,23 @@ final class SchemaRecorder {
         return words.count > 1 ? words.joined(separator: "_") : String(words.first ?? "Value")
     }
 
-    fileprivate func add(_ key: any CodingKey, _ schema: TypeSchema, isOptional: Bool) {
+    private func add(_ key: any CodingKey, _ type: any Decodable.Type, _ schema: TypeSchema, isOptional: Bool) {
         guard !fields.contains(where: { $0.name == key.stringValue }) else { return }
         let number = key.intValue ?? (fields.last?.number ?? 0) + 1
-        fields.append(.init(name: key.stringValue, number: number, schema: schema, isOptional: isOptional))
+        let isNullable: Bool = schema != schema.nonNull
+        // A generic property whose type turns out to be an optional is written as null too, but its key is required.
+        let form: TypeSchema.Field.Form =
+            (type as? any SchemaMember.Type)?.form(isNullable: isNullable) ?? (isNullable ? .nullable : .plain)
+        fields.append(
+            TypeSchema.Field(
+                name: key.stringValue, number: number, schema: schema.nonNull, isOptional: isOptional || form.isPatch,
+                form: form))
     }
 
     fileprivate func value<Value: Decodable>(_ type: Value.Type, for key: any CodingKey) throws -> Value {
         do throws(TypeSchema.Unknown) {
             let (schema, value) = try Self.learn(type, within: around + [self])
-            add(key, schema, isOptional: mayBeNil == key.stringValue)
+            add(key, type, schema, isOptional: mayBeNil == key.stringValue)
             return value as! Value
         } catch {
             throw error.within(key)
@@ -146,7 +153,7 @@ final class SchemaRecorder {
 
     fileprivate func optional(_ type: any Decodable.Type, for key: any CodingKey) throws {
         do throws(TypeSchema.Unknown) {
-            add(key, try Self.schema(of: type, within: around + [self]), isOptional: true)
+            add(key, type, try Self.schema(of: type, within: around + [self]), isOptional: true)
         } catch {
             throw error.within(key)
         }

@@ -27,6 +27,8 @@ public indirect enum TypeSchema: Hashable, Sendable {
     case structure(Structure)
     /// A recursive reference to the innermost enclosing structure that has this name.
     case reference(String)
+    /// An element of an array or a dictionary that may be null. A field tells that by its `form`.
+    case nullable(TypeSchema)
 
     public struct Enumeration: Hashable, Sendable {
         public let name: String
@@ -52,11 +54,28 @@ public indirect enum TypeSchema: Hashable, Sendable {
     }
 
     public struct Field: Hashable, Sendable {
+        /// The way in which a field treats null.
+        public enum Form: Hashable, Sendable {
+            /// Null is never written. An optional field reads it like a missing one, and another field rejects it.
+            case plain
+            /// The field is always written, as null if it is nil. This is the form of a `@Nullable` property.
+            case nullable
+            /// A `Patch` that rejects null.
+            case patch
+            /// A `Patch` of an optional, for which null differs from a missing field.
+            case nullablePatch
+
+            var isPatch: Bool { self == .patch || self == .nullablePatch }
+        }
+
         public let name: String
         /// The coding key's integer value, or else the field's position, starting at 1.
         public let number: Int
+        /// The schema of the values other than null.
         public let schema: TypeSchema
+        /// Whether the type can be decoded without this field.
         public let isOptional: Bool
+        public internal(set) var form: Form = .plain
     }
 
     /// The error thrown when the schema of a type cannot be inferred.
@@ -67,6 +86,9 @@ public indirect enum TypeSchema: Hashable, Sendable {
 
         public var description: String { "no schema for \(place): \(reason)" }
     }
+
+    /// The schema of the values other than null.
+    var nonNull: TypeSchema { if case .nullable(let wrapped) = self { wrapped } else { self } }
 
     private static let known = Locked<[ObjectIdentifier: TypeSchema]>([:])
 
@@ -80,14 +102,14 @@ public indirect enum TypeSchema: Hashable, Sendable {
     public static func of(_ type: any Decodable.Type) throws(Unknown) -> TypeSchema {
         let id = ObjectIdentifier(type)
         if let schema = known.withLock({ $0[id] }) { return schema }
-        let schema = try SchemaRecorder.schema(of: type, within: [])
+        let schema = try SchemaRecorder.schema(of: type, within: []).nonNull
         known.withLock { $0[id] = schema }
         return schema
     }
 
     /// Like `of`, but includes the cases of enums that are not `CaseIterable`, and returns nil instead of throwing.
     package static func withAllCases(_ type: any Decodable.Type) -> TypeSchema? {
-        SchemaRecorder.$findsAllCases.withValue(true) { try? SchemaRecorder.schema(of: type, within: []) }
+        SchemaRecorder.$findsAllCases.withValue(true) { try? SchemaRecorder.schema(of: type, within: []).nonNull }
     }
 }
 

@@ -101,6 +101,32 @@ struct ContractTypeTests {
         #expect(try await broken(Base.self, Loosened.self) == Place.allCases.filter { $0 != .publicRequest })
     }
 
+    @Test func `null instead of a missing field breaks only the clients that read it`() async throws {
+        struct Omitted: Codable { var a: Int, b: String? }
+        struct Written: Codable {
+            var a: Int
+            @Nullable var b: String?
+        }
+        #expect(try await broken(Omitted.self, Written.self) == [.publicResponse])
+        #expect(try await broken(Written.self, Omitted.self) == [.publicResponse])
+        #expect(try await broken(Base.self, Written.self) == Place.allCases.filter { $0 != .publicRequest })
+        #expect(try await broken(Written.self, Base.self) == Place.allCases)
+    }
+
+    @Test func `a patch may begin to take null only in a public request`() async throws {
+        struct Plain: Codable { var b: String? }
+        struct Strict: Codable { var b: Patch<String> }
+        struct Clearable: Codable { var b: Patch<String?> }
+        struct Wider: Codable { var b: Patch<String>, c: Patch<Int?> }
+        struct Retyped: Codable { var b: Patch<Int> }
+        #expect(try await broken(Strict.self, Clearable.self) == Place.allCases.filter { $0 != .publicRequest })
+        #expect(try await broken(Clearable.self, Strict.self) == Place.allCases)
+        #expect(try await broken(Plain.self, Strict.self) == [.publicRequest, .publicResponse])
+        #expect(try await broken(Plain.self, Clearable.self) == Place.allCases)
+        #expect(try await broken(Strict.self, Wider.self) == [])
+        #expect(try await broken(Strict.self, Retyped.self) == Place.allCases)
+    }
+
     @Test func `a new case is compatible only in events and public requests`() async throws {
         enum Two: String, Codable { case a, b }
         enum Three: String, Codable { case c, a, b }
