@@ -147,12 +147,11 @@ package enum OpenAPIDocument {
     {
         let media: JSONValue
         switch body.kind {
-        // Describe an optional response as "the type, or the constant null". Apple's swift-openapi-generator mishandles
-        // the more usual spellings with `type: null` or `anyOf`.
         case .json(let type, true) where isResponse:
-            media = ["schema": ["oneOf": [schemas.schema(type), ["enum": .array([.null])]]]]
+            media = ["schema": OpenAPISchemas.unionWithNull(schemas.response(type))]
+        case .json(let type, false) where isResponse: media = ["schema": schemas.response(type)]
         case .json(let type, _): media = ["schema": schemas.schema(type)]
-        case .events(let type): media = ["schema": ["type": "string"], "x-data-schema": schemas.schema(type)]
+        case .events(let type): media = ["schema": ["type": "string"], "x-data-schema": schemas.response(type)]
         case .other(let schema): media = ["schema": schema]
         }
         return .object(Dictionary(body.contentTypes.map { ($0, media) }) { first, _ in first })

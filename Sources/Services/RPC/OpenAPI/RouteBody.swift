@@ -15,7 +15,7 @@ public struct RouteBody: Sendable {
 
     /// Describes a JSON body of `type`. If `type` is an `Optional`, a request may omit the body.
     public static func json(_ type: any Decodable.Type) -> RouteBody {
-        let kind: Kind = .json(TypeSchema.withAllCases(type), isOptional: type is any Nullable.Type)
+        let kind: Kind = .json(TypeSchema.withAllCases(type), isOptional: type is any OptionalBody.Type)
         return RouteBody(contentTypes: ["application/json"], kind: kind)
     }
 
@@ -52,5 +52,5 @@ public struct RouteBody: Sendable {
     }
 }
 
-private protocol Nullable {}
-extension Optional: Nullable {}
+private protocol OptionalBody {}
+extension Optional: OptionalBody {}

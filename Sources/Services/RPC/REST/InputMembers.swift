@@ -27,6 +27,9 @@ package struct InputMembers: Sendable {
 
     func schema(of name: String) -> TypeSchema? { RESTValue.member(name, of: schema) }
 
+    /// Returns whether null differs from leaving this member out. A query then has its name without an equals sign.
+    func distinguishesNull(_ name: String) -> Bool { fields.contains { $0.form == .nullablePatch && $0.name == name } }
+
     /// Returns whether the input declares this member. A dictionary declares none.
     func declares(_ name: String) -> Bool {
         fields.contains { $0.name == name } || keys?.init(stringValue: name) != nil

@@ -53,14 +53,17 @@ struct RESTCall {
     private func request() throws -> ServiceRequest {
         var request = ServiceRequest(route.method, try path())
         for header in route.headers {
-            guard let value = value(of: header.member) else { continue }
+            guard let value = value(of: header.member) else {
+                guard field(header.member)?.form == .nullablePatch, members.contains(where: { $0.name == header.member }) else { continue }
+                throw Problem.badRequest("The header \(header.name) cannot carry null.", field: header.member)
+            }
             request.headers.append((header.name, try header.text(value, as: schema(of: header.member))))
         }
         let placed: [String] = route.members + route.headers.map(\.member)
         let rest = members.filter { !placed.contains($0.name) }
         if route.usesQuery {
             let pairs = hasMembers ? rest : route.members.isEmpty ? [(name: RESTValue.name, value: json)] : []
-            let query = pairs.flatMap { Self.pairs($0, $1, schema(of: $0), isRequired: isRequired($0)) }
+            let query = pairs.flatMap { Self.pairs($0, $1, schema(of: $0), field($0)) }
             if !query.isEmpty { request.path += "?" + query.joined(separator: "&") }
         } else if hasMembers {
             request.body = Array(JSONFragment.object(rest).bytes)
@@ -91,19 +94,19 @@ struct RESTCall {
 
     private func schema(of name: String) -> TypeSchema? { hasMembers ? RESTValue.member(name, of: schema) : schema }
 
-    private func isRequired(_ name: String) -> Bool {
-        guard case .structure(let structure)? = schema else { return true }
-        return structure.field(named: name)?.isOptional == false
+    private func field(_ name: String) -> TypeSchema.Field? {
+        guard case .structure(let structure)? = schema else { return nil }
+        return structure.field(named: name)
     }
 
     /// Returns the `name=value` query pairs for a value. A list of scalars becomes a repeated parameter.
-    private static func pairs(_ name: String, _ value: JSONFragment, _ schema: TypeSchema?, isRequired: Bool)
+    private static func pairs(_ name: String, _ value: JSONFragment, _ schema: TypeSchema?, _ field: TypeSchema.Field?)
         -> [String]
     {
-        if value.isNull { return [] }
+        if value.isNull { return field?.form == .nullablePatch ? [ServiceRequest.pathSegment(name)] : [] }
         let element = RESTValue.element(of: schema)
         // To omit an optional list would send nil, which often means "all".
-        if element != nil, !isRequired, value.elements.isEmpty { return [ServiceRequest.pathSegment(name + "[]")] }
+        if element != nil, field?.isOptional == true, value.elements.isEmpty { return [ServiceRequest.pathSegment(name + "[]")] }
         return (element == nil ? [value] : value.elements).map {
             "\(ServiceRequest.pathSegment(name))=\(ServiceRequest.pathSegment(RESTValue.text($0, as: element ?? schema)))"
         }

@@ -166,6 +166,7 @@ struct RESTInput: Sendable {
             if isDecoration, known.schema(of: name) == nil, !known.declares(name) { return nil }
             // The decoder decides whether an unknown member is allowed, so any one of its values will do.
             guard known.mayRead(name) else { return (name, JSONFragment(string: parameters[0].value ?? "")) }
+            if parameters.count == 1, parameters[0].isBare, known.distinguishesNull(name) { return (name, .null) }
             return try RESTQuery.json(of: parameters, as: known.schema(of: name), skipsEmpty: !isQueryStrict)
                 .map { (name, $0) }
         }
@@ -186,7 +187,8 @@ struct RESTInput: Sendable {
         let read: [String: JSONFragment] = Dictionary(members.map { ($0.name, $0.value) }) { first, _ in first }
         for member in try dropping(headers: members, from: dropping(path, from: sent))
         where extendsBeyondPath && !json.isNull {
-            if InputMembers.isSame(member.value, as: read[member.name]) { continue }
+            let isLost: Bool = read[member.name] == nil && known.distinguishesNull(member.name)
+            if !isLost, InputMembers.isSame(member.value, as: read[member.name]) { continue }
             throw Problem.unprocessable(
                 "\"\(member.name)\" must be sent in the query, because this route takes no body.", field: member.name)
         }

@@ -10,6 +10,9 @@ struct RESTQuery {
         let suffix: String
         /// Nil if the parameter has no equals sign.
         let value: String?
+
+        /// Whether the parameter is only a name.
+        var isBare: Bool { value == nil && suffix.isEmpty }
     }
 
     var parameters: [Parameter]

@@ -7,13 +7,14 @@ enum RESTValue {
         switch schema {
         case .bool, .integer, .float, .double, .string, .bytes, .date, .decimal, .enumeration, nil: true
         case .array, .byteArray, .dictionary, .structure, .reference, .json: false
+        case .nullable(let wrapped): isPlain(wrapped)
         }
     }
 
     /// Returns the element schema if `schema` is a list of scalars, which a query writes as `?a=1&a=2`; otherwise nil.
     static func element(of schema: TypeSchema?) -> TypeSchema? {
         guard case .array(let element)? = schema, isPlain(element) else { return nil }
-        return element
+        return element.nonNull
     }
 
     /// Returns whether an empty query parameter (`?a=`) is a valid value of `schema`.
@@ -65,7 +66,7 @@ enum RESTValue {
     static func member(_ name: String, of schema: TypeSchema?) -> TypeSchema? {
         switch schema {
         case .structure(let structure): structure.field(named: name)?.schema
-        case .dictionary(_, let value): value
+        case .dictionary(_, let value): value.nonNull
         default: nil
         }
     }
