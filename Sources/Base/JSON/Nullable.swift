@@ -34,7 +34,8 @@ extension Nullable: Encodable where Wrapped: Encodable {
 
 extension KeyedDecodingContainer {
     /// Decodes a `@Nullable` property, which is nil if the key is missing.
-    public func decode<Wrapped: Decodable>(_ type: Nullable<Wrapped>.Type, forKey key: Key) throws -> Nullable<Wrapped> {
+    public func decode<Wrapped: Decodable>(_ type: Nullable<Wrapped>.Type, forKey key: Key) throws -> Nullable<Wrapped>
+    {
         try decodeIfPresent(type, forKey: key) ?? Nullable(wrappedValue: nil)
     }
 }

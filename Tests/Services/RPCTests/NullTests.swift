@@ -28,7 +28,8 @@ import Testing
         var note: String?
     }
 
-    private static let nulls = Changes(bio: .set(nil), age: .set(nil), marks: .set(nil), home: .set(nil), born: .set(nil))
+    private static let nulls = Changes(
+        bio: .set(nil), age: .set(nil), marks: .set(nil), home: .set(nil), born: .set(nil))
     private static let zeros = Changes(
         name: .set(""), bio: .set(""), age: .set(0), tags: .set([]), marks: .set([]), home: .set(Place(city: "")),
         mood: .set(.happy), born: .set(Date(timeIntervalSince1970: 0)))
@@ -36,7 +37,8 @@ import Testing
         name: .set("Ada"), bio: .set("null"), age: .set(36), tags: .set(["a", ""]), marks: .set([1, 0]),
         home: .set(Place(city: "Oslo")), mood: .set(.sad), born: .set(Date(timeIntervalSince1970: 1.5)))
     private static let profiles = [
-        Profile(), Profile(bio: "", home: Place(city: ""), tags: [], id: UUID()), Profile(bio: "b", tags: ["a"], note: "n"),
+        Profile(), Profile(bio: "", home: Place(city: ""), tags: [], id: UUID()),
+        Profile(bio: "b", tags: ["a"], note: "n"),
     ]
 
     private func expectRoundTrips<Value: Codable & Equatable>(_ value: Value) throws {
@@ -63,7 +65,9 @@ import Testing
     }
 
     @Test(arguments: ["name", "tags", "mood"]) func `a patch of a type without nil rejects null`(name: String) {
-        let problem = #expect(throws: Problem.self) { try JSONCoding.decode(Changes.self, from: "{\"\(name)\":null}".utf8) }
+        let problem = #expect(throws: Problem.self) {
+            try JSONCoding.decode(Changes.self, from: "{\"\(name)\":null}".utf8)
+        }
         #expect(problem?.status == 422)
         #expect(problem?.extensions["field"] == .string(name))
     }
@@ -94,7 +98,9 @@ import Testing
         for changes in [Changes(), Self.nulls, Self.zeros, Self.values] {
             let query = try RESTCall.request(method.signature, changes).path.dropFirst("/people?".count)
             if changes == Self.nulls { #expect(query == "age&bio&born&home&marks") }
-            #expect(try input.payload(path: [], query: String(query), body: ByteBuffer()).decode(Changes.self) == changes)
+            #expect(
+                try input.payload(path: [], query: String(query), headers: [], body: ByteBuffer()).decode(Changes.self)
+                    == changes)
         }
     }
 
@@ -106,7 +112,8 @@ import Testing
         }
         let document = try JSONCoding.decode(JSONValue.self, from: OpenAPIDocument.encode("people", [service]))
         func value(_ path: String...) -> JSONValue? {
-            path.reduce(document) { value, name in if case .object(let members)? = value { members[name] } else { nil } }
+            path.reduce(document) { value, name in if case .object(let members)? = value { members[name] } else { nil }
+            }
         }
         func property(_ type: String, _ name: String) -> JSONValue? {
             value("components", "schemas", type, "properties", name)
@@ -126,6 +133,7 @@ import Testing
         #expect(property("Lists", "places") == ["type": "object", "additionalProperties": placeOrNull])
         #expect(property("Lists", "any") == ["type": "array", "items": [:]])
         #expect(property("Lists", "limit") == ["type": ["integer", "null"], "format": "int64"])
-        #expect(value("paths", "/People/List", "post", "responses", "200", "content", "application/json", "schema") == [:])
+        #expect(
+            value("paths", "/People/List", "post", "responses", "200", "content", "application/json", "schema") == [:])
     }
 }

@@ -32,7 +32,8 @@ struct MemberForm {
             valueType = field.type
             return
         }
-        let isPatch: Bool = field.type.hasPrefix(Self.patchPrefix) && field.type.hasSuffix(">") && definitions[named: field.type] == nil
+        let isPatch: Bool =
+            field.type.hasPrefix(Self.patchPrefix) && field.type.hasSuffix(">") && definitions[named: field.type] == nil
         let inner: Substring = isPatch ? field.type.dropFirst(Self.patchPrefix.count).dropLast() : field.type[...]
         if inner.hasSuffix("?") {
             kind = isPatch ? .nullablePatch : .nullable

@@ -68,7 +68,9 @@ struct OpenAPISchemas {
         var schema: [String: JSONValue] = ["type": "object"]
         schema["properties"] = .object(
             Dictionary(fields.map { ($0.name, property($0, uses: uses)) }) { first, _ in first })
-        let required: [TypeSchema.Field] = fields.filter { !$0.isOptional || $0.form == .nullable && uses.contains(.response) }
+        let required: [TypeSchema.Field] = fields.filter {
+            !$0.isOptional || $0.form == .nullable && uses.contains(.response)
+        }
         if !required.isEmpty { schema["required"] = .array(required.map { .string($0.name) }) }
         return .object(schema)
     }

@@ -79,7 +79,8 @@ struct ProtobufShapes {
         let box: ProtobufShape.Pointer = try box(
             field.schema, isOptional: !(isList && rejectsNull), requiresValue: rejectsNull && !isList)
         return ProtobufField(
-            name: field.name, number: field.number, form: .message, tag: UInt32(field.number) << 3 | 2, writesZero: true,
+            name: field.name, number: field.number, form: .message, tag: UInt32(field.number) << 3 | 2,
+            writesZero: true,
             isOptional: true, schema: field.schema, message: box, element: nil, packed: nil)
     }
 

@@ -54,7 +54,9 @@ struct RESTCall {
         var request = ServiceRequest(route.method, try path())
         for header in route.headers {
             guard let value = value(of: header.member) else {
-                guard field(header.member)?.form == .nullablePatch, members.contains(where: { $0.name == header.member }) else { continue }
+                guard field(header.member)?.form == .nullablePatch,
+                    members.contains(where: { $0.name == header.member })
+                else { continue }
                 throw Problem.badRequest("The header \(header.name) cannot carry null.", field: header.member)
             }
             request.headers.append((header.name, try header.text(value, as: schema(of: header.member))))
@@ -106,7 +108,9 @@ struct RESTCall {
         if value.isNull { return field?.form == .nullablePatch ? [ServiceRequest.pathSegment(name)] : [] }
         let element = RESTValue.element(of: schema)
         // To omit an optional list would send nil, which often means "all".
-        if element != nil, field?.isOptional == true, value.elements.isEmpty { return [ServiceRequest.pathSegment(name + "[]")] }
+        if element != nil, field?.isOptional == true, value.elements.isEmpty {
+            return [ServiceRequest.pathSegment(name + "[]")]
+        }
         return (element == nil ? [value] : value.elements).map {
             "\(ServiceRequest.pathSegment(name))=\(ServiceRequest.pathSegment(RESTValue.text($0, as: element ?? schema)))"
         }

@@ -19,7 +19,10 @@ extension TypeSchema {
                     outer.removeSubrange(index...)
                 }
                 if case .structure(let structure)? = schema { outer.append(structure) }
-                schema = if case .array(let item)? = schema { item.nonNull } else { RESTValue.member(String(key), of: schema) }
+                schema =
+                    if case .array(let item)? = schema { item.nonNull } else {
+                        RESTValue.member(String(key), of: schema)
+                    }
             }
             guard case .enumeration(let found)? = schema, !found.cases.isEmpty else { throw problem }
             let subject: String = field.isEmpty ? "The body" : "\"\(field)\""

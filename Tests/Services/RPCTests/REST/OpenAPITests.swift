@@ -100,7 +100,9 @@ import Testing
             try value("components", "schemas", "Node")
                 == [
                     "type": "object", "required": ["name"],
-                    "properties": ["name": ["type": "string"], "children": ["type": ["array", "null"], "items": reference]],
+                    "properties": [
+                        "name": ["type": "string"], "children": ["type": ["array", "null"], "items": reference],
+                    ],
                 ])
         #expect(
             try value("paths", "/Catalog/Tree", "post", "requestBody")
@@ -112,7 +114,9 @@ import Testing
         #expect(
             body == [
                 "type": "object", "required": ["name"],
-                "properties": ["name": ["type": "string"], "price": ["type": ["number", "null"], "format": "double"]],
+                "properties": [
+                    "name": ["type": "string"], "price": ["type": ["number", "null"], "format": "double"],
+                ],
             ])
     }
 }
