@@ -566,6 +566,7 @@ house.example(
 house.example("Tickets", product: "tickets", on: ["App"])
 house.example("Bank", product: "bank", on: ["App", "Coordination"])
 house.example("Courses", product: "courses", on: ["App"], except: ["contract.json"])
+house.example("Conduit", product: "conduit", on: ["App"])
 house.example("Arith", product: "arith", on: ["RPC", "Hosting"])
 house.example(
     "Counter", product: "counter", on: ["Primitives", "Raft", "Node", "RPC", "Hosting"],
@@ -881,7 +882,7 @@ house.tests(
         "PostgresBroker", "Observability", "GRPC", "HTTP", "Text", "Cache", "Mail",
     ], support: ["SQLConformance", "TestSupport", "TestTiers"],
     using: [.argumentParser, .crypto, .cryptoExtras, .httpTypes, .lifecycle, .logging, .nioCore, .nioPosix])
-house.tests("Example", on: ["bank", "courses", "Testing"], support: ["TestSupport", "TestTiers"])
+house.tests("Example", on: ["bank", "conduit", "courses", "Testing"], support: ["TestSupport", "TestTiers"])
 
 house.enter("Tests/System")
 house.tests(
