@@ -104,6 +104,12 @@ import Testing
         }
     }
 
+    @Test func `a cleared input of a form sets its patch`() throws {
+        let form = try FormJSON([("name", ""), ("bio", ""), ("age", "3")], as: Changes.self)
+        let changes = try JSONCoding.decode(Changes.self, from: form.json.bytes)
+        #expect(changes == Changes(name: .set(""), bio: .set(nil), age: .set(3)))
+    }
+
     @Test func `OpenAPI allows null where a request may have it or a response has it`() throws {
         struct Lists: Codable { var names: [String?], places: [String: Place?], any: [JSONValue?], limit: Int? }
         let service = RPCService("People") { service in

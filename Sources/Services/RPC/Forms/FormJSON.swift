@@ -44,7 +44,8 @@ package struct FormJSON {
     private mutating func convert(_ entries: [Entry], to schema: TypeSchema, at path: String) -> JSONFragment? {
         switch schema {
         case .structure(let structure): return object(entries, structure, at: path)
-        case .array(let element): return list(entries, of: element, at: path)
+        case .array(let element): return list(entries, of: element.nonNull, at: path)
+        case .nullable(let wrapped): return convert(entries, to: wrapped, at: path)
         case .dictionary(_, let element):
             let members: [(name: String, value: JSONFragment)] = Self.groups(entries).compactMap { key, entries in
                 guard element == .string || !entries.allSatisfy(\.isBlank) else { return nil }
@@ -66,7 +67,12 @@ package struct FormJSON {
         var members: [(name: String, value: JSONFragment)] = []
         for field in structure.fields {
             let own: [Entry] = entries.compactMap { $0.within(field.name) ?? $0.within("[\(field.name)]") }
-            if field.isOptional, own.allSatisfy(\.isBlank) { continue }
+            if own.allSatisfy(\.isBlank) {
+                // A form that has the input of a patch sets it, also if the user has cleared that input.
+                let isCleared: Bool = field.form.isPatch && !own.isEmpty
+                if isCleared, field.form == .nullablePatch { members.append((field.name, .null)) }
+                if field.isOptional, !isCleared || field.form == .nullablePatch { continue }
+            }
             let inner: String = path.isEmpty ? field.name : "\(path).\(field.name)"
             if let value = convert(own, to: field.schema, at: inner) { members.append((field.name, value)) }
         }
