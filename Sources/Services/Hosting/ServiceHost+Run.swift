@@ -153,7 +153,7 @@ extension ServiceHost {
         if let share, let inProcess {
             return DrainingServer(
                 server: share.httpServer(inProcess, responder: responder, offersMemory: offersMemory),
-                inProcess: inProcess, tls: tls, settings: settings, connections: connections, logger: logger)
+                inProcess: inProcess, channel: channel, settings: settings, connections: connections, logger: logger)
         }
         let limit = DeferredConnectionLimit(ConnectionLimit(settings.maxConnections, logger: logger), logger: logger)
         // Connections use the logger of `channel`, and `limit` logs the errors of the listener.
@@ -172,7 +172,8 @@ extension ServiceHost {
             },
             eventLoopGroup: MultiThreadedEventLoopGroup.singleton, logger: silent)
         return DrainingServer(
-            server: server, inProcess: inProcess, tls: tls, settings: settings, connections: connections, logger: logger
+            server: server, inProcess: inProcess, channel: channel, settings: settings, connections: connections,
+            logger: logger
         )
     }
 

@@ -59,8 +59,7 @@ final class ConnectionControl: Sendable {
         set { state.withLock { $0.expectsDataFrames = newValue } }
     }
 
-    /// The task that runs the handlers of requests on the fast path, which bypasses the Hummingbird framework's request
-    /// loop. The connection does not end until this task has finished.
+    /// The task of a handler that has started on the event loop. The connection does not end until it has finished.
     var directTask: Task<Void, Never>? {
         get { state.withLock { $0.directTask } }
         set { state.withLock { $0.directTask = newValue } }

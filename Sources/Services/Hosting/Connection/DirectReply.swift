@@ -1,20 +1,36 @@
+import ApusHTTP
 import HTTPTypes
 import Hummingbird
 import NIOCore
 
 /// A fully received request that goes from the event loop straight to its handler, not via Hummingbird's request loop.
-final class DirectRequest: Sendable {
+// Safe: `completion` is called only on the event loop of `channel`.
+final class DirectRequest: @unchecked Sendable {
     let head: HTTPRequest
     let body: ByteBuffer
     let arrival: RequestArrival
+    let channel: any Channel
+    let control: ConnectionControl
+    let peer: MutualPeer?
+    private let completion: (DirectReply) -> Void
 
-    init(_ head: HTTPRequest, body: ByteBuffer, arrival: RequestArrival) {
+    init(
+        _ head: HTTPRequest, body: ByteBuffer, arrival: RequestArrival, on channel: any Channel,
+        control: ConnectionControl, peer: MutualPeer?, completion: @escaping (DirectReply) -> Void
+    ) {
         self.head = head
         self.body = body
         var arrival: RequestArrival = arrival
         arrival.isDirect = true
         self.arrival = arrival
+        self.channel = channel
+        self.control = control
+        self.peer = peer
+        self.completion = completion
     }
+
+    /// Passes the reply to the connection, on its event loop.
+    func complete(with reply: DirectReply) { channel.eventLoop.execute { self.completion(reply) } }
 }
 
 enum DirectReply: Sendable {

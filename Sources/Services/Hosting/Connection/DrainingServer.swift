@@ -8,7 +8,7 @@ import ServiceLifecycle
 struct DrainingServer: Service {
     let server: any Service
     let inProcess: InProcessListener?
-    let tls: TLSFront?
+    let channel: ServiceChannel
     let settings: HostSettings
     let connections: OpenConnections
     let logger: Logger
@@ -26,15 +26,19 @@ struct DrainingServer: Service {
     }
 
     private func serve() async throws {
-        async let _ = tls?.announceExpiry()
+        async let _ = channel.tls?.announceExpiry()
         try await withThrowingTaskGroup(of: Void.self) { group in
             group.addTask {
+                async let worked: Void = channel.runWorkers()
                 async let served: Void? = inProcess?.run()
                 do {
                     defer { inProcess?.stop() }
                     try await server.run()
                 }
                 await served
+                // A handler can outlive its connection.
+                channel.workers.stop()
+                await worked
             }
             group.addTask {
                 do {

@@ -85,7 +85,7 @@ final class RequestGate: ChannelDuplexHandler {
     let control: ConnectionControl
     let output: Output
     let unsent: UnsentBytes = UnsentBytes()
-    let queue: AsyncStream<ServiceChannel.Work>.Continuation
+    let queue: AsyncStream<ServiceChannel.Conversation>.Continuation
     private var hasConversation: Bool = false
     var date = DateText()
     private var reader: RequestReader
@@ -99,7 +99,6 @@ final class RequestGate: ChannelDuplexHandler {
     /// start on the global thread pool, because starting on the event loop saves a thread switch only if the handler
     /// never suspends.
     var hasWaited = false
-    var idleWorker: IdleWorker?
     var isDraining = false
     var inputEnded = false
     var isFinishing = false
@@ -118,7 +117,7 @@ final class RequestGate: ChannelDuplexHandler {
 
     init(
         service: ServiceChannel, channel: any Channel, peer: MutualPeer?,
-        queue: AsyncStream<ServiceChannel.Work>.Continuation
+        queue: AsyncStream<ServiceChannel.Conversation>.Continuation
     ) {
         self.queue = queue
         self.service = service
@@ -134,7 +133,7 @@ final class RequestGate: ChannelDuplexHandler {
     func beginConversation(on channel: any Channel) throws {
         guard !hasConversation else { return }
         hasConversation = true
-        queue.yield(.conversation(try ServiceChannel.Conversation(on: channel, control: control)))
+        queue.yield(try ServiceChannel.Conversation(on: channel, control: control))
     }
 
     /// Passes a request to Hummingbird's request loop, which runs the handler in the connection's task.
@@ -173,7 +172,7 @@ final class RequestGate: ChannelDuplexHandler {
                     reading = .paused
                     awaitResponse(context)
                     if case .reading(let head, let arrival, let body) = direct {
-                        serve(DirectRequest(head, body: body ?? ByteBuffer(), arrival: arrival), context)
+                        serve(head, body: body ?? ByteBuffer(), arrival, context)
                     } else {
                         context.fireChannelRead(wrapInboundOut(.end(nil)))
                     }
@@ -301,7 +300,6 @@ final class RequestGate: ChannelDuplexHandler {
         if reading == .body { context.fireErrorCaught(ClientDisconnected()) }
         reading = .discarding
         isFinishing = true
-        stopIdleWorker()
         context.fireChannelInactive()
     }
 

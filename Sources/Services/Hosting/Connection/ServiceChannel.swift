@@ -29,15 +29,9 @@ final class ServiceChannel: ServerChildChannel {
         }
     }
 
-    /// A unit of work that the connection's task runs in a child task.
-    enum Work: Sendable {
-        case conversation(Conversation)
-        case request(@Sendable () async -> Void)
-    }
-
     struct Value: ServerChildChannelValue {
         let channel: any Channel
-        let work: AsyncStream<Work>
+        let conversations: AsyncStream<Conversation>
         let peer: MutualPeer?
     }
 
@@ -46,6 +40,7 @@ final class ServiceChannel: ServerChildChannel {
 
     let responder: ServiceResponder
     let tls: TLSFront?
+    let workers: RequestWorkers = RequestWorkers()
     /// Whether a request that bypasses Hummingbird may start its handler on the event loop instead of the thread pool.
     let startsOnEventLoop: Bool
     /// Responds first, if this host has the plaintext connections of a private port.
@@ -75,7 +70,8 @@ final class ServiceChannel: ServerChildChannel {
 
     func setup(channel: any Channel, logger _: Logger) -> EventLoopFuture<Value> {
         connections.add(channel)
-        let (work, queue) = AsyncStream<Work>.makeStream(bufferingPolicy: .bufferingOldest(Self.maxWaiting))
+        let (conversations, queue) = AsyncStream<Conversation>.makeStream(
+            bufferingPolicy: .bufferingOldest(Self.maxWaiting))
         channel.closeFuture.whenComplete { _ in queue.finish() }
         return channel.eventLoop.makeCompletedFuture {
             let timeout = responder.settings.current.readTimeout
@@ -93,17 +89,14 @@ final class ServiceChannel: ServerChildChannel {
                 if self.startsOnEventLoop { try gate.beginConversation(on: channel) }
             }
             try channel.pipeline.syncOperations.addHandler(chooser)
-            return Value(channel: channel, work: work, peer: peer)
+            return Value(channel: channel, conversations: conversations, peer: peer)
         }
     }
 
     func handle(value: Value, logger: Logger) async {
         await withDiscardingTaskGroup { group in
-            for await work in value.work {
-                switch work {
-                case .conversation(let conversation): group.addTask { await self.serve(conversation, value.peer) }
-                case .request(let serve): group.addTask { await serve() }
-                }
+            for await conversation in value.conversations {
+                group.addTask { await self.serve(conversation, value.peer) }
             }
         }
     }
@@ -128,11 +121,15 @@ final class ServiceChannel: ServerChildChannel {
         }
     }
 
-    func reply(
-        to direct: DirectRequest, on channel: any Channel, control: ConnectionControl, peer: MutualPeer?
-    ) async -> DirectReply {
+    /// Serves direct requests until `workers` is stopped.
+    func runWorkers() async {
+        await workers.run { [self] request in request.complete(with: await reply(to: request)) }
+    }
+
+    func reply(to direct: DirectRequest) async -> DirectReply {
         let request = Request(head: direct.head, body: RequestBody(buffer: direct.body))
-        return await DirectReply(respond(to: request, direct.arrival, on: channel, control: control, peer: peer))
+        return await DirectReply(
+            respond(to: request, direct.arrival, on: direct.channel, control: direct.control, peer: direct.peer))
     }
 
     private func respond(

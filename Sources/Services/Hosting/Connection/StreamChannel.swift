@@ -68,7 +68,7 @@ final class StreamChannel: SocketlessChannel, @unchecked Sendable {
             return forward(request, .handle(arrival), isComplete: isComplete)
         }
         if isComplete {
-            serve(DirectRequest(request, body: ByteBuffer(), arrival: arrival))
+            serve(request, body: ByteBuffer(), arrival)
         } else {
             incomplete = (request, arrival, ByteBuffer())
         }
@@ -79,7 +79,7 @@ final class StreamChannel: SocketlessChannel, @unchecked Sendable {
         hasConversation = true
         control.handOver(handover)
         guard let conversation = try? ServiceChannel.Conversation(on: self, control: control),
-            case .enqueued = gate.queue.yield(.conversation(conversation))
+            case .enqueued = gate.queue.yield(conversation)
         else {
             // A client repeats a refused stream, which is safe only if no handler has run.
             if case .handle = handover { return gate.http2.reset(stream, .refusedStream) }
@@ -90,15 +90,13 @@ final class StreamChannel: SocketlessChannel, @unchecked Sendable {
         pipeline.fireChannelReadComplete()
     }
 
-    private func serve(_ request: DirectRequest) {
-        let alarm: TimeSource.Alarm = control.cancelHandler(
-            at: request.arrival.deadline, on: gate.service.responder.time)
-        let work: ServiceChannel.Work = .request { [self, service = gate.service, peer = gate.peer] in
-            let reply: DirectReply = await service.reply(to: request, on: self, control: control, peer: peer)
+    private func serve(_ head: HTTPRequest, body: ByteBuffer, _ arrival: RequestArrival) {
+        let alarm: TimeSource.Alarm = control.cancelHandler(at: arrival.deadline, on: gate.service.responder.time)
+        let request = DirectRequest(head, body: body, arrival: arrival, on: self, control: control, peer: gate.peer) {
             alarm.cancel()
-            eventLoop.execute { self.complete(with: reply) }
+            self.complete(with: $0)
         }
-        if case .enqueued = gate.queue.yield(work) { return }
+        if gate.service.workers.submit(request) { return }
         alarm.cancel()
         gate.http2.reset(stream, .refusedStream)
     }
@@ -114,7 +112,7 @@ final class StreamChannel: SocketlessChannel, @unchecked Sendable {
             read0()
             guard isLast else { return incomplete = request }
             readDue = nil
-            return serve(DirectRequest(request.head, body: request.body, arrival: request.arrival))
+            return serve(request.head, body: request.body, request.arrival)
         }
         // Copy the bytes, because a slice of even one byte would keep the connection's whole read buffer in memory.
         if bytes.readableBytes > 0 {

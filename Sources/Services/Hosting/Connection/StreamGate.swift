@@ -12,7 +12,7 @@ final class StreamGate: HTTP2Driver {
 
     let service: ServiceChannel
     let peer: MutualPeer?
-    let queue: AsyncStream<ServiceChannel.Work>.Continuation
+    let queue: AsyncStream<ServiceChannel.Conversation>.Continuation
     private let idleTimeout: Duration
     /// The open streams, indexed by `HTTP2Stream.slot`.
     private var streams: [StreamChannel?] = []
@@ -27,7 +27,7 @@ final class StreamGate: HTTP2Driver {
 
     init(
         service: ServiceChannel, channel: any Channel, peer: MutualPeer?,
-        queue: AsyncStream<ServiceChannel.Work>.Continuation
+        queue: AsyncStream<ServiceChannel.Conversation>.Continuation
     ) {
         self.peer = peer
         self.service = service
