@@ -81,13 +81,13 @@ extension ServiceHost {
             server: GRPCServer(
                 services: try grpcServices(grpc, logger), settings: server,
                 middleware: middleware,
-                otherwise: { [live, errors] channel in
+                otherwise: { [live] channel in
                     let settings = live.current
                     let chooser = PlainWireChooser(maxBytes: settings.maxBodyBytes) { wire, channel in
                         switch wire {
                         case .frames: try frames(channel).serve(channel)
                         case .netRPC: try netRPC(channel).serve(channel)
-                        case .jsonRPC: try Self.serve(jsonRPC(channel), on: channel, settings, errors, logger)
+                        case .jsonRPC: try Self.serve(jsonRPC(channel), on: channel, settings, logger)
                         }
                     }
                     try channel.pipeline.syncOperations.addHandler(chooser)
@@ -138,9 +138,9 @@ extension ServiceHost {
     }
 
     static func serve(
-        _ responder: JSONRPCResponder, on channel: any NIOCore.Channel, _ settings: HostSettings, _ errors: ErrorMapper,
-        _ logger: Logger
+        _ responder: JSONRPCResponder, on channel: any NIOCore.Channel, _ settings: HostSettings, _ logger: Logger
     ) throws {
+        let errors = ErrorMapper(translate: settings.translateError)
         // Allow half-closure, because tools like `nc` close their sending side before they read the response.
         try channel.syncOptions?.setOption(.allowRemoteHalfClosure, value: true)
         try channel.pipeline.syncOperations.addHandlers(
