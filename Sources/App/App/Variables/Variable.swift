@@ -49,7 +49,7 @@ public struct Variable<Value: VariableType>: AnyVariable {
     public func accepts(_ text: String) -> Bool { value(of: text) != nil }
 
     func value(of text: String) -> Value? {
-        guard let value = Value(variableText: text), isInRange(value) else { return nil }
+        guard let value = Value.parse(variableText: text), isInRange(value) else { return nil }
         return .some(value)
     }
 }

@@ -9,16 +9,18 @@ public protocol VariableType: Sendable {
     /// The value of a required variable in tests, unless the declaration has a placeholder of its own.
     static var variablePlaceholder: Self { get }
     /// Parses a text that is not empty and has no surrounding white space. Returns nil if it is invalid.
-    init?(variableText: String)
+    ///
+    /// It is no initializer, because one more with a `String` would make `Int.init` ambiguous in every program.
+    static func parse(variableText: String) -> Self?
     /// The value as an operator would write it.
     var variableText: String { get }
 }
 
 extension VariableType where Self: SettingType {
     /// Parses the text as `apus ctl config set` does.
-    public init?(variableText: String) {
+    public static func parse(variableText: String) -> Self? {
         guard let value = SettingValue(variableText, like: Self.variablePlaceholder.settingValue) else { return nil }
-        self.init(settingValue: value)
+        return Self(settingValue: value)
     }
 
     /// The value as `apus ctl config` shows it.
@@ -31,7 +33,7 @@ extension VariableType where Self: CaseIterable & RawRepresentable, RawValue == 
     /// The first case.
     public static var variablePlaceholder: Self { allCases[allCases.startIndex] }
     /// Returns the case with this raw value.
-    public init?(variableText: String) { self.init(rawValue: variableText) }
+    public static func parse(variableText: String) -> Self? { Self(rawValue: variableText) }
     /// The raw value.
     public var variableText: String { rawValue }
 }
@@ -85,12 +87,12 @@ extension URL: VariableType {
     public static var variablePlaceholder: URL { URL(string: "https://placeholder.invalid") ?? URL(filePath: "/") }
 
     /// Returns nil for a URL without a scheme or a host, with white space, or with an invalid port.
-    public init?(variableText: String) {
+    public static func parse(variableText: String) -> URL? {
         guard !variableText.unicodeScalars.contains(where: \.properties.isWhitespace),
             let url = URL(string: variableText),
             url.scheme != nil, url.host()?.isEmpty == false, (1...65_535).contains(url.port ?? 1)
         else { return nil }
-        self = url
+        return url
     }
 
     /// The whole URL.
@@ -104,9 +106,8 @@ extension Optional: VariableType where Wrapped: VariableType {
     public static var variablePlaceholder: Wrapped? { Wrapped.variablePlaceholder }
 
     /// Parses the wrapped type.
-    public init?(variableText: String) {
-        guard let value = Wrapped(variableText: variableText) else { return nil }
-        self = .some(value)
+    public static func parse(variableText: String) -> Wrapped?? {
+        Wrapped.parse(variableText: variableText).map(Optional.some)
     }
 
     /// The text of the value. That of nil is empty, which counts as unset.
