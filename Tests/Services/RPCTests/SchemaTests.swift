@@ -145,6 +145,8 @@ import Testing
             if case .object(let all)? = value { all } else { [:] }
         }
         func properties(of reference: JSONValue?) throws -> [String: JSONValue] {
+            // A reference that may be null is the first of two alternatives.
+            if case .array(let union)? = members(reference)["oneOf"] { return try properties(of: union.first) }
             let name = try #require(members(reference)["$ref"]?.stringValue?.split(separator: "/").last)
             return members(members(schemas.components[String(name)])["properties"])
         }
