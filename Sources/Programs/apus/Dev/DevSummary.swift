@@ -40,6 +40,7 @@ struct DevSummary {
             return "Expose a method with an `example:` to get a request here."
         }
         var words = ["curl", "-X", route.method, url + (route.exampleTarget ?? route.path)]
+        for header in route.exampleHeaders ?? [] { words += ["-H", header] }
         if let body = route.exampleBody { words += ["-H", "Content-Type: application/json", "-d", body] }
         let line = words.map(\.quotedForShell).joined(separator: " ")
         guard route.needsToken else { return line }
