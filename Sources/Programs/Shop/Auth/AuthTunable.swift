@@ -3,7 +3,7 @@ import ApusSecurity
 
 enum AuthTunable {
     static let accessTokenSeconds: Setting<Int64> = Setting(
-        "access_token_seconds", default: 900, in: 10...TokenLifetimes.maxAccessSeconds)
+        "access_token_seconds", default: 900, in: 10...TokenLifetimes.maxOAuthAccessSeconds)
     static let refreshTokenSeconds: Setting<Int64> = Setting(
         "refresh_token_seconds", default: 30 * 86_400, in: 60...TokenLifetimes.maxRefreshSeconds)
     static let keyRotationSeconds: Setting<Int64> = Setting(
