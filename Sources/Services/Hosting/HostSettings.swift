@@ -161,8 +161,10 @@ public struct HostSettings: Sendable {
     package var translateError: ErrorTranslation?
     package var hasMillisecondDates: Bool = false
     /// Whether body sizes are checked by the `ServiceResponder` instead of the connection. This is needed if the limit
-    /// depends on the route, or if the 413 response needs CORS headers.
-    var limitsBodiesByRoute: Bool { routeRules.values.contains { $0.maxBodyBytes != nil } || corsHeaders != nil }
+    /// depends on the route, or if the 413 response needs CORS headers or may be a page.
+    var limitsBodiesByRoute: Bool {
+        routeRules.values.contains { $0.maxBodyBytes != nil } || corsHeaders != nil || errorFormat.page != nil
+    }
     var needsRequestRules: Bool { hasMillisecondDates || recordsClientAddresses }
 
     /// The environment variables that are not specific to one service, such as `PORT`.
