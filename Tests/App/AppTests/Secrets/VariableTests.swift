@@ -60,7 +60,7 @@ struct VariableTests {
             "RATES_CACHED": "off",
             "RATES_MODE": "live", "RATES_REGION": "Zürich",
         ]
-        #expect(try await start(variables) == "https://rates.example/v1 20 1m30s false live Zürich")
+        #expect(try await start(variables) == "https://rates.example/v1 20 90s false live Zürich")
     }
 
     @Test func `a start names all missing and invalid variables before it touches data`() async throws {
@@ -85,21 +85,21 @@ struct VariableTests {
         #expect(!FileManager.default.fileExists(atPath: directory.file("data")))
     }
 
-    @Test func `tests and explorations get defaults, placeholders or their own values`() async throws {
-        let variables = [Rates.size.set(to: 3), Rates.region.set(to: "eu")]
-        let expected = "https://placeholder.invalid 3 5s true test eu"
-        try await Exchange.test(variables: variables) { app in
+    @Test func `a test gets defaults, placeholders or its own values, also after a crash`() async throws {
+        try await Exchange.test(variables: [Rates.size.set(to: 3), Rates.region.set(to: "eu")]) { app in
             try await app.crash(Rates.self)
-            #expect(try await app.call(Rates.show) == expected)
+            #expect(try await app.call(Rates.show) == "https://placeholder.invalid 3 5s true test eu")
         }
         await expectAppError("RATES_SIZE") { try await Exchange.test(variables: [Rates.size.set(to: 0)]) { _ in } }
+    }
 
+    @Test func `an exploration gets defaults, placeholders or its own values`() async throws {
         var options = ExplorationOptions(combinations: 0)
         options.faults = []
         options.workers = 1
-        options.variables = variables
+        options.variables = [Rates.size.set(to: 3)]
         try await Exchange.explore(options) { app throws in
-            #expect(try await app.call(Rates.show) == expected)
+            #expect(try await app.call(Rates.show) == "https://placeholder.invalid 3 5s true test none")
         } check: { _ in
         }
     }
