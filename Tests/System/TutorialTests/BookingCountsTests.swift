@@ -23,29 +23,16 @@ struct BookingCountsTests {
     func `the commits, round trips and allocations of a booking are bounded on PostgreSQL`() async throws {
         let system = try await TicketsSystem()
         system.variables["DATABASE_URL"] = try await PostgresServer.shared.newDatabase()
-        let counter: URL = try await countAllocations(of: system)
+        let counter = try await AllocationCounter()
+        system.variables.merge(counter.variables) { _, preloading in preloading }
         let (sql, allocations) = try await countsPerBooking(in: system, on: "postgresql", rounds: 4) {
-            let bytes: Data = try Data(contentsOf: counter)
-            return Double(bytes.withUnsafeBytes { $0.loadUnaligned(as: UInt64.self) })
+            Double(try counter.count())
         }
         let summary = "a booking takes \(sql) and \(allocations) allocations on PostgreSQL"
         print(summary)
         #expect(sql.commits > 0 && sql.commits <= Self.maxCommits, "\(summary)")
         #expect(sql.roundTrips > 0 && sql.roundTrips <= Self.maxRoundTrips, "\(summary)")
         #expect(allocations > 0 && allocations <= Self.maxAllocations, "\(summary)")
-    }
-
-    /// Preloads the counting allocator of the benchmarks, and returns the file that holds its count.
-    private func countAllocations(of system: TicketsSystem) async throws -> URL {
-        let source: String = ForeignProgram.repository.appending(path: "Benchmarks/Support/Allocations").path
-        let library: String = system.directory.file("allocations.so")
-        let words: [String] = ["cc", "-O2", "-shared", "-fPIC", "-I\(source)/include", "\(source)/allocations.c"]
-        try await ForeignProgram(words + ["-o", library]).run()
-        let counter = URL(filePath: system.directory.file("allocations"))
-        try Data(count: 8).write(to: counter)
-        system.variables["LD_PRELOAD"] = library
-        system.variables["ALLOCATIONS_FILE"] = counter.path
-        return counter
     }
 
     /// Returns the counts of the round of bookings that allocated least.
