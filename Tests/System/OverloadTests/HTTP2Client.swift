@@ -3,6 +3,7 @@ import Testing
 
 /// Sends GETs one after another on an HTTP/2 connection without TLS.
 struct HTTP2Client {
+    private static let frameHeaderBytes = 9
     private static let dataType: UInt8 = 0
     private static let headersType: UInt8 = 1
     private static let endStream: UInt8 = 1
@@ -10,6 +11,7 @@ struct HTTP2Client {
 
     let connection: RawConnection
     private var nextStream: UInt32 = 1
+    private var consumedBytes = 0
     private var fields: [UInt8]
 
     init(_ client: CrowdedClient) async throws {
@@ -28,9 +30,13 @@ struct HTTP2Client {
         try await connection.send(RawFrames.frame(Self.headersType, flags: flags, stream: stream, block))
         var body: [UInt8] = []
         try await eventually {
-            let frames = RawFrames.parse(connection.received).filter { $0.stream == stream }
-            body = frames.filter { $0.type == Self.dataType }.flatMap(\.payload)
-            return frames.contains { $0.flags & Self.endStream != 0 }
+            for frame in RawFrames.parse(Array(connection.received[consumedBytes...])) {
+                consumedBytes += Self.frameHeaderBytes + frame.payload.count
+                guard frame.stream == stream else { continue }
+                if frame.type == Self.dataType { body += frame.payload }
+                if frame.flags & Self.endStream != 0 { return true }
+            }
+            return false
         }
         if stream == 1 { try await connection.send(RawFrames.settingsAck) }
         nextStream += 2

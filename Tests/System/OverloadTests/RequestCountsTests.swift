@@ -7,7 +7,7 @@ import Testing
 ///
 /// Each bound is about a tenth above the count. The other routes of the application have limits, uploads and streams.
 @Suite(.tags(.system)) struct RequestCountsTests {
-    private static let rounds = 20
+    private static let rounds = 10
     private static let requestsPerRound = 8
 
     private struct Counts {
@@ -22,17 +22,18 @@ import Testing
         let wrapped = try await measure(hasMiddleware: true)
         print("the allocations of a GET are \(plain), and with a middleware \(wrapped)")
 
-        #expect(plain.http1 <= 1000)
-        #expect(plain.http2 <= 1000)
-        #expect(plain.rateLimited <= 1000)
-        #expect(wrapped.http1 <= 1000)
-        #expect(wrapped.http2 <= 1000)
-        #expect(wrapped.rateLimited <= 1000)
+        #expect(plain.http1 <= 430)
+        #expect(plain.http2 <= 600)
+        #expect(plain.rateLimited <= 605)
+        #expect(wrapped.http1 <= 440)
+        #expect(wrapped.http2 <= 605)
+        #expect(wrapped.rateLimited <= 615)
 
         // These fail if a middleware or HTTP/2 takes a slower path, even after the plain GET has become cheaper.
-        #expect(wrapped.http1 - plain.http1 <= 1000)
-        #expect(wrapped.http2 - plain.http2 <= 1000)
-        #expect(plain.http2 - plain.http1 <= 1000)
+        // The middleware adds about 7, and its bound leaves room for the variation of both counts.
+        #expect(wrapped.http1 - plain.http1 <= 15)
+        #expect(wrapped.http2 - plain.http2 <= 15)
+        #expect(plain.http2 - plain.http1 <= 168)
     }
 
     private func measure(hasMiddleware: Bool) async throws -> Counts {
