@@ -88,16 +88,16 @@ final class ServiceResponder: Sendable {
 
     private func record(_ served: ServedRequest, status: Int) {
         let took: Duration = time.now() - served.arrival.start
-        let route: Route = served.route
+        let pattern: String? = served.route.pattern ?? served.match.allowedPattern
         let method: String = served.request.method.rawValue
         let trace: TraceContext = served.arrival.trace
         let isKept: Bool =
-            TelemetryRecorder.isOn && !route.isProbe && (!hasLongPolls || trace.isSampled || status >= 500)
+            TelemetryRecorder.isOn && !served.route.isProbe && (!hasLongPolls || trace.isSampled || status >= 500)
             && trace.end(after: took, hasFailed: status >= 500) {
-                .request(method, route: route.pattern, path: served.request.uri.path, status: status)
+                .request(method, route: pattern, path: served.request.uri.path, status: status)
             }
         trace.asExemplar(if: isKept) {
-            metrics.record(route: route.pattern, method: method, status: status, took: took)
+            metrics.record(route: pattern, method: method, status: status, took: took)
         }
     }
 

@@ -1,3 +1,4 @@
+import ApusCoordination
 import ApusNet
 import ApusPlacement
 import ApusPrimitives
@@ -71,11 +72,24 @@ final class RequestLimit: MethodMiddleware, RouterMiddleware {
 
     private func admit(_ user: String?) async throws {
         let client: String = Self.client(user)
-        let shared: Int64? = try? await PartitionRoute.$current.withValue(.key(client)) {
-            try await peers?.call(method, client, of: environment.instance.component, by: .frames, key: client)
-        }
+        let shared: Int64? = isOnlyInstance ? nil : await takeAtOwner(client)
         let wait: Duration = .milliseconds(shared ?? take(client))
         guard wait == .zero else { throw Problem.tooManyRequests("The rate limit is exceeded.", retryAfter: wait) }
+    }
+
+    /// Whether this instance counts all clients, so that it need not call itself.
+    private var isOnlyInstance: Bool {
+        guard let instances = peers?.directory.unpartitionedInstances(of: environment.instance.component) else {
+            return true
+        }
+        return instances.count == 1 && instances[0].id == environment.instance.id
+    }
+
+    /// Is like `take`, at the instance that counts this client. Returns nil if that does not respond.
+    private func takeAtOwner(_ client: String) async -> Int64? {
+        try? await PartitionRoute.$current.withValue(.key(client)) {
+            try await peers?.call(method, client, of: environment.instance.component, by: .frames, key: client)
+        }
     }
 
     /// Returns 0 if a request is admitted, and otherwise the milliseconds until the next one would be.

@@ -13,6 +13,8 @@ struct RouteMatch: Sendable {
     var respelledTarget: Result<String, Problem>?
     /// The methods that the path has routes for, if the request's is none of them.
     var allowedMethods: [String] = []
+    /// The pattern of the routes that have `allowedMethods`.
+    var allowedPattern: String?
 }
 
 /// The routes of an HTTP port. Each request is matched here once, as soon as its head has arrived.
@@ -83,7 +85,7 @@ final class RouteTable: Sendable {
                 let methods: [String] = node.routes.flatMap {
                     $0.method == .get ? ["GET", "HEAD"] : [$0.method.rawValue]
                 }
-                return RouteMatch(route: unmatched, allowedMethods: Set(methods).sorted())
+                return RouteMatch(route: unmatched, allowedMethods: Set(methods).sorted(), allowedPattern: node.routes[0].route.pattern)
             }
             var found = RouteMatch(route: route)
             for case let (name?, range) in zip(route.parameterNames, values) {
