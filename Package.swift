@@ -882,7 +882,9 @@ house.tests(
         "PostgresBroker", "Observability", "GRPC", "HTTP", "Text", "Cache", "Mail",
     ], support: ["SQLConformance", "TestSupport", "TestTiers"],
     using: [.argumentParser, .crypto, .cryptoExtras, .httpTypes, .lifecycle, .logging, .nioCore, .nioPosix])
-house.tests("Example", on: ["bank", "conduit", "courses", "Testing"], support: ["TestSupport", "TestTiers"])
+house.tests(
+    "Example", on: ["bank", "conduit", "courses", "Testing"], support: ["TestSupport", "TestTiers"], using: [.httpTypes]
+)
 
 house.enter("Tests/System")
 house.tests(

@@ -36,7 +36,7 @@ public struct ServiceHost: Service {
     let live: LiveSettings
     let store: any CoordinationStore
     let ownStore: EmbeddedStore?
-    let table: RouteTable
+    let table: ServiceRouteTable
     let errors: ErrorMapper
     let metrics: MetricsSource
     let metadata: [String: String]

@@ -14,7 +14,7 @@ import Logging
 /// The steps are: the route, the trace, the cross-site check, the mesh, the host's policy, the deadline, the caller,
 /// admission, and the route's middleware and handler. An error of any step becomes the response in `errors`.
 final class ServiceResponder: Sendable {
-    let table: RouteTable
+    let table: ServiceRouteTable
     let settings: LiveSettings
     let metrics: RequestMetrics
     let errors: ErrorMapper

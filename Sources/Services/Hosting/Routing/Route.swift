@@ -14,7 +14,7 @@ package struct RouteRules: Sendable {
     package init() {}
 }
 
-/// An entry of the `RouteTable`: everything that the host needs to know about the requests for one method and path.
+/// An entry of the `ServiceRouteTable`: everything that the host needs to know about the requests for one method and path.
 final class Route: Sendable {
     /// Runs the middleware and the handler.
     typealias Respond = @Sendable @concurrent (Request, ServiceContext) async throws -> Response

@@ -2,7 +2,7 @@ import ApusRPC
 package import HTTPTypes
 package import Hummingbird
 
-/// Collects the routes and the middleware of a host, from which its `RouteTable` is built.
+/// Collects the routes and the middleware of a host, from which its `ServiceRouteTable` is built.
 ///
 /// As in a Hummingbird router, a middleware applies to the routes that are added after it. The host adds its RPC methods
 /// last, so all middleware applies to them.
@@ -84,10 +84,10 @@ package final class RouteDeclarations: RouterMethods {
         routes.append((method, path, Route(path, kind: kind, rules: rules(of: method, path), respond: respond)))
     }
 
-    func table() -> RouteTable {
+    func table() -> ServiceRouteTable {
         // Middleware such as Hummingbird's for files waits for this error. The host tells 404 from 405 afterwards.
         let notFound: Route.Respond = insideMiddleware { _, _ in throw HTTPError(.notFound) }
-        return RouteTable(routes, unmatched: Route(nil, kind: .plain, rules: RouteRules(), respond: notFound))
+        return ServiceRouteTable(routes, unmatched: Route(nil, kind: .plain, rules: RouteRules(), respond: notFound))
     }
 
     private func rules(of method: HTTPRequest.Method, _ path: RouterPath) -> RouteRules {

@@ -6,10 +6,10 @@ import Testing
 
 @testable import ApusHosting
 
-@Suite struct RouteTableTests {
+@Suite struct ServiceRouteTableTests {
     private struct Failure: Codable { let code: Int }
 
-    private static let table: RouteTable = {
+    private static let table: ServiceRouteTable = {
         let routes = RouteDeclarations(HostSettings())
         let lines = [
             "GET /", "GET /users/me", "GET /users/{id}", "PUT /users/:name", "GET /users/me/photos/all",

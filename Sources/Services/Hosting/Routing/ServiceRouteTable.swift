@@ -21,7 +21,7 @@ struct RouteMatch: Sendable {
 ///
 /// The path selects among the patterns, segment by segment and the most specific first, and then the method selects the
 /// route. Empty segments are ignored. A HEAD request takes the route of GET unless it has its own.
-final class RouteTable: Sendable {
+final class ServiceRouteTable: Sendable {
     private typealias Bytes = UnsafeBufferPointer<UInt8>
 
     // Safe: it changes only while the table is being built.
@@ -85,7 +85,8 @@ final class RouteTable: Sendable {
                 let methods: [String] = node.routes.flatMap {
                     $0.method == .get ? ["GET", "HEAD"] : [$0.method.rawValue]
                 }
-                return RouteMatch(route: unmatched, allowedMethods: Set(methods).sorted(), allowedPattern: node.routes[0].route.pattern)
+                let pattern: String? = node.routes[0].route.pattern
+                return RouteMatch(route: unmatched, allowedMethods: Set(methods).sorted(), allowedPattern: pattern)
             }
             var found = RouteMatch(route: route)
             for case let (name?, range) in zip(route.parameterNames, values) {
