@@ -142,12 +142,14 @@ public struct SigningKeys: Sendable {
 
     /// Returns the IDs of the keys that were replaced so long ago that all of their tokens have expired.
     static func retired(_ keys: [StoredSigningKey], now: Int64) -> [String] {
-        keys.indices.dropFirst().filter { index in
+        let expired: [Int] = keys.indices.dropFirst().filter { index in
             let replacedAt: Int64 = keys[index - 1].createdAt + activationSeconds * 1000
             // Until it is replaced, a key also signs the longer tokens for which newer keys have been made.
             let seconds: Int64 = keys[...index].filter { $0.createdAt <= replacedAt }.map(\.tokenSeconds).max() ?? 0
             return replacedAt + (seconds + JSONWebKeySet.maxAgeSeconds) * 1000 <= now
-        }.map { keys[$0].id }
+        }
+        // A key records when its predecessor was replaced. Without it, one with longer tokens would never retire.
+        return expired.filter { $0 == keys.count - 1 || expired.contains($0 + 1) }.map { keys[$0].id }
     }
 }
 
