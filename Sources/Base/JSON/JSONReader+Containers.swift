@@ -20,6 +20,13 @@ struct JSONMembers<Key: CodingKey>: KeyedDecodingContainerProtocol {
     func decode(_ type: Int128.Type, forKey key: Key) throws -> Int128 { try read(type, key) }
     func decode(_ type: UInt128.Type, forKey key: Key) throws -> UInt128 { try read(type, key) }
 
+    // The most frequent types skip the generic path, which is not specialized for them.
+
+    func decode(_ type: String.Type, forKey key: Key) throws -> String { try read(type, key) }
+    func decode(_ type: Int.Type, forKey key: Key) throws -> Int { try read(type, key) }
+    func decode(_ type: Double.Type, forKey key: Key) throws -> Double { try read(type, key) }
+    func decode(_ type: Bool.Type, forKey key: Key) throws -> Bool { try read(type, key) }
+
     func nestedContainer<Nested: CodingKey>(
         keyedBy type: Nested.Type, forKey key: Key
     ) throws -> KeyedDecodingContainer<Nested> {
@@ -35,10 +42,7 @@ struct JSONMembers<Key: CodingKey>: KeyedDecodingContainerProtocol {
 
     @inline(__always)
     private func read<Value: Decodable>(_ type: Value.Type, _ key: Key) throws -> Value {
-        guard let token = reader.find(key) else {
-            if let zero = try? reader.document.zeros?.zero(type) { return zero }
-            throw missing(key)
-        }
+        guard let token = reader.find(key) else { return try reader.document.zero(type, otherwise: missing(key)) }
         return try JSONReader.read(type, reader.document, token, in: reader, at: .key(key), isStrict: reader.isStrict)
     }
 

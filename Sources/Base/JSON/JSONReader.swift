@@ -54,23 +54,21 @@ final class JSONReader: Decoder {
         _ type: Value.Type, _ document: JSONTokens, _ token: Int, in parent: JSONReader?,
         at step: @autoclosure () -> Step, isStrict: Bool
     ) throws -> Value {
-        do throws(DecodingError) {
-            if let value = try document.scalar(type, token) { return value }
-        } catch {
-            let outer: [any CodingKey] = path(parent, step())
-            throw error.mappingPath { outer + $0 }
-        }
-        let reader = JSONReader(document, token, in: parent, at: step(), isStrict: isStrict)
+        try document.scalar(
+            type, token, at: { path(parent, step()) },
+            otherwise: { try JSONReader(document, token, in: parent, at: step(), isStrict: isStrict).read(type) })
+    }
+
+    /// Decodes a type that decodes itself.
+    private func read<Value: Decodable>(_ type: Value.Type) throws -> Value {
         let value: Value
         do {
-            value = try Value(from: reader)
+            value = try Value(from: self)
         } catch let error as DecodingError {
             // A type may leave the path of its own error empty.
-            throw error.mappingPath { $0.isEmpty ? reader.codingPath : $0 }
+            throw error.mappingPath { $0.isEmpty ? codingPath : $0 }
         }
-        if isStrict, reader.isObject, !reader.knowsAll, let name = reader.firstUnknownName() {
-            throw reader.problem(unknown: name, of: type)
-        }
+        if isStrict, isObject, !knowsAll, let name = firstUnknownName() { throw problem(unknown: name, of: type) }
         return value
     }
 
@@ -193,6 +191,7 @@ final class JSONReader: Decoder {
     }
 
     /// Decodes the object once more to learn which names its type knows, so that valid input never pays for that.
+    @inline(never)
     private func problem<Value: Decodable>(unknown name: String, of type: Value.Type) -> Problem {
         let recorder = JSONReader(document, token, in: parent, at: step, isStrict: false)
         recorder.knownNames = []

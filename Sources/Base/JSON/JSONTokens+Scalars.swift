@@ -1,39 +1,58 @@
 import ApusText
 import Foundation
 
-/// Decodes the values that need no `JSONReader`. The paths of errors are relative to the value.
+/// Decodes the values that need no `JSONReader`.
 extension JSONTokens {
-    /// - Returns: nil for a type that decodes itself.
+    /// Decodes a scalar, or returns the result of `otherwise` for a type that decodes itself.
+    ///
+    /// It does not return an optional, because generic code would look up the metadata of `Value?` for each value.
+    ///
+    /// - Parameter path: the path of the value, which precedes that of a scalar's error.
     @inline(__always)
-    func scalar<Value: Decodable>(_ type: Value.Type, _ token: Int) throws(DecodingError) -> Value? {
+    func scalar<Value: Decodable>(
+        _ type: Value.Type, _ token: Int, at path: () -> [any CodingKey], otherwise: () throws -> Value
+    ) throws -> Value {
         // Each call follows a comparison of the two types, which `as?` would repeat at several times the cost.
-        func same<Same>(_ value: Same) -> Value? { unsafeBitCast(value, to: Value.self) as Value }
-        if let zeros, isNull(token) {
-            guard let zero = try? zeros.zero(type) as Value else { throw mismatch(type, token) }
-            return zero
+        func same<Same>(_ value: Same) -> Value { unsafeBitCast(value, to: Value.self) }
+        do throws(DecodingError) {
+            if isFromGo, isNull(token) { return try zero(type, otherwise: mismatch(type, token)) }
+            if type == Int.self { return same(try integer(Int.self, token)) }
+            if type == String.self { return same(try checkedString(token)) }
+            if type == Bool.self { return same(try bool(token)) }
+            if type == Double.self { return same(try number(Double.self, token)) }
+            if type == Int64.self { return same(try integer(Int64.self, token)) }
+            if type == Int32.self { return same(try integer(Int32.self, token)) }
+            if type == UInt64.self { return same(try integer(UInt64.self, token)) }
+            if type == UInt32.self { return same(try integer(UInt32.self, token)) }
+            if type == UInt.self { return same(try integer(UInt.self, token)) }
+            if type == UInt8.self { return same(try integer(UInt8.self, token)) }
+            if type == UInt16.self { return same(try integer(UInt16.self, token)) }
+            if type == Int8.self { return same(try integer(Int8.self, token)) }
+            if type == Int16.self { return same(try integer(Int16.self, token)) }
+            if type == Date.self { return same(try date(token)) }
+            if type == Data.self { return same(try data(token)) }
+            if type == Float.self { return same(try number(Float.self, token)) }
+            if type == Decimal.self { return same(try decimal(token)) }
+            if type == URL.self { return same(try url(token)) }
+            if type == Int128.self { return same(try integer(Int128.self, token)) }
+            if type == UInt128.self { return same(try integer(UInt128.self, token)) }
+            if type == JSONValue.self { return same(try tree(token)) }
+        } catch {
+            let outer: [any CodingKey] = path()
+            throw error.mappingPath { outer + $0 }
         }
-        if type == Int.self { return same(try integer(Int.self, token)) }
-        if type == String.self { return same(try checkedString(token)) }
-        if type == Bool.self { return same(try bool(token)) }
-        if type == Double.self { return same(try number(Double.self, token)) }
-        if type == Int64.self { return same(try integer(Int64.self, token)) }
-        if type == Int32.self { return same(try integer(Int32.self, token)) }
-        if type == UInt64.self { return same(try integer(UInt64.self, token)) }
-        if type == UInt32.self { return same(try integer(UInt32.self, token)) }
-        if type == UInt.self { return same(try integer(UInt.self, token)) }
-        if type == UInt8.self { return same(try integer(UInt8.self, token)) }
-        if type == UInt16.self { return same(try integer(UInt16.self, token)) }
-        if type == Int8.self { return same(try integer(Int8.self, token)) }
-        if type == Int16.self { return same(try integer(Int16.self, token)) }
-        if type == Date.self { return same(try date(token)) }
-        if type == Data.self { return same(try data(token)) }
-        if type == Float.self { return same(try number(Float.self, token)) }
-        if type == Decimal.self { return same(try decimal(token)) }
-        if type == URL.self { return same(try url(token)) }
-        if type == Int128.self { return same(try integer(Int128.self, token)) }
-        if type == UInt128.self { return same(try integer(UInt128.self, token)) }
-        if type == JSONValue.self { return same(try tree(token)) }
-        return nil
+        return try otherwise()
+    }
+
+    /// Returns the zero value that Go reads for a null or missing value, or throws `failure` if there is none.
+    ///
+    /// Inlined, its optional would cost its callers a look-up of metadata even if they did not get here.
+    @inline(never)
+    func zero<Value: Decodable>(
+        _ type: Value.Type, otherwise failure: @autoclosure () -> DecodingError
+    ) throws(DecodingError) -> Value {
+        guard let zeros, let zero = try? zeros.zero(type) as Value else { throw failure() }
+        return zero
     }
 
     /// Returns the error for a value of another kind than `type` needs.

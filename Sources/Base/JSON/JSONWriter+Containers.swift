@@ -14,6 +14,8 @@ struct JSONMembersWriter<Key: CodingKey>: KeyedEncodingContainerProtocol {
     func encode(_ value: String, forKey key: Key) throws { try writer.member(key.stringValue) { $0.write(value) } }
     func encode(_ value: Int, forKey key: Key) throws { try writer.member(key.stringValue) { $0.write(value) } }
     func encode(_ value: Int64, forKey key: Key) throws { try writer.member(key.stringValue) { $0.write(value) } }
+    func encode(_ value: Bool, forKey key: Key) throws { try writer.member(key.stringValue) { $0.write(value) } }
+    func encode(_ value: Double, forKey key: Key) throws { try writer.member(key.stringValue) { try $0.write(value) } }
 
     func nestedContainer<Nested: CodingKey>(
         keyedBy type: Nested.Type, forKey key: Key

@@ -9,48 +9,50 @@ extension JSONWriter.Output {
     @inline(__always)
     func writeScalar<Value: Encodable>(_ value: Value) throws -> Bool {
         let type = Value.self
+        // Each call follows a comparison of the two types, which `as!` would repeat at several times the cost.
+        func same<Same>(as type: Same.Type) -> Same { unsafeBitCast(value, to: type) }
         if type == Int.self {
-            write(value as! Int)
+            write(same(as: Int.self))
         } else if type == String.self {
-            write(value as! String)
+            write(same(as: String.self))
         } else if type == Bool.self {
-            text.append(text: (value as! Bool) ? "true" : "false")
+            write(same(as: Bool.self))
         } else if type == Double.self {
-            try write(value as! Double)
+            try write(same(as: Double.self))
         } else if type == Int64.self {
-            write(value as! Int64)
+            write(same(as: Int64.self))
         } else if type == Int32.self {
-            write(value as! Int32)
+            write(same(as: Int32.self))
         } else if type == UInt64.self {
-            write(value as! UInt64)
+            write(same(as: UInt64.self))
         } else if type == UInt32.self {
-            write(value as! UInt32)
+            write(same(as: UInt32.self))
         } else if type == UInt.self {
-            write(value as! UInt)
+            write(same(as: UInt.self))
         } else if type == UInt8.self {
-            write(value as! UInt8)
+            write(same(as: UInt8.self))
         } else if type == UInt16.self {
-            write(value as! UInt16)
+            write(same(as: UInt16.self))
         } else if type == Int8.self {
-            write(value as! Int8)
+            write(same(as: Int8.self))
         } else if type == Int16.self {
-            write(value as! Int16)
+            write(same(as: Int16.self))
         } else if type == Date.self {
-            guard let time = ISOTime(unsafeBitCast(value, to: Date.self), precision: dates) else { throw unusual() }
+            guard let time = ISOTime(same(as: Date.self), precision: dates) else { throw unusual() }
             text.append(UInt8(ascii: "\""))
             text.append(maxCount: ISOTime.maxTextBytes, time.write)
             text.append(UInt8(ascii: "\""))
         } else if type == UUID.self {
-            write((value as! UUID).uuidString.lowercased())
+            write(same(as: UUID.self).uuidString.lowercased())
         } else if type == Data.self {
-            write((value as! Data).base64EncodedString())
+            write(same(as: Data.self).base64EncodedString())
         } else if type == Float.self {
-            try write(value as! Float)
+            try write(same(as: Float.self))
         } else if type == Decimal.self {
-            guard !(value as! Decimal).isNaN else { throw unusual() }
-            text.append(text: (value as! Decimal).description)
+            guard !same(as: Decimal.self).isNaN else { throw unusual() }
+            text.append(text: same(as: Decimal.self).description)
         } else if type == URL.self {
-            write((value as! URL).absoluteString)
+            write(same(as: URL.self).absoluteString)
         } else if type == Int128.self
             || type == UInt128.self
         {
@@ -76,11 +78,15 @@ extension JSONWriter.Output {
         }
     }
 
-    private func write(_ value: some BinaryFloatingPoint & CustomStringConvertible) throws {
+    func write(_ value: Bool) { text.append(text: value ? "true" : "false") }
+
+    func write(_ value: some BinaryFloatingPoint & CustomStringConvertible) throws {
         guard value.isFinite else { throw unusual() }
-        var digits = value.description
-        if digits.hasSuffix(".0") { digits.removeLast(2) }
-        text.append(text: digits)
+        var digits: String = value.description
+        digits.withUTF8 { digits in
+            let isWhole: Bool = digits.last == UInt8(ascii: "0") && digits[digits.count - 2] == UInt8(ascii: ".")
+            text.append(contentsOf: isWhole ? digits.extracting(..<(digits.count - 2)) : digits)
+        }
     }
 
     /// - Throws: for a name that needs escapes, or that is not ASCII and so would sort differently.

@@ -28,6 +28,8 @@ final class JSONWriter: Encoder {
         @exclusivity(unchecked) var members: [Member] = []
         /// Set if the value needs the fallback. A flag is needed because the encoded type may swallow the error.
         @exclusivity(unchecked) var isUnusual = false
+        /// The top of a stack of writers that have finished their values. The next value at a depth gets the same one.
+        @exclusivity(unchecked) fileprivate var idleWriter: JSONWriter?
 
         init(_ dates: ISOTime.Precision = .exact) { self.dates = dates }
 
@@ -39,21 +41,29 @@ final class JSONWriter: Encoder {
 
     private enum Kind { case object, array, single }
 
+    private final class KeptContainer<Key: CodingKey> {
+        let container: KeyedEncodingContainer<Key>
+
+        init(_ container: KeyedEncodingContainer<Key>) { self.container = container }
+    }
+
     let output: Output
     @exclusivity(unchecked) private var kind: Kind?
-    private let start: Int
-    private let firstMember: Int
+    @exclusivity(unchecked) private var start: Int = 0
+    @exclusivity(unchecked) private var firstMember: Int = 0
+    /// The next writer in the stack of `Output.idleWriter`.
+    @exclusivity(unchecked) private var nextIdle: JSONWriter?
+    @exclusivity(unchecked) private var isReused: Bool = false
+    /// A `KeptContainer` for each type of key. Making a container costs as much as writing several members.
+    @exclusivity(unchecked) private var containers: [(key: ObjectIdentifier, kept: AnyObject)] = []
 
-    private init(_ output: Output) {
-        self.output = output
-        start = output.text.count
-        firstMember = output.members.count
-    }
+    private init(_ output: Output) { self.output = output }
 
     /// - Returns: nil if the caller should fall back to `JSONEncoder`.
     static func encode(_ value: some Encodable, dates: ISOTime.Precision = .exact) -> [UInt8]? {
         let output = Output(dates)
         output.members.reserveCapacity(initialMembers)
+        defer { releaseWriters(of: output) }
         guard (try? write(value, to: output)) != nil, !output.isUnusual else { return nil }
         return Array(output.text.bytes)
     }
@@ -61,14 +71,45 @@ final class JSONWriter: Encoder {
     /// Returns an encoder for unsupported features. It discards its output, and forces the fallback.
     static func discarding(_ output: Output) -> JSONWriter {
         output.isUnusual = true
-        return JSONWriter(Output())
+        let discarded = Output()
+        // That keeps it from getting idle writers, which nobody would release.
+        discarded.isUnusual = true
+        return JSONWriter(discarded)
+    }
+
+    /// Breaks the cycles of references between the output, its idle writers and their containers.
+    private static func releaseWriters(of output: Output) {
+        while let writer = output.idleWriter {
+            output.idleWriter = writer.nextIdle
+            writer.containers = []
+        }
     }
 
     static func write<Value: Encodable>(_ value: Value, to output: Output) throws {
         if try output.writeScalar(value) { return }
-        let writer = JSONWriter(output)
+        let writer: JSONWriter = output.idleWriter ?? JSONWriter(output)
+        writer.beginValue()
+        defer { writer.endValue() }
         do { try value.encode(to: writer) } catch { throw output.unusual() }
         try writer.finish()
+    }
+
+    private func beginValue() {
+        output.idleWriter = nextIdle
+        nextIdle = nil
+        kind = nil
+        start = output.text.count
+        firstMember = output.members.count
+    }
+
+    private func endValue() {
+        guard !output.isUnusual else {
+            containers = []
+            return
+        }
+        isReused = true
+        nextIdle = output.idleWriter
+        output.idleWriter = self
     }
 
     private func finish() throws {
@@ -98,7 +139,20 @@ final class JSONWriter: Encoder {
 
     func container<Key: CodingKey>(keyedBy type: Key.Type) -> KeyedEncodingContainer<Key> {
         if !begin(.object) { output.isUnusual = true }
-        return KeyedEncodingContainer(JSONMembersWriter(writer: self))
+        let key = ObjectIdentifier(type)
+        for entry in containers where entry.key == key {
+            return unsafeDowncast(entry.kept, to: KeptContainer<Key>.self).container
+        }
+        return makeContainer(for: key)
+    }
+
+    /// Inlined, it would cost its caller the look-ups of metadata that a kept container saves.
+    @inline(never)
+    private func makeContainer<Key: CodingKey>(for key: ObjectIdentifier) -> KeyedEncodingContainer<Key> {
+        let container = KeyedEncodingContainer(JSONMembersWriter<Key>(writer: self))
+        // A small document would not use it again.
+        if isReused { containers.append((key, KeptContainer(container))) }
+        return container
     }
 
     func unkeyedContainer() -> any UnkeyedEncodingContainer {
