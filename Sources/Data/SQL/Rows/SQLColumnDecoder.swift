@@ -26,10 +26,6 @@ struct SQLColumnDecoder: Decoder, SingleValueDecodingContainer {
     func decodeNil() -> Bool { value == .null }
 
     func decode<T: Decodable>(_ type: T.Type) throws -> T {
-        func typed(_ result: Any?) throws -> T {
-            guard let result, let result = result as? T else { throw Mismatch() }
-            return result
-        }
         if type == Date.self, Self.convertsDates {
             guard case .text(let text) = value, let time = ISOTime(text, syntax: .relaxed) else { throw Mismatch() }
             return unsafeBitCast(time.date, to: type)
@@ -37,6 +33,16 @@ struct SQLColumnDecoder: Decoder, SingleValueDecodingContainer {
         if type == UUID.self, Self.convertsUUIDs {
             guard case .text(let text) = value, let id = UUID(uuidString: text) else { throw Mismatch() }
             return unsafeBitCast(id, to: type)
+        }
+        return try decodeByCasting(type)
+    }
+
+    /// Inlined, it would cost each date and UUID a look-up of the metadata of `T?`.
+    @inline(never)
+    private func decodeByCasting<T: Decodable>(_ type: T.Type) throws -> T {
+        func typed(_ result: Any?) throws -> T {
+            guard let result, let result = result as? T else { throw Mismatch() }
+            return result
         }
         // Such a number is text if it comes straight from its column, but not after a `UNION`, as in a page.
         if type == String.self, case .exact(let digits) = origin { return try typed(digits) }
