@@ -92,6 +92,16 @@ extension SQLConformance {
             try await database.execute("ALTER TABLE remarks ADD COLUMN note TEXT")
             try await database.insert(["user": "a", "note": "b"], into: "remarks")
         },
+        Check(name: "a nil for a key or a required column is the fault of the value") { database in
+            try await database.execute("CREATE TABLE tags (id TEXT PRIMARY KEY, title TEXT NOT NULL)")
+            for row: [String: String?] in [["id": nil, "title": "a"], ["id": "a", "title": nil]] {
+                var failure: SQLError?
+                do { try await database.upsert(row, into: "tags", key: ["id"]) } catch { failure = error as? SQLError }
+                try expect(failure?.code == .notNullViolation, "\(row) is not rejected")
+                try expect(failure?.isProgramError == false, "\(row) counts as an error of the program")
+            }
+            try await expect(.notNullViolation) { try await database.insert(["title": "a"], into: "tags") }
+        },
     ]
 
     private static func makeRemarks(_ database: any SQLDatabase) async throws {

@@ -7,7 +7,7 @@ extension PostgresSession {
     func columns(of table: SQLValue) throws -> [SQLRow] {
         try run(
             """
-            SELECT relname, attname, attnotnull, attidentity <> '', attgenerated <> ''
+            SELECT relname, attname, attnotnull AND atthasdef, attidentity <> '', attgenerated <> '', FALSE
             FROM pg_class JOIN pg_attribute ON attrelid = pg_class.oid AND attnum > 0 AND NOT attisdropped
             WHERE pg_class.oid = COALESCE(to_regclass(quote_ident(\(table))), to_regclass(quote_ident(lower(\(table)))))
             ORDER BY attnum

@@ -7,14 +7,14 @@ extension SQLConnection {
     /// - Parameter table: its name, without quotes. It may be a reserved word, and so may its columns.
     /// - Throws: `SQLError`: as an `INSERT`; `noSuchColumn` for a property without a column.
     public func insert(_ row: some Encodable, into table: String) throws {
-        try execute(SQLTable(table, for: row, on: self).insertion)
+        try execute(SQLTable(table, for: row, on: self).insertion())
     }
 
     /// Inserts a row like `insert(_:into:)`, and returns it as it was stored, with its generated ID and its defaults.
     public func insert<Stored: Decodable>(_ row: some Encodable, into table: String, returning type: Stored.Type) throws
         -> Stored
     {
-        try inserted(by: "\(SQLTable(table, for: row, on: self).insertion) RETURNING *").decode(as: type)
+        try inserted(by: "\(SQLTable(table, for: row, on: self).insertion()) RETURNING *").decode(as: type)
     }
 
     /// Inserts a row like `insert(_:into:)`, and returns the stored value of one column, such as its generated ID.
@@ -22,7 +22,7 @@ extension SQLConnection {
         -> Value
     {
         let target = try SQLTable(table, for: row, naming: [column], on: self)
-        return try inserted(by: "\(target.insertion) RETURNING \(target.reference(to: column))").decode(at: 0)
+        return try inserted(by: "\(target.insertion()) RETURNING \(target.reference(to: column))").decode(at: 0)
     }
 
     /// Inserts a row like `insert(_:into:)`, or writes its other properties to the row that has the same `key`.

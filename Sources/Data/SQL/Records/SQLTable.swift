@@ -2,11 +2,14 @@
 struct SQLTable {
     private struct Column {
         let name: String
-        let isRequired: Bool
+        /// Whether it rejects NULL, and has a default.
+        let replacesNull: Bool
         /// Whether it is a generated ID.
         let isIdentity: Bool
         /// Whether it is `GENERATED ALWAYS AS (…)`, and so cannot be written.
         let isComputed: Bool
+        /// Whether it is part of a primary key without `NOT NULL`, in which only SQLite would store NULL.
+        let isUncheckedKey: Bool
     }
 
     private typealias Assignment = (column: Column, value: SQLQuery)
@@ -38,7 +41,8 @@ struct SQLTable {
         columnNames = names
         columns = try zip(names, listing).map {
             try Column(
-                name: $0, isRequired: $1.decode(at: 2), isIdentity: $1.decode(at: 3), isComputed: $1.decode(at: 4))
+                name: $0, replacesNull: $1.decode(at: 2), isIdentity: $1.decode(at: 3), isComputed: $1.decode(at: 4),
+                isUncheckedKey: $1.decode(at: 5))
         }
         values = columns.map { _ in nil }
         for property in properties {
@@ -55,7 +59,8 @@ struct SQLTable {
     var reference: SQLQuery { "\(name: name)" }
     func reference(to column: String) throws -> SQLQuery { "\(name: columnNames[try index(of: column)])" }
 
-    var insertion: SQLQuery {
+    func insertion() throws -> SQLQuery {
+        try checkKey()
         let inserted: [Assignment] = self.inserted
         guard !inserted.isEmpty else { return "INSERT INTO \(reference) DEFAULT VALUES" }
         let names: SQLQuery = Self.list(inserted) { "\(name: $0.column.name)" }
@@ -65,12 +70,12 @@ struct SQLTable {
     func upsert(key: [String]) throws -> SQLQuery {
         guard !key.isEmpty else { throw SQLError(.misuse, "an upsert into \(name) needs the columns of a unique key") }
         // SQLite has no `ON CONFLICT` for a row of defaults, whose generated key is new anyway.
-        guard !inserted.isEmpty else { return insertion }
+        guard !inserted.isEmpty else { return try insertion() }
         let key: [String] = try key.map { columnNames[try index(of: $0)] }
         let changed: [Assignment] = inserted.filter { !$0.column.isIdentity && !key.contains($0.column.name) }
         let settings: SQLQuery = Self.list(changed) { "\(name: $0.column.name) = excluded.\(name: $0.column.name)" }
         let action: SQLQuery = changed.isEmpty ? "NOTHING" : "UPDATE SET \(settings)"
-        return "\(insertion) ON CONFLICT (\(Self.list(key) { "\(name: $0)" })) DO \(action)"
+        return "\(try insertion()) ON CONFLICT (\(Self.list(key) { "\(name: $0)" })) DO \(action)"
     }
 
     /// Returns nil if no column is to be changed.
@@ -86,8 +91,21 @@ struct SQLTable {
         zip(columns, values).compactMap { column, value in column.isComputed ? nil : value.map { (column, $0) } }
     }
 
-    /// A nil for a column that rejects NULL is left out, so that the column gets its default.
-    private var inserted: [Assignment] { assignments.filter { !($0.column.isRequired && $0.value.isValidNull) } }
+    /// A nil for a column that rejects NULL is left out if the column has a default or is generated.
+    ///
+    /// Otherwise it is bound, so that the error blames the value and not the program.
+    private var inserted: [Assignment] {
+        assignments.filter { column, value in !((column.replacesNull || column.isIdentity) && value.isValidNull) }
+    }
+
+    private func checkKey() throws {
+        for (column, value) in zip(columns, values) where column.isUncheckedKey && !column.isIdentity {
+            guard value?.isValidNull ?? true else { continue }
+            var error = SQLError(.notNullViolation, "NOT NULL constraint failed: \(name).\(column.name)")
+            error.isProgramError = value == nil
+            throw error
+        }
+    }
 
     private func index(of property: String) throws(SQLError) -> Int {
         guard let index = columnNames.firstIndex(ofProperty: property) else {
@@ -110,8 +128,9 @@ struct SQLTable {
     /// Its text is for SQLite, and PostgreSQL goes by its purpose. As a query, it passes through every wrapper of a connection.
     private static func listing(of table: String, for purpose: SQLQuery.Purpose) -> SQLQuery {
         var query: SQLQuery = """
-            SELECT own.name, info.name, info."notnull" OR info.pk > 0,
-                info.pk > 0 AND own.sql LIKE '%AUTOINCREMENT%' AND info.type LIKE 'INTEGER', info.hidden > 1
+            SELECT own.name, info.name, (info."notnull" OR info.pk > 0) AND info.dflt_value IS NOT NULL,
+                info.pk > 0 AND own.sql LIKE '%AUTOINCREMENT%' AND info.type LIKE 'INTEGER', info.hidden > 1,
+                info.pk > 0 AND NOT info."notnull" AND info.dflt_value IS NULL
             FROM sqlite_master AS own, pragma_table_xinfo(own.name) AS info
             WHERE own.type IN ('table', 'view') AND own.name = \(table) COLLATE NOCASE AND info.hidden <> 1 ORDER BY info.cid
             """
