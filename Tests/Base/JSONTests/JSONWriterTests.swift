@@ -43,6 +43,17 @@ import Testing
         #expect(String(decoding: text, as: UTF8.self) == #"[{"Count":3,"part_name":"é\n"}]"#)
     }
 
+    @Test func `objects of several types at one depth keep their own members`() throws {
+        struct Point: Encodable { let y: Double, x: Bool }
+        struct Label: Encodable { let text: String, at: [Point] }
+        struct Row: Encodable { let point: Point, label: Label, counts: [String: Int] }
+        let rows = (0..<4).map { index in
+            let point = Point(y: Double(index) / 2, x: index > 1)
+            return Row(point: point, label: Label(text: "\(index)", at: [point, point]), counts: ["b": index, "a": 0])
+        }
+        #expect(try JSONWriter.encode(rows) == JSONCoding.encode(rows))
+    }
+
     @Test func `UUIDs are written in lowercase wherever they are, and strings stay as they are`() throws {
         class Base: Encodable { let first = UUID(uuidString: "E621E1F8-C36C-495A-93FC-0C247A3E6E5F")! }
         final class Derived: Base {
