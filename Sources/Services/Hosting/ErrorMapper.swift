@@ -61,8 +61,11 @@ package struct ErrorMapper: Sendable {
         var problem: Problem = problem(
             of: error, logger: served.source.logger,
             at: ["method": "\(served.request.method)", "route": "\(served.route.pattern ?? "-")"])
-        if let wrapper = error as? any HTTPResponseError, !Problem.knows(wrapper) {
-            await complete(&problem, from: wrapper, in: served)
+        // Only its response shows the error that Hummingbird's CORS middleware has wrapped.
+        if let wrapper = error as? any HTTPResponseError, !Problem.knows(wrapper),
+            let response = try? wrapper.response(from: served.request, context: ServiceContext(served))
+        {
+            await complete(&problem, from: response)
         }
         guard problem.status == 404, problem.detail == nil, served.route.pattern == nil else { return problem }
         let allowed: [String] = served.match.allowedMethods
@@ -72,12 +75,21 @@ package struct ErrorMapper: Sendable {
         return unmatched
     }
 
-    /// Takes the details and the headers from the response that an error makes of itself. That is the only way in which
-    /// the error of Hummingbird's CORS middleware shows the one that it wraps.
-    private func complete(_ problem: inout Problem, from error: any HTTPResponseError, in served: ServedRequest) async {
-        guard let response = try? error.response(from: served.request, context: ServiceContext(served)) else {
-            return
-        }
+    /// Returns the problem of an error response that still lacks this port's format, and then consumes its body.
+    ///
+    /// That is a response without a body, or a problem that a handler has returned or has forwarded from another port.
+    func unformattedProblem(in response: Response) async -> Problem? {
+        let isProblem: Bool = response.headers[.contentType] == Problem.contentType
+        let hasOwnFormat: Bool = format.bodyType != nil || format.page != nil
+        guard response.body.contentLength == 0 || isProblem && hasOwnFormat else { return nil }
+        var problem = Problem(status: response.status.code)
+        await complete(&problem, from: response)
+        problem.status = response.status.code
+        return problem
+    }
+
+    /// Takes the details and the headers from a response.
+    private func complete(_ problem: inout Problem, from response: Response) async {
         if case .whole(_, let body?, _) = await DirectReply(response) {
             let bytes: ByteBufferView = body.readableBytesView
             if response.headers[.contentType] == Problem.contentType {

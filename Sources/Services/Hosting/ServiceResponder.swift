@@ -118,8 +118,11 @@ final class ServiceResponder: Sendable {
                 result = try await underPolicy(served)
             }
             guard result.status.code >= 400 else { return result }
-            if result.body.contentLength == 0, served.request.method != .head {
-                result = await response(to: served, for: Problem(emptyResponse: result))
+            if served.request.method != .head, let problem = await errors.unformattedProblem(in: result) {
+                // A problem has only one value for each header.
+                let cookies: [String] = result.headers[values: .setCookie]
+                result = await response(to: served, for: problem)
+                result.headers[values: .setCookie] = cookies
             }
         } catch {
             if let denial = served.meshReply?.response {
