@@ -7,12 +7,14 @@ extension ErrorFormat {
     ///
     /// - Parameters:
     ///   - loginPath: a browser is redirected there instead of getting 401. After a GET, the parameter `next` has the
-    ///     path and query that it asked for.
+    ///     path and query that it asked for. It must be a path of this site.
     ///   - other: the format for all other clients.
     public static func withPages(
         loginPath: String? = nil, policy: PagePolicy = .standard, otherwise other: ErrorFormat = .problem,
         _ page: @escaping @Sendable (Problem) -> HTML
     ) -> ErrorFormat {
+        // The redirect would go to `/` instead, and might never end.
+        precondition(loginPath.map { SameOrigin.path($0) != nil } ?? true, "`loginPath` must be a path such as /login")
         var format: ErrorFormat = other
         format.page = { problem, request in
             guard acceptsPages(request) else { return nil }

@@ -8,7 +8,7 @@ public import Foundation
 /// | --- | --- |
 /// | content, and the value of an attribute | is shown as it is |
 /// | the start of a URL, as in `href="\(link)"` | must be relative, or use `http`, `https`, `mailto` or `tel`; otherwise the URL becomes `about:invalid` |
-/// | later in a URL, as in `href="/tags/\(tag)"` | is percent-encoded |
+/// | after literal text in a URL, as in `href="/tags/\(tag)"` | is percent-encoded |
 /// | a script, or an attribute such as `onclick` | is escaped as the content of a JavaScript string |
 /// | a style | is escaped as one CSS value |
 /// | between attributes | is left out unless it consists of names, such as `checked` |

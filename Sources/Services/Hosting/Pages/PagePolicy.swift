@@ -50,7 +50,11 @@ public struct PagePolicy: Sendable {
     }
 
     /// Returns the policy with permission for a `script` element that has exactly this content.
-    public func allowing(script: HTML) -> PagePolicy { allowing("'\(script.policyHash)'", in: "script-src") }
+    ///
+    /// It is a constant, because a user's text in it would be permitted to run too. Pass values in `data-` attributes.
+    public func allowing(script: StaticString) -> PagePolicy {
+        allowing("'\(HTML(stringLiteral: script).policyHash)'", in: "script-src")
+    }
 }
 
 extension HTML {

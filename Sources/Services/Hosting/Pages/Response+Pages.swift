@@ -33,7 +33,7 @@ extension Response {
     }
 
     /// Sets a cookie. By default, scripts cannot read it, and browsers send it only over HTTPS and never with the forms
-    /// of other sites.
+    /// of other sites. Caches do not store the response, unless you set `Cache-Control`.
     ///
     /// - Parameters:
     ///   - value: any text, which `Request.cookie(_:)` returns. Browsers drop a cookie of more than 4 KB.
@@ -46,6 +46,7 @@ extension Response {
         let header: String = CookieHeader.setting(
             name, value, maxAge: maxAge, path: path, isSecure: isSecure, isHTTPOnly: isHTTPOnly, sameSite: sameSite)
         headers.append(HTTPField(name: .setCookie, value: header))
+        if !headers.contains(.cacheControl) { headers[.cacheControl] = "no-store" }
     }
 
     /// Deletes a cookie that was set with this `path` and `isSecure`.

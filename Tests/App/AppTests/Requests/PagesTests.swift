@@ -17,6 +17,17 @@ struct PagesTests {
         static func build(_ app: ComponentContext) {
             app.router(for: .users).get("/entries") { _, _ -> HTML in "<p>\(try Caller.current.user)</p>" }
             app.router.get("/login") { _, _ -> HTML in throw Problem.unauthorized("Closed.") }
+            // The owner of a partition responds like this to a forwarded request.
+            app.router.get("/forwarded") { _, _ -> Response in
+                var response = Problem.conflict("Taken.").response
+                for name in ["first", "second"] { response.removeCookie(name) }
+                return response
+            }
+            app.router.get("/theme") { _, _ -> Response in
+                var response = Response(status: .ok)
+                response.setCookie("theme", "dark")
+                return response
+            }
             app.router.post("/last") { request, _ in request.cookie("last") ?? "none" }
             app.router.post("/entries") { request, context -> Response in
                 let form = try await request.form(context: context, allowing: ["https://partner.example"])
@@ -64,6 +75,16 @@ struct PagesTests {
         }
     }
 
+    @Test func `a problem that a route returns is a page too, and keeps its cookies`() async throws {
+        try await Site.test { app in
+            let page = try await app.request(.get, "/forwarded", headers: Self.browser)
+            #expect(page.status == 409)
+            #expect(page.text == "<h1>Taken.</h1>")
+            #expect(page.cookieHeader == "first=; second=")
+            #expect(try await app.request(.get, "/forwarded").decode(Problem.self).detail == "Taken.")
+        }
+    }
+
     @Test func `a form is shown again with its values and errors`() async throws {
         try await Site.test { app throws in
             for (stars, detail) in [("many", "must be a whole number"), ("0", "must be positive")] {
@@ -85,6 +106,7 @@ struct PagesTests {
             #expect(
                 saved.headers[.setCookie] == "last=%C3%A9%3B%0A5%25; Path=/; HttpOnly; SameSite=Lax; Secure; Max-Age=60"
             )
+            #expect(try await app.request(.get, "/theme").headers[.cacheControl] == "no-store")
             let cookies: HTTPFields = [.cookie: "other=1; \(saved.cookieHeader)"]
             #expect(try await app.request(.post, "/last", headers: cookies).text == "é;\n5%")
         }
