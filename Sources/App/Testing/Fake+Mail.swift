@@ -63,6 +63,7 @@ final class TestMailServer: Sendable {
     }
 
     func mails(to address: String? = nil) -> [Mail] {
+        let address: String? = address.map(OutgoingMail.envelopeForm)
         var seen: Set<String> = []
         return accepted.withLock { $0 }.filter {
             (address ?? $0.recipient) == $0.recipient && seen.insert($0.id).inserted

@@ -113,7 +113,7 @@ extension ComponentContext {
     }
 
     /// Returns a key that begins with the time, so that new jobs share the pages of the primary key's index.
-    private static func newJobKey() -> String {
+    static func newJobKey() -> String {
         var random = SystemRandomNumberGenerator()
         return ULID(unixMilliseconds: UInt64(max(0, WallClock.system.milliseconds)), using: &random).description
     }

@@ -1,4 +1,5 @@
 import ApusMail
+import ApusText
 
 /// A mail in plain text, HTML or both, for `app.mail`. None of its text can add a header or a recipient.
 ///
@@ -49,9 +50,13 @@ public struct Mail: Codable, Hashable, Sendable {
             headers: headers)
     }
 
-    /// Returns whether a text is one address without a name or white space, as a sign-up form should require.
+    /// Returns whether a text is one address without a name, quotes or white space, as a sign-up form should require.
     public static func isAddress(_ text: String) -> Bool {
-        !text.unicodeScalars.contains { $0 == "<" || $0.properties.isWhitespace } && MailAddress(single: text) != nil
+        // Quotes, escapes and comments would let many texts name one mailbox, or seem to name another.
+        let syntax: Set<Unicode.Scalar> = Set(#"<"\():[]"#.unicodeScalars)
+        let isPlain: Bool = !text.unicodeScalars.contains { syntax.contains($0) || $0.properties.isWhitespace }
+        guard isPlain, let domain = MailAddress(single: text)?.domain else { return false }
+        return text.last != "." && HostName.canonical(domain) != nil
     }
 
     /// Returns an address with a display name, which may be any text. Its first 100 characters are used.

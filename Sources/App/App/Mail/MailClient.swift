@@ -56,7 +56,7 @@ public struct MailClient: Sendable {
 
     /// Cancels the mail with a key if the transaction commits.
     ///
-    /// - Returns: false if there is no such mail, or it has been sent.
+    /// - Returns: false if there is no such mail, or it has been sent or rejected for any recipient.
     /// - Throws: as `ComponentContext.cancel`.
     @discardableResult
     public func cancel(key: String, in sql: any SQLConnection) throws -> Bool {

@@ -58,7 +58,9 @@ package struct MailTransport: Sendable {
     }
 
     private static func failure(for error: SMTPError, hiding recipients: [String]) -> Failure {
-        let reason: String = recipients.reduce(error.description) {
+        // One address may be the end of another.
+        let longestFirst: [String] = recipients.sorted { $0.utf8.count > $1.utf8.count }
+        let reason: String = longestFirst.reduce(error.description) {
             $0.replacingOccurrences(of: $1, with: "the recipient", options: .caseInsensitive)
         }
         return Failure(error.affectsAllMail ? .outage : error.isPermanent ? .permanent : .temporary, reason: reason)

@@ -30,7 +30,7 @@ package struct OutgoingMail: Sendable {
     init(_ mail: Mail, id: String?) throws(Problem) {
         try Self.checkSizes(of: mail)
         self.mail = mail
-        self.id = id.map(Self.messageID) ?? Self.newID()
+        self.id = id.map(Self.messageID) ?? ComponentContext.newJobKey()
         from = try Self.parse(mail.from.map { [$0] } ?? [], as: "from").first
         replyTo = try Self.parse(mail.replyTo.map { [$0] } ?? [], as: "replyTo").first
         to = try Self.parse(mail.to, as: "to")
@@ -55,10 +55,8 @@ package struct OutgoingMail: Sendable {
         return message.bytes
     }
 
-    private static func newID() -> String {
-        var random = SystemRandomNumberGenerator()
-        return ULID(unixMilliseconds: UInt64(max(0, WallClock.system.milliseconds)), using: &random).description
-    }
+    /// Returns an address as `recipients` has it, with an international domain in its ASCII form.
+    package static func envelopeForm(of text: String) -> String { MailAddress(single: text)?.address ?? text }
 
     /// Replacing only the invalid characters could give two mails one ID, and mailboxes would then hide the second.
     private static func messageID(_ id: String) -> String {

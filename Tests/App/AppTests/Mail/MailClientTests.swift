@@ -106,7 +106,17 @@ struct MailClientTests {
             #expect(#expect(throws: Problem.self) { try OutgoingMail(mail, id: nil) }?.status == 422, "\(index)")
         }
         #expect(!(addresses + ["Ann <a@example.com>", " a@example.com"]).contains(where: Mail.isAddress))
+        let disguised = [#"an\n@example.com"#, #""x"@a.example(@b.example)"#, "mailto:a@example.com"]
+        #expect(!(disguised + ["a@example..com", "a@.", "a@example.com."]).contains(where: Mail.isAddress))
         #expect(Mail.isAddress("jörg+shop@bücher.example"))
+    }
+
+    @Test func `a test finds the mails to an international domain`() async throws {
+        try await MailRoom.test { app in
+            let mail = Mail(to: "jörg@bücher.example", subject: "Hello")
+            try await app.call(Counter.enqueue, mail)
+            #expect(try await app.settled().mails(to: "jörg@bücher.example") == [mail])
+        }
     }
 
     @Test func `different IDs never give one Message-ID`() throws {
