@@ -69,7 +69,7 @@ public final class ComponentContext: @unchecked Sendable {
     /// Set when the component's streams are installed. Unlike `parts`, it outlasts `releaseHandlers`.
     let transients: Locked<TransientSender?> = Locked(nil)
     private var keyedDatabase: KeyedDatabase?
-    private var isBuilt: Bool = false
+    private(set) var isBuilt: Bool = false
     private let createdRequests: Locked<MarkedTransaction<Void>?> = Locked(nil)
 
     package init(_ environment: ComponentEnvironment, health: HealthRegistry = HealthRegistry()) {

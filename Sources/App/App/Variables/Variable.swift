@@ -74,6 +74,10 @@ extension AnyVariable {
         guard name.wholeMatch(of: /(?!APUS_|(?:DATABASE|BROKER)_URL(?:_FILE)?$)[A-Z][A-Z0-9_]{0,99}/) != nil else {
             throw AppError("'\(name)' is reserved or invalid as the name of a variable; use one such as PROVIDER_URL")
         }
+        // `ServiceLinks` removes these from the environment.
+        guard !name.contains(/_SERVICE_(?:HOST$|PORT$|PORT_)/) else {
+            throw AppError("the variable \(name) has a name that Kubernetes sets for a service; rename it")
+        }
         if let secret = secrets.first(where: { [$0.name, "\($0.name)_FILE"].contains(name) }) {
             throw AppError("the variable \(name) has a name that belongs to the secret \(secret.name); rename it")
         }
@@ -103,6 +107,11 @@ extension ComponentContext {
             return try environment.secrets.value(of: variable)
         } catch {
             // The listed variables were checked before `build`, so a handler gets here only with one that is not listed.
+            guard !isBuilt else {
+                guard let value = try? environment.secrets.value(of: variable) else { fatalError("\(error)") }
+                logger.error("\(error)")
+                return value
+            }
             declare("the variable \(variable.name)") { $0.error = $0.error ?? .invalid("\(error)") }
             return variable.placeholder
         }

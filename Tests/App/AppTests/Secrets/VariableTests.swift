@@ -38,6 +38,16 @@ struct VariableTests {
         static func build(_ app: ComponentContext) { _ = app.variable(Rates.size) }
     }
 
+    struct Forgetful: App {
+        static let components: [any Component.Type] = [Handler.self]
+    }
+
+    struct Handler: Component {
+        static let size = RPCMethod<NoContent, Int>("Handler.Size", .safe)
+
+        static func build(_ app: ComponentContext) { app.expose(size, to: .anyone) { _ in app.variable(Rates.size) } }
+    }
+
     private let directory: TemporaryDirectory
 
     init() throws {
@@ -83,6 +93,15 @@ struct VariableTests {
             #expect(!error.description.contains("hunter2"))
         }
         #expect(!FileManager.default.fileExists(atPath: directory.file("data")))
+    }
+
+    @Test func `a handler that reads an unlisted variable does not end the process`() async throws {
+        try await Forgetful.test { app throws in #expect(try await app.call(Handler.size) == 20) }
+    }
+
+    @Test(arguments: ["BILLING_SERVICE_HOST", "BILLING_SERVICE_PORT", "BILLING_SERVICE_PORT_HTTP"])
+    func `a name that Kubernetes sets is rejected, because its value would be ignored`(name: String) {
+        #expect(throws: AppError.self) { try Variable(name, default: "a").validate(beside: []) }
     }
 
     @Test func `a test gets defaults, placeholders or its own values, also after a crash`() async throws {
