@@ -42,11 +42,8 @@ extension TestApp {
             }
         }
         if response.status < 400 { return try output.withLock { $0 } ?? response.decode() }
-        // Any object decodes as a problem, so the body of an `errorFormat` would lose its status.
-        let isProblem: Bool = response.headers[.contentType]?.hasPrefix(Problem.contentType) == true
-        let decoded: Problem? = isProblem ? try? response.decode() : nil
         var problem: Problem =
-            decoded ?? Problem(status: response.status, detail: response.body.isEmpty ? nil : response.text)
+            response.problem ?? Problem(status: response.status, detail: response.body.isEmpty ? nil : response.text)
         if problem.instance?.hasPrefix("urn:trace:") == true { problem.instance = nil }
         for field in response.headers where ![.contentType, .contentLength, .vary].contains(field.name) {
             problem.headers[field.name.rawName] = field.value

@@ -19,6 +19,9 @@ public struct TestResponse: Sendable {
         headers[values: .setCookie].map { $0.prefix { $0 != ";" } }.joined(separator: "; ")
     }
 
+    /// The body, unless it is in an `errorFormat`. Any object would decode as a problem, with the status 500.
+    var problem: Problem? { headers[.contentType]?.hasPrefix(Problem.contentType) == true ? try? decode() : nil }
+
     static let endless: AppError = AppError("the body of the response does not end; read a stream with `app.stream`")
 
     init(_ response: Response) async throws {

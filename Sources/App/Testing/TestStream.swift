@@ -42,7 +42,7 @@ public struct TestStream<Output: Decodable & Sendable>: Sendable {
         fields[.lastEventID] = lastEventID
         let response: TestResponse = try await send(fields)
         guard response.status == 200, let match = response.text.prefixMatch(of: /id: (\d+)\n(?:data: ([^\n]*))?/) else {
-            throw (try? response.decode(Problem.self)) ?? Problem(status: response.status, detail: "This is no stream.")
+            throw response.problem ?? Problem(status: response.status, detail: "This is no stream.")
         }
         return (String(match.1), match.2)
     }

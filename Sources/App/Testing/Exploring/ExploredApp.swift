@@ -89,7 +89,7 @@ public struct ExploredApp: Sendable {
             let port: Int = try world.publicPort { $0.matches(request) }
             let response: TestResponse = try await world.exchange(request, at: port)
             guard (502...504).contains(response.status) else { return response }
-            throw (try? response.decode(Problem.self)) ?? Problem(status: response.status)
+            throw response.problem ?? Problem(status: response.status)
         }
     }
 

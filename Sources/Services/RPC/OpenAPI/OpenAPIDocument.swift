@@ -151,7 +151,11 @@ package enum OpenAPIDocument {
             media = ["schema": OpenAPISchemas.unionWithNull(schemas.response(type))]
         case .json(let type, false) where isResponse: media = ["schema": schemas.response(type)]
         case .json(let type, _): media = ["schema": schemas.schema(type)]
-        case .events(let type): media = ["schema": ["type": "string"], "x-data-schema": schemas.response(type)]
+        case .events(let type, let isOptional):
+            let data: JSONValue = schemas.response(type)
+            media = [
+                "schema": ["type": "string"], "x-data-schema": isOptional ? OpenAPISchemas.unionWithNull(data) : data,
+            ]
         case .other(let schema): media = ["schema": schema]
         }
         return .object(Dictionary(body.contentTypes.map { ($0, media) }) { first, _ in first })

@@ -2,7 +2,7 @@
 public struct RouteBody: Sendable {
     enum Kind: Sendable {
         case json(TypeSchema?, isOptional: Bool)
-        case events(TypeSchema?)
+        case events(TypeSchema?, isOptional: Bool)
         case other(schema: JSONValue)
     }
 
@@ -15,13 +15,14 @@ public struct RouteBody: Sendable {
 
     /// Describes a JSON body of `type`. If `type` is an `Optional`, a request may omit the body.
     public static func json(_ type: any Decodable.Type) -> RouteBody {
-        let kind: Kind = .json(TypeSchema.withAllCases(type), isOptional: type is any OptionalBody.Type)
+        let kind: Kind = .json(TypeSchema.withAllCases(type), isOptional: type is any OptionalValue.Type)
         return RouteBody(contentTypes: ["application/json"], kind: kind)
     }
 
     /// Server-sent events whose data is JSON of this type.
     public static func events(_ type: any Decodable.Type) -> RouteBody {
-        RouteBody(contentTypes: ["text/event-stream"], kind: .events(TypeSchema.withAllCases(type)))
+        let kind: Kind = .events(TypeSchema.withAllCases(type), isOptional: type is any OptionalValue.Type)
+        return RouteBody(contentTypes: ["text/event-stream"], kind: kind)
     }
 
     /// Describes a body of raw bytes of these content types, such as "text/csv" or "image/*".
@@ -51,6 +52,3 @@ public struct RouteBody: Sendable {
         throw Problem.unsupportedMediaType(contentType, accepted: contentTypes)
     }
 }
-
-private protocol OptionalBody {}
-extension Optional: OptionalBody {}

@@ -165,7 +165,7 @@ struct ProtobufShapes {
     }
 }
 
-private protocol OptionalValue {}
+protocol OptionalValue {}
 extension Optional: OptionalValue {}
 
 extension TypeSchema {

@@ -32,6 +32,8 @@ struct StatusAndHeaderTests {
 
         static func build(_ app: ComponentContext) {
             app.expose(add, to: .anyone) { $0 }
+            app.router.get("/drafts") { _, _ -> String in throw Problem.conflict("There are no drafts.") }
+            app.document("GET /drafts", response: .events(Page?.self))
             app.expose(purge, to: .anyone) { _ in NoContent() }
             app.expose(edit, to: .anyone) { edit in
                 var reply = Reply(
@@ -121,6 +123,17 @@ struct StatusAndHeaderTests {
         #expect(
             document["paths", "/pages/{id}", "put", "requestBody", "content", "application/json", "schema", "required"]
                 == ["text"])
+    }
+
+    @Test func `a stream keeps the status of its error, and its document the null of its messages`() async throws {
+        try await Wiki.test { app in
+            let problem = await #expect(throws: Problem.self) { try await app.stream("/drafts", of: Page?.self) }
+            #expect(problem?.status == 409)
+        }
+        let document = try await APIDocument(of: Wiki.self)
+        let schemas = document[
+            "paths", "/drafts", "get", "responses", "200", "content", "text/event-stream", "x-data-schema", "oneOf"]
+        #expect(schemas == [APIDocument.reference("Page"), ["enum": .array([.null])]])
     }
 
     @Test func `an inconsistent declaration fails the start`() async {

@@ -85,7 +85,7 @@ extension World: SimulatedListener, SimulatedNetwork {
             if response.status != 401, response.status != 403 { noteRoute(of: request) }
             if response.status >= 400, !Task.isCancelled {
                 RunLog.note(
-                    "\(name) fails with \((try? response.decode(Problem.self))?.summary ?? "\(response.status)")")
+                    "\(name) fails with \(response.problem?.summary ?? "\(response.status)")")
             }
             return response
         }
