@@ -24,10 +24,10 @@ import Testing
 
         #expect(plain.http1 <= 430)
         #expect(plain.http2 <= 600)
-        #expect(plain.rateLimited <= 605)
+        #expect(plain.rateLimited <= 550)
         #expect(wrapped.http1 <= 440)
         #expect(wrapped.http2 <= 605)
-        #expect(wrapped.rateLimited <= 615)
+        #expect(wrapped.rateLimited <= 560)
 
         // These fail if a middleware or HTTP/2 takes a slower path, even after the plain GET has become cheaper.
         // The middleware adds about 7, and its bound leaves room for the variation of both counts.
