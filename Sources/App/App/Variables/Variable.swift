@@ -108,6 +108,7 @@ extension ComponentContext {
         } catch {
             // The listed variables were checked before `build`, so a handler gets here only with one that is not listed.
             guard !isBuilt else {
+                // Safe: the program has failed to list the variable, and a placeholder would be a wrong result.
                 guard let value = try? environment.secrets.value(of: variable) else { fatalError("\(error)") }
                 logger.error("\(error)")
                 return value
