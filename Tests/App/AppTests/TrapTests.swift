@@ -24,7 +24,7 @@ import Testing
         try await check(["slow", "write"], variables: ["DATABASE_URL": PostgresServer.shared.newDatabase()])
     }
 
-    @Test(.tags(.system)) func `an event that traps is a dead letter on RabbitMQ`() async throws {
+    @Test(.tags(.prove)) func `an event that traps is a dead letter on RabbitMQ`() async throws {
         try await check(["event-slow", "event-task"], variables: ["BROKER_URL": RabbitServer.shared().url])
     }
 

@@ -11,7 +11,7 @@ struct CoursesClientTests {
         directory = try TemporaryDirectory()
     }
 
-    @Test(.tags(.system)) func `a generated client drives two replicas on PostgreSQL`() async throws {
+    @Test(.tags(.prove)) func `a generated client drives two replicas on PostgreSQL`() async throws {
         try await generateClient()
         let database = try await PostgresServer.shared.newDatabase()
         let ports = try await freePorts(2)

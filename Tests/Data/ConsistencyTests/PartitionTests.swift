@@ -44,7 +44,7 @@ struct PartitionTests {
 
     private let allUnavailable = [String](repeating: "unavailable", count: 5)
 
-    @Test(.tags(.system))
+    @Test(.tags(.prove))
     func `a minority of the control plane rejects everything, and a cache in front of it serves what it can vouch for`()
         async throws
     {

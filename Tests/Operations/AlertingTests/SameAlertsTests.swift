@@ -24,7 +24,7 @@ import Testing
         return bench.folder.file("usr/share/doc/etcd-server")
     }
 
-    @Test func `promtool accepts the built-in rules, and their tests pass in both`() async throws {
+    @Test(.tags(.prove)) func `promtool accepts the built-in rules, and their tests pass in both`() async throws {
         let rules = try RuleSet()
         for text in [PlatformRules.file.text, ServerRules.file.text, rules.yaml] {
             try await ForeignProgram(["promtool", "check", "rules", "--lint-fatal", bench.write("rules.yml", text)])

@@ -7,7 +7,7 @@ import TestTiers
 import Testing
 
 @Suite(.tags(.system)) struct ConsoleBrowserTests {
-    @Test func `an operator sees health and locks, publishes and rolls back in Chromium`() async throws {
+    @Test(.tags(.prove)) func `an operator sees health and locks, publishes and rolls back in Chromium`() async throws {
         try await ConsoleBench.run { bench in
             try await populate(&bench)
             let holder = try await claimLock(as: "order-1", in: bench.store)

@@ -21,7 +21,7 @@ import Testing
         try await ForeignProgram(ctl(["put", "apus/services/order/\(port)", instance])).run()
     }
 
-    @Test(.tags(.system), arguments: ["nginx", "haproxy"])
+    @Test(.tags(.prove), arguments: ["nginx", "haproxy"])
     func `a proxy follows a service that is scaled, killed and moved without an error to a client`(_ proxy: String)
         async throws
     {

@@ -4,6 +4,7 @@ import ApusMesh
 import Foundation
 import Logging
 import TestSupport
+import TestTiers
 import Testing
 
 struct MeshPolicyCommandTests {
@@ -36,7 +37,9 @@ struct MeshPolicyCommandTests {
         #expect(try await mesh("delete", "-", input: text).output.contains("nothing was deleted"))
     }
 
-    @Test func `a new mesh is strict, and a permissive one stays so while a caller uses plaintext`() async throws {
+    @Test(.tags(.prove)) func `a new mesh is strict, and a permissive one stays so while a caller uses plaintext`()
+        async throws
+    {
         try #require(try await mesh("init", "--dir", server.folder.file("keys")).status == 0)
         #expect(try await mesh("get").output.contains("STRICT"))
         try #require(try await mesh("permissive").status == 0)

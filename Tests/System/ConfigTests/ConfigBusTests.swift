@@ -21,7 +21,7 @@ import Testing
                 + arguments)
     }
 
-    @Test func `a change reaches all running hosts, a tenth of which see only RabbitMQ`() async throws {
+    @Test(.tags(.prove)) func `a change reaches all running hosts, a tenth of which see only RabbitMQ`() async throws {
         let server = try await EtcdServer(.apus())
         let store = try EtcdStore(server.endpoints, settings: .patient)
         let bench = try await ConfigBench(store: store)

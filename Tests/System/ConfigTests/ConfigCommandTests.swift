@@ -4,7 +4,7 @@ import TestTiers
 import Testing
 
 @Suite(.tags(.system)) struct ConfigCommandTests {
-    @Test func `an operator's day with apus ctl config, on etcd`() async throws {
+    @Test(.tags(.prove)) func `an operator's day with apus ctl config, on etcd`() async throws {
         let server = try await EtcdServer(.etcd())
         let program = [
             try BuiltProgram.url("apus").path, "ctl", "--endpoints", server.endpointList, "--command-timeout", "60s",

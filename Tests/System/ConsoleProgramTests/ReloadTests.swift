@@ -88,7 +88,7 @@ import Testing
             + "--listen-peer-urls http://127.0.0.1:\(peer) --initial-advertise-peer-urls http://127.0.0.1:\(peer)"
     }
 
-    @Test(arguments: servers)
+    @Test(.tags(.prove), arguments: servers)
     func `a server reloads on SIGHUP, and outlives a damaged file`(server: Server) async throws {
         let ports: [Int] = try await freePorts(3)
         let url: String = "http://127.0.0.1:\(ports[1])"

@@ -8,7 +8,8 @@ import Testing
 
     init() throws { bench = try ServerBench() }
 
-    @Test func `real servers emit the series that the built-in rules read, by OTLP and on their admin ports`()
+    @Test(.tags(.prove))
+    func `real servers emit the series that the built-in rules read, by OTLP and on their admin ports`()
         async throws
     {
         let ports: [Int] = try await freePorts(10)

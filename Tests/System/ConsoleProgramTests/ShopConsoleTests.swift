@@ -4,7 +4,7 @@ import TestTiers
 import Testing
 
 @Suite(.tags(.system)) struct ShopConsoleTests {
-    @Test func `the order of the opening message is found from a terminal`() async throws {
+    @Test(.tags(.prove)) func `the order of the opening message is found from a terminal`() async throws {
         let (apus, shop) = (try BuiltProgram.url("apus").path, try BuiltProgram.url("shop").path)
         let folder = try TemporaryDirectory()
         let running = try BackgroundProgram([

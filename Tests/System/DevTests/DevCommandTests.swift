@@ -57,7 +57,7 @@ import Testing
         #expect(project.processes == [])
     }
 
-    @Test func `separate processes, one process and a plain run share their data`() async throws {
+    @Test(.tags(.prove)) func `separate processes, one process and a plain run share their data`() async throws {
         let project = try await DevProject(.good)
         let separate = try project.dev("--processes")
         try await separate.waitUntilRunning(build: 1)

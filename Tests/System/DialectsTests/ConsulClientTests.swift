@@ -113,7 +113,7 @@ import Testing
         }
     }
 
-    @Test(.tags(.system)) func `the Traefik proxy routes to an instance with slashes in its ID, until it deregisters`()
+    @Test(.tags(.prove)) func `the Traefik proxy routes to an instance with slashes in its ID, until it deregisters`()
         async throws
     {
         try await DialectBench.run { bench in

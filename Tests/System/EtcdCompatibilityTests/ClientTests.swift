@@ -20,7 +20,7 @@ import Testing
         print(try await ForeignProgram(words).run())
     }
 
-    @Test(.timeLimit(.minutes(3)), arguments: ["grpc_client.py", "gateway_client.py"])
+    @Test(.tags(.prove), .timeLimit(.minutes(3)), arguments: ["grpc_client.py", "gateway_client.py"])
     func `all features of two Python clients work`(script: String) async throws {
         let server = try await Contender.server()
         let path = ForeignProgram.tests.appending(path: "System/EtcdCompatibilityTests/Clients/python/\(script)").path

@@ -9,7 +9,7 @@ import Testing
 
 /// Runs the conformance checks of stores against a real etcd and `apus server`, with one member and with three.
 @Suite(.tags(.system)) struct ConformanceTests {
-    @Test(.timeLimit(.minutes(5)), arguments: [1, 3].prefix(Search.count(1, of: 2)))
+    @Test(.tags(.prove), .timeLimit(.minutes(5)), arguments: [1, 3].prefix(Search.count(1, of: 2)))
     func etcd(members: Int) async throws {
         try await Self.check(EtcdServer(.etcd(), count: members))
     }

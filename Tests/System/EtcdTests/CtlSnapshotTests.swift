@@ -98,7 +98,7 @@ import Testing
         return server
     }
 
-    @Test(.timeLimit(.minutes(2)), arguments: [true, false])
+    @Test(.tags(.prove), .timeLimit(.minutes(2)), arguments: [true, false])
     func aSnapshotIsRestoredByApus(isOfEtcd: Bool) async throws {
         let (origin, snapshot) = try await sample(isOfEtcd ? .etcd() : .apus())
         let restored = try await empty(.apus())

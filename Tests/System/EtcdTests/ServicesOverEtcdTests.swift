@@ -12,7 +12,7 @@ import Testing
 @Suite(.tags(.system, .heavy)) struct ServicesOverEtcdTests {
     static let quiet = Logger(label: "quiet") { _ in SwiftLogNoOpLogHandler() }
 
-    @Test(.timeLimit(.minutes(3)))
+    @Test(.tags(.prove), .timeLimit(.minutes(3)))
     func instancesAndSettingsOutliveAMember() async throws {
         let server = try await EtcdServer(.etcd(), count: 3)
         let instance = ServiceInstance(service: "order", id: "order-1", host: "127.0.0.1", port: 4711)

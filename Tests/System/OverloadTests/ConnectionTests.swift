@@ -49,7 +49,7 @@ import Testing
         }
     }
 
-    @Test(.tags(.system), arguments: ["shop", "gateway", "server", "broker"])
+    @Test(.tags(.prove), arguments: ["shop", "gateway", "server", "broker"])
     func `the other programs outlast more idle connections than they have files`(name: String) async throws {
         let directory = try TemporaryDirectory()
         defer { withExtendedLifetime(directory) {} }

@@ -3,7 +3,7 @@ import TestTiers
 import Testing
 
 @Suite(.tags(.heavy)) struct StreamOverloadTests {
-    @Test func `memory stays flat while many clients with tokens follow a stream`() async throws {
+    @Test(.tags(.prove)) func `memory stays flat while many clients with tokens follow a stream`() async throws {
         let (count, rounds) = Search.isWhole ? (1_000, 300) : (500, 20)
         try await CrowdedProcess.run { process in
             let user = try await process.client("ada")

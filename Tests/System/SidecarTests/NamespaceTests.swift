@@ -8,7 +8,7 @@ import Testing
     private let python = 2, go = 3, swift = 4, transparent = 5
     private let nobody = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"]
 
-    @Test(.timeLimit(.minutes(10)))
+    @Test(.tags(.prove), .timeLimit(.minutes(10)))
     func `services in three languages talk through the mesh`() async throws {
         let lab = try await MeshLab(hosts: 5)
         try await lab.mesh("permissive")

@@ -91,7 +91,7 @@ extension ConformanceTests {
         }
     }
 
-    @Test(.tags(.system)) func `a postponement reaches RabbitMQ before the timeout of a handler that hangs`()
+    @Test(.tags(.prove)) func `a postponement reaches RabbitMQ before the timeout of a handler that hangs`()
         async throws
     {
         // The probe has a tenth of the timeout to respond, and the postponement a fifth to reach the broker.

@@ -40,7 +40,7 @@ import Testing
         func migrate(_ migrations: [SQLMigration]) async throws { try await base.migrate(migrations) }
     }
 
-    @Test(arguments: Backlog.allCases)
+    @Test(.tags(.prove), arguments: Backlog.allCases)
     func `a claim reads no more for ten times the backlog, also beside an old snapshot`(backlog: Backlog) async throws {
         let small = try await mostReads(of: backlog, size: 20_000)
         let large = try await mostReads(of: backlog, size: 200_000)

@@ -1,6 +1,7 @@
 import ApusPrimitives
 import ApusTesting
 import ServiceLifecycle
+import TestTiers
 import Testing
 
 struct IntervalTests {
@@ -64,7 +65,9 @@ struct IntervalTests {
         }
     }
 
-    @Test func `a job that keeps failing is parked once, runs at its later times, and recovers`() async throws {
+    @Test(.tags(.prove)) func `a job that keeps failing is parked once, runs at its later times, and recovers`()
+        async throws
+    {
         try await Office.test(logLevel: .critical) { app in
             try await script("fail", in: app)
             try await app.advance(by: .seconds(2 * 3_600))

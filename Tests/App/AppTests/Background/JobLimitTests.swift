@@ -1,4 +1,5 @@
 import ApusTesting
+import TestTiers
 import Testing
 
 struct JobLimitTests {
@@ -164,7 +165,7 @@ struct JobLimitTests {
         await expectAppError("`maxConcurrentPerTenant` needs `tenant`") { try await Faulty.test { _ in } }
     }
 
-    @Test func `limited jobs and successors all run under every single crash`() async throws {
+    @Test(.tags(.prove)) func `limited jobs and successors all run under every single crash`() async throws {
         var options = ExplorationOptions(combinations: 0)
         (options.faults, options.workers) = ([.crashAfter], 1)
         try await Mill.explore(options) { app in

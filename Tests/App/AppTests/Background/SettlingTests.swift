@@ -1,4 +1,5 @@
 import ApusTesting
+import TestTiers
 import Testing
 
 /// How tests wait for the jobs and workflows that are held back, interrupted or retried for long.
@@ -79,7 +80,9 @@ struct SettlingTests {
         }
     }
 
-    @Test func `a step that retries for days fails the wait with its error, and later parks the run`() async throws {
+    @Test(.tags(.prove)) func `a step that retries for days fails the wait with its error, and later parks the run`()
+        async throws
+    {
         try await Plant.test(logLevel: .critical) { app in
             try await app.call(Press.order, "ship")
             await expectAppError("is waiting (the carrier is down)") { try await app.settled() }

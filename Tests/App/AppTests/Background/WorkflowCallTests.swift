@@ -102,7 +102,7 @@ struct WorkflowCallTests {
         }
     }
 
-    @Test(arguments: [1, 2])
+    @Test(.tags(.prove), arguments: [1, 2])
     func `a transaction and a call take effect once, and a cancellation undoes the call, under every fault`(
         partitions: Int
     ) async throws {

@@ -12,7 +12,7 @@ import Testing
         (.recipientInSendersPartition, .severalPartitions),
     ]
 
-    @Test(arguments: ArcadeBugTests.samples.map { $0.bug })
+    @Test(.tags(.prove), arguments: ArcadeBugTests.samples.map { $0.bug })
     func `a bug of each kind is found, and its timeline shows the cause`(_ bug: Arcade.Bug) async throws {
         // Only repeated faults need more than the single ones.
         var options = ExplorationOptions(combinations: bug == .givesUpAfterThreeAttempts ? 4 : 0)

@@ -99,7 +99,7 @@ struct OwnSessionTests {
         await expectAppError("`AuthStore.migrations`") { try await Tableless.test { _ in } }
     }
 
-    @Test func `sessions survive lost responses in an exploration with partitions`() async throws {
+    @Test(.tags(.prove)) func `sessions survive lost responses in an exploration with partitions`() async throws {
         var options = ExplorationOptions(combinations: 0, partitions: 2)
         options.faults = [.lostResponse]
         try await Gym.explore(options) { app in

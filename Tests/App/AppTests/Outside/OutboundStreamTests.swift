@@ -143,7 +143,7 @@ struct OutboundStreamTests {
         }
     }
 
-    @Test(.enabled(if: ExplorationOptions.isSupported))
+    @Test(.tags(.prove), .enabled(if: ExplorationOptions.isSupported))
     func `an exploration streams the chunks of a fake, and breaks the body`() async throws {
         var options = ExplorationOptions(combinations: 0)
         options.fakes = [.http { _ in OutboundResponse(chunks: [.event("a"), .pause(.seconds(1)), .event("b")]) }]

@@ -14,7 +14,9 @@ import Testing
     private static let maxTransactionsPerSecond = 2
     private static let maxBytesPerSecond = 1_000_000_000 / (30 * 86_400)
 
-    @Test func `idle replicas make two transactions a second at most, and still notice work`() async throws {
+    @Test(.tags(.prove)) func `idle replicas make two transactions a second at most, and still notice work`()
+        async throws
+    {
         // Both mostly wait, so they share their time.
         async let direct: Void = checkReplicas(isPooled: false)
         try await checkReplicas(isPooled: true)

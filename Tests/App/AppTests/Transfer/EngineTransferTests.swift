@@ -189,7 +189,9 @@ import Testing
         try await writer.commit()
     }
 
-    @Test func `moves take the events and settings along, and wait for the processes that use them`() async throws {
+    @Test(.tags(.prove)) func `moves take the events and settings along, and wait for the processes that use them`()
+        async throws
+    {
         let local = try await Fixture(onServer: false)
         let (first, second) = (try await Fixture(onServer: true), try await Fixture(onServer: true))
         try await local.start { runtime, broker in

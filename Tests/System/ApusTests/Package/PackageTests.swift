@@ -80,7 +80,7 @@ struct PackageTests {
         "etcd_network_client_grpc_received_bytes_total", "etcd_network_client_grpc_sent_bytes_total",
     ]
 
-    @Test("The package's alerts and dashboard find their metrics")
+    @Test("The package's alerts and dashboard find their metrics", .tags(.prove))
     func monitoring() async throws {
         let package = try await InstalledPackage()
         let guide = package.folder.file("usr/share/doc/etcd-server/op-guide")

@@ -10,7 +10,7 @@ import Testing
 
 /// Uses a clock that stands still, so that nothing expires however slow the machine is.
 @Suite(.tags(.system)) struct NacosSDKTests {
-    @Test func `the current SDK registers, finds, publishes and listens over gRPC`() async throws {
+    @Test(.tags(.prove)) func `the current SDK registers, finds, publishes and listens over gRPC`() async throws {
         let (port, folder) = try await (portWithFreePartner(), TemporaryDirectory())
         defer { withExtendedLifetime(folder) {} }
         try await DialectBench.run(time: ManualTime(), configure: { ($0.port, $0.servesNacosGRPC) = (port, true) }) {

@@ -30,7 +30,7 @@ import Testing
             .status
     }
 
-    @Test(.timeLimit(.minutes(5)))
+    @Test(.tags(.prove), .timeLimit(.minutes(5)))
     func `a part that is missing, empty or foreign ends a start and a backup`() async throws {
         let (shop, other) = (try await LiveShop(), try await LiveShop())
         try await other.start()
@@ -66,7 +66,7 @@ import Testing
         try await expectRejected("\(part).afresh", ["run", "--port", "0", "--data", directory.path], by: part)
     }
 
-    @Test(.timeLimit(.minutes(5)))
+    @Test(.tags(.prove), .timeLimit(.minutes(5)))
     func `PostgreSQL is not ready while it is frozen, and does not start without a schema`() async throws {
         let server = try await PostgresServer.shared
         let url = try await server.newDatabase()
@@ -121,7 +121,7 @@ import Testing
         try await eventually { try await readiness(of: "user-1", in: shop) == 503 }
     }
 
-    @Test(.timeLimit(.minutes(5)))
+    @Test(.tags(.prove), .timeLimit(.minutes(5)))
     func `a restore ends all sessions, and only the owner can read the data`() async throws {
         let (shop, backup) = (try await LiveShop(), directory.file("backup"))
         try await LiveShop.unpackFirstRelease(to: shop.data)

@@ -21,7 +21,7 @@ import Testing
         try await check("format-2/shop-postgres", mails: 14)
     }
 
-    @Test(.tags(.system)) func `a released shop with shards is moved to PostgreSQL, and merged there`() async throws {
+    @Test(.tags(.prove)) func `a released shop with shards is moved to PostgreSQL, and merged there`() async throws {
         let server = try await PostgresServer.shared
         let url = try await server.newDatabase()
         try await check(
@@ -35,6 +35,7 @@ import Testing
     }
 
     @Test(
+        .tags(.prove),
         arguments: ([
             ("format-2/shop-shards", 38), ("format-1/shop-data", nil), ("format-2/shop-data", 14),
             ("format-2/shop-backup", nil),

@@ -16,7 +16,7 @@ extension LiveTests {
             (shop, directory) = (try BuiltProgram.url("shop").path, try TemporaryDirectory())
         }
 
-        @Test(.timeLimit(.minutes(5)))
+        @Test(.tags(.prove), .timeLimit(.minutes(5)))
         func `orders go through both of two hosts`() async throws {
             let hosts = [try await Namespace(.net), try await Namespace(.net)]
             try await hosts[0].run("ip link add eth0 type veth peer name eth0 netns \(hosts[1].process)")

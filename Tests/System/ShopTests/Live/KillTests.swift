@@ -16,7 +16,7 @@ extension LiveTests {
 
         /// By default each variant runs once: the first on SQLite above, and the others here.
         @Test(
-            .tags(.system), .timeLimit(.minutes(Search.count(10, of: 60))),
+            .tags(.prove), .timeLimit(.minutes(Search.count(10, of: 60))),
             arguments: LiveShop.variants.dropFirst(Search.count(1, of: 0)))
         func `the audit passes on PostgreSQL, which is killed too`(variant: [String: String]) async throws {
             let server = try await PostgresServer()

@@ -72,7 +72,7 @@ extension LiveTests {
             }
         }
 
-        @Test(.timeLimit(.minutes(5)))
+        @Test(.tags(.prove), .timeLimit(.minutes(5)))
         func `a backup has the waiting mails and the dead letters`() async throws {
             try await MailServer.run { server in
                 try server.respond(["MAIL": "421 shutting down"])

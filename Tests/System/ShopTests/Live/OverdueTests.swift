@@ -11,7 +11,7 @@ import Testing
 
 extension LiveTests {
     @Suite(.tags(.system)) struct OverdueTests {
-        @Test func `an operator ends an order whose stock cannot be confirmed`() async throws {
+        @Test(.tags(.prove)) func `an operator ends an order whose stock cannot be confirmed`() async throws {
             let shop = try await LiveShop()
             try await shop.start()
             let admin = try Operator(of: shop, client: .shared)

@@ -17,7 +17,7 @@ extension LiveTests {
             return buyer
         }
 
-        @Test(.timeLimit(.minutes(5)))
+        @Test(.tags(.prove), .timeLimit(.minutes(5)))
         func `every call has an identity, and the policy's file says who may call the payment service`() async throws {
             let shop = try await LiveShop(arguments: ["--mesh", "--console", "0"])
             try await shop.start()

@@ -11,7 +11,7 @@ extension LiveTests {
         /// etcd's own names, which its dashboards and rules use.
         private static let keptNames = ["etcd_debugging_mvcc_", "etcd_server_health_"]
 
-        @Test(.timeLimit(.minutes(5)))
+        @Test(.tags(.prove), .timeLimit(.minutes(5)))
         func `an order is one trace from the gateway to its mail, and Prometheus scrapes every program`() async throws {
             try await OTLPCollector.with { collector in
                 let environment = [

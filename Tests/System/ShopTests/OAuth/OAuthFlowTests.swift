@@ -6,7 +6,7 @@ import Testing
 
 extension LiveTests {
     @Suite(.tags(.system)) struct OAuthFlowTests {
-        @Test(.timeLimit(.minutes(10)))
+        @Test(.tags(.prove), .timeLimit(.minutes(10)))
         func `authlib, oauthlib and Chromium complete every flow, on the first release's files and on PostgreSQL`()
             async throws
         {

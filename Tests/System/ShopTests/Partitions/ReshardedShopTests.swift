@@ -69,7 +69,7 @@ extension LiveTests {
             #expect(excerpt.orders.count == buyers.count)
         }
 
-        @Test(.timeLimit(.minutes(3)))
+        @Test(.tags(.prove), .timeLimit(.minutes(3)))
         func `every table has a replica identity, so that a publication of all tables stops no write`() async throws {
             let directory = try TemporaryDirectory()
             defer { withExtendedLifetime(directory) {} }

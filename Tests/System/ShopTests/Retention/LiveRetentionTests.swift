@@ -11,7 +11,7 @@ extension LiveTests {
     @Suite(.tags(.system)) struct LiveRetentionTests {
         private static let variants: [[String: String]] = [["SHOP_PARTITIONED": "1"]] + LiveShop.variants
 
-        @Test(.timeLimit(.minutes(5)), arguments: variants.prefix(Search.count(1, of: variants.count)))
+        @Test(.tags(.prove), .timeLimit(.minutes(5)), arguments: variants.prefix(Search.count(1, of: variants.count)))
         func `orders, their keys and the audit outlast their working records`(variables: [String: String]) async throws
         {
             let shop = try await LiveShop(arguments: ["--retention", "1s"], environment: variables)

@@ -6,7 +6,7 @@ import Testing
 
 extension LiveTests {
     @Suite(.tags(.system, .heavy)) struct BrowserJourneyTests {
-        @Test(.timeLimit(.minutes(10)))
+        @Test(.tags(.prove), .timeLimit(.minutes(10)))
         func `a buyer and a merchant use every page in Chromium, with and without JavaScript`() async throws {
             try await MailServer.run(.startTLS) { server in
                 let shop: LiveShop = try await LiveShop(arguments: ["--smtp", server.url])

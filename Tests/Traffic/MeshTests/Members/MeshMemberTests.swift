@@ -6,6 +6,7 @@ import ApusPrimitives
 import ApusRPC
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 struct MeshMemberTests {
@@ -147,7 +148,7 @@ struct MeshMemberTests {
     }
 
     /// This test runs in real time, since TLS reads the machine's clock.
-    @Test(.timeLimit(.minutes(5)))
+    @Test(.tags(.prove), .timeLimit(.minutes(5)))
     func `connections under load outlive their certificates and the root without a failed call`() async throws {
         try await JoinedHosts.run(policy: Self.strict, life: .seconds(12)) { mesh, _ in
             let member = mesh.member("teller")

@@ -28,7 +28,7 @@ struct OwnerRosterTests {
         await alone.stop()
     }
 
-    @Test(.tags(.system)) func `a killed process is replaced, whatever the control plane`() async throws {
+    @Test(.tags(.prove)) func `a killed process is replaced, whatever the control plane`() async throws {
         let bank = try await PartitionedBank(onServer: true)
         let shared = try await EtcdServer(.apus())
         for name in ["a", "a", "b"] {

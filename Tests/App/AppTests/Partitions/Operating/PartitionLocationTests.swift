@@ -32,7 +32,7 @@ struct PartitionLocationTests {
         }
     }
 
-    @Test(.tags(.system)) func `owners and movers follow a new password and a new address`() async throws {
+    @Test(.tags(.prove)) func `owners and movers follow a new password and a new address`() async throws {
         let bank = try await PartitionedBank(onServer: false)
         let tenant = try await Tenant()
         let key = PartitionedBank.key(inSlot: 255)

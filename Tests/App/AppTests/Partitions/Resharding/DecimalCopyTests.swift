@@ -35,7 +35,7 @@ import Testing
         #expect(try await bench.target.database.query("SELECT amount FROM notes").map(\.values) == [[.real(1.25)]])
     }
 
-    @Test(arguments: [false, true], [false, true])
+    @Test(.tags(.prove), arguments: [false, true], [false, true])
     func `a decimal arrives as the same number, and its deletion too`(fromServer: Bool, isLarge: Bool) async throws {
         let bench = try await bench("NUMERIC", fromServer: fromServer, pageBytes: isLarge ? 1 << 18 : 1 << 26)
         // SQLite's parser misses the nearest double of a few in every thousand.
@@ -51,7 +51,7 @@ import Testing
         #expect(try await bench.target.database.query("SELECT 1 FROM notes").count == 0)
     }
 
-    @Test(arguments: [false, true])
+    @Test(.tags(.prove), arguments: [false, true])
     func `reshard does not begin with a number that the target would round`(fromServer: Bool) async throws {
         let type: SQLQuery = fromServer ? "NUMERIC" : "NUMERIC(12, 2)"
         let schema = RowCopyTests.schema(["CREATE TABLE notes (author TEXT NOT NULL, amount \(type))"])

@@ -87,7 +87,7 @@ struct ReshardCancellationTests {
         try await cancelled
     }
 
-    @Test(.tags(.system)) func `a resharding to a killed server is cancelled, and the server can be added again`()
+    @Test(.tags(.prove)) func `a resharding to a killed server is cancelled, and the server can be added again`()
         async throws
     {
         let bank = try await PartitionedBank(onServer: true)

@@ -132,7 +132,7 @@ struct RowCopyTests {
         }
     }
 
-    @Test(.tags(.system)) func `only the mover waits for a dump`() async throws {
+    @Test(.tags(.prove)) func `only the mover waits for a dump`() async throws {
         let fixture = try await CopyBench.fixture(Self.schema([Self.notes]), onServer: true)
         let bank = PartitionedBank(fixture)
         try await bank.run { _ in

@@ -56,7 +56,7 @@ import Testing
         }
     }
 
-    @Test(arguments: [true, false])
+    @Test(.tags(.prove), arguments: [true, false])
     func `a source that has failed over serves no slot that an unreachable target may have`(missesCatalog: Bool)
         async throws
     {
@@ -96,8 +96,8 @@ import Testing
         }
     }
 
-    @Test func `only a new run of the server with an unreachable target suspends slots, and they resume`() async throws
-    {
+    @Test(.tags(.prove))
+    func `only a new run of the server with an unreachable target suspends slots, and they resume`() async throws {
         let bank = try await PartitionedBank(onServer: true)
         let second = try await PostgresServer.shared.newDatabase()
         try await bank.run { runtime in

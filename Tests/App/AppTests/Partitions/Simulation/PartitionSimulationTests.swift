@@ -1,4 +1,5 @@
 import TestSupport
+import TestTiers
 import Testing
 
 struct PartitionSimulationTests {
@@ -21,7 +22,7 @@ struct PartitionSimulationTests {
         if seeds.count > 1 { #expect(missing == []) }
     }
 
-    @Test(arguments: SimulatedWorld.Bug.allCases)
+    @Test(.tags(.prove), arguments: SimulatedWorld.Bug.allCases)
     func `the search finds a planted bug`(bug: SimulatedWorld.Bug) throws {
         // The search for a rare bug begins at a seed that is known to expose it.
         let starts: [SimulatedWorld.Bug: UInt64] = [
