@@ -24,7 +24,11 @@ import Testing
                 return part.count
             }
             try await bench.broker.publish(texts.map { Message($0, key: "a") }, to: bench.topic.name)
-            try await beside(subscriber.run) { try await eventually { try await bench.status.lag == 0 } }
+            try await beside(subscriber.run) {
+                // RabbitMQ can still report a lag of 0 just after the publication.
+                try await eventually { handled.withLock { $0.count } >= texts.count - 1 }
+                try await eventually { try await bench.status.lag == 0 }
+            }
             #expect(handled.withLock { $0 } == texts.filter { $0 != "77" })
             #expect(try await bench.deadLetters(1).map(\.text) == ["77"])
         }
