@@ -18,7 +18,11 @@ import Testing
                 return failures
             }
             try await bench.publish("a1", "b1", "c1", "d1", "b2")
-            try await beside(subscriber.run) { try await eventually { try await bench.status.lag == 0 } }
+            try await beside(subscriber.run) {
+                // RabbitMQ can still report a lag of 0 just after the publication.
+                try await eventually { calls.withLock { $0.count } >= 3 }
+                try await eventually { try await bench.status.lag == 0 }
+            }
             #expect(calls.withLock { $0 } == [["a1", "b1", "c1", "d1"], ["b1"], ["b2"]])
             #expect(try await bench.deadLetters(1).map(\.text) == ["c1"])
         }
