@@ -21,6 +21,8 @@ public struct Saga<State: Codable & Sendable>: Sendable {
     /// When the saga's progress is saved. The default saves before every step. `.decisions` saves less often, but
     /// always before a step that cannot be undone. `register` crashes if `.decisions` is used without `hasFixedState`.
     public var checkpoints = SagaCheckpoints.everyStep
+    /// The writes that are committed together with the saga's final phase.
+    package var writesAtEnd: SagaWrites<SagaEnd<State>>?
 
     /// - Parameter steps: at least one, with distinct names. A stored saga keeps the step list that it started with.
     public init(_ name: String, steps: [SagaStep<State>]) {

@@ -37,6 +37,8 @@ final class SagaDefinition: Sendable {
     /// Decodes the saga's state from JSON, if the steps only read that state (`Saga.hasFixedState`). All steps can then
     /// share the decoded value. Returns nil if the steps may change the state, or if decoding fails.
     let fixedState: @Sendable ([UInt8]) -> (any Sendable)?
+    /// Returns the write for the end of a saga, given the result of `fixedState` and the JSON. Nil if there is none.
+    let writeAtEnd: (@Sendable (_ fixedState: (any Sendable)?, _ json: [UInt8], SagaStatus) throws -> SagaWrite)?
     private let checkState: @Sendable ([UInt8]) throws -> Void
 
     init<State>(_ saga: Saga<State>) {
@@ -81,6 +83,14 @@ final class SagaDefinition: Sendable {
             guard isFixed else { return nil }
             do { return try SagaState.decode(json) as State } catch { return nil }
         }
+        if let writes = saga.writesAtEnd {
+            writeAtEnd = { fixedState, json, status in
+                let state: State = try fixedState.flatMap { $0 as? State } ?? SagaState.decode(json)
+                return writes.write(SagaEnd(state: state, status: status, trace: SagaTraces.active))
+            }
+        } else {
+            writeAtEnd = nil
+        }
         checkState = { _ = try SagaState.decode($0) as State }
     }
 
@@ -92,9 +102,9 @@ final class SagaDefinition: Sendable {
             try checkState(record.state)
             return nil
         } catch {
-            let isNeeded: Bool = !record.neededSteps.isEmpty
+            let isNeeded: Bool = !record.neededSteps.isEmpty || writeAtEnd != nil
             // This version of the program cannot decode the saga's state. Leave the saga to another version only if
-            // there are steps left to run and the state is valid JSON.
+            // there is code left to run and the state is valid JSON.
             guard isNeeded, SagaState.isJSON(record.state) else { return nil }
             return SagaState.unreadableState(record.state, of: name, error: error)
         }

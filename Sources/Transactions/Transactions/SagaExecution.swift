@@ -171,7 +171,11 @@ final class SagaExecution {
 
     @inline(never)
     private func writesFailed(with error: SagaWriteError, in group: inout Group) throws -> Next {
-        guard let failed = writing.take() else { throw error }
+        guard let failed = writing.take() else {
+            // No attempt is at fault, so the saga stays as it was last saved, and continues from there.
+            logger.error("cannot write the end of the saga", metadata: ["error": "\(error.cause)"])
+            throw error
+        }
         machine = failed.before
         let outcome = failed.attempt.writesFailed(with: error.cause)
         return try step(.finished(ticket: failed.attempt.work.ticket, outcome), at: checkTime(), in: &group)
@@ -267,9 +271,14 @@ final class SagaExecution {
         // Convert `endedAt` from the coordinator's clock to wall-clock time. The two differ by `lead` milliseconds,
         // which is zero unless the wall clock was set back.
         record.endedAt = record.endedAt.map { $0 - coordinator.clock.lead }
+        var writes: [SagaWrite] = writing?.writes ?? []
+        if record.phase.isFinal, let writeAtEnd = definition.writeAtEnd {
+            let status = SagaStatus(record, fencingToken: saga.fencingToken)
+            writes.append(try writeAtEnd(fixedState, record.state, status))
+        }
         return try SagaStore.Save(
             record, token: saga.fencingToken, claim: claim, writesState: record.state != storedState,
-            writes: writing?.writes ?? [], in: coordinator.store)
+            writes: writes, in: coordinator.store)
     }
 
     /// Writes `save`, retrying until the database responds. Returns false if the claim on the saga was lost.

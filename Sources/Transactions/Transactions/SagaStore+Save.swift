@@ -164,7 +164,10 @@ extension SagaStore {
 
     private static func isStored(_ save: Save, in connection: any SQLConnection) throws -> Bool {
         let stored: String? = try connection.queryValue(
-            "SELECT steps FROM apus_sagas WHERE id = \(save.record.id) AND token = \(save.token)")
+            """
+            SELECT steps FROM apus_sagas
+            WHERE id = \(save.record.id) AND token = \(save.token) AND phase = \(save.record.phase.rawValue)
+            """)
         return stored == save.steps
     }
 

@@ -1,4 +1,4 @@
-import ApusObservability
+package import ApusObservability
 import ApusPrimitives
 public import ApusSQL
 
@@ -59,6 +59,19 @@ extension SagaContext {
         let write = SagaWrite(body: writes.body, input: input, ticket: self.writes.ticket)
         list.withLock { $0.append(write) }
     }
+}
+
+/// The input of `Saga.writesAtEnd`.
+package struct SagaEnd<State: Sendable>: Sendable {
+    package let state: State
+    package let status: SagaStatus
+    /// The span of the saga, which the transaction cannot take from its task.
+    package let trace: TraceContext?
+}
+
+extension SagaWrites {
+    /// Returns a write that belongs to the whole saga, and so has no attempt's ticket.
+    func write(_ input: Input) -> SagaWrite { SagaWrite(body: body, input: input, ticket: 0) }
 }
 
 /// A database write that a step has registered with `SagaContext.atCommit`.

@@ -9,7 +9,7 @@ extension ComponentContext {
     public var client: ServiceClient { AppContext(environment).client }
     /// The registered instances of all processes; none in `App.test`.
     public var directory: ServiceDirectory { client.directory }
-    /// The 32 bytes of `DatabaseSchema.hasKey`, which are zeros in `App.test`. Without that, it fails the start.
+    /// The 32 bytes of `Component.hasKey`, which are zeros in `App.test`. Without that, it fails the start.
     public var key: [UInt8] {
         if component?.schema.hasKey == false {
             declare { $0.error = $0.error ?? AppError("\(instance.component) reads `key`, but lacks `hasKey`") }

@@ -17,6 +17,7 @@ public final class ComponentContext: @unchecked Sendable {
         package var handlers: [EventHandler] = []
         package var services: [any Service] = []
         package var coordinator: SagaCoordinator?
+        var sagaLimits: SagaLimits?
         var runner: Runner?
         /// The coordinators and workers that are not among `services` themselves.
         var runEngines: [any RunEngine] = []
@@ -30,6 +31,8 @@ public final class ComponentContext: @unchecked Sendable {
         var streamHub: StreamHub?
         var cacheFollower: CacheFollower?
         var jobs: [String] = []
+        /// Where the methods and routes that are being declared run, if they have no partition key.
+        var keylessPlace: KeylessPlace?
         var hasBarrierSteps: Bool = false
         var hasWorkflows: Bool = false
         var sagaIDRetention: Duration? = .seconds(365 * 86_400)
@@ -68,6 +71,8 @@ public final class ComponentContext: @unchecked Sendable {
     var hasDatabase: Bool = true
     /// Set when the component's streams are installed. Unlike `parts`, it outlasts `releaseHandlers`.
     let transients: Locked<TransientSender?> = Locked(nil)
+    /// The routes that run without a partition key, by their `RequestRules.key`.
+    let keylessRoutes: Locked<Set<String>> = Locked([])
     private var keyedDatabase: KeyedDatabase?
     private(set) var isBuilt: Bool = false
     private let createdRequests: Locked<MarkedTransaction<Void>?> = Locked(nil)
@@ -139,7 +144,7 @@ public final class ComponentContext: @unchecked Sendable {
     func follow(_ key: PartitionKey) {
         partitionKey = key
         keyedDatabase = partition.map { KeyedDatabase(database, of: $0) }
-        router.add(middleware: KeyedRoutes(key, in: environment))
+        router.add(middleware: KeyedRoutes(key, except: keylessRoutes, in: environment))
     }
 
     /// Puts a limit outside all middleware of its route, and so before a request is sent to a partition.

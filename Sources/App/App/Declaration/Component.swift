@@ -18,6 +18,10 @@ public protocol Component: SendableMetatype {
     static var variables: [any AnyVariable] { get }
     /// Whether the component uses `app.mail`. Outside development, its process then starts only with a mail server.
     static var sendsMail: Bool { get }
+    /// Whether the component has a random key of 32 bytes outside its database, which it reads as `app.key`.
+    ///
+    /// The first start creates the file `NAME.key`, and backups include it. The variable `APPLICATION_NAME_KEY` replaces the file.
+    static var hasKey: Bool { get }
     /// The kind of its database. The default is `.standard`.
     static var storage: ComponentStorage { get }
     /// The names of the sagas that a `SagaCoordinator` may have left unfinished before the component existed.
@@ -64,6 +68,8 @@ extension Component {
     public static var variables: [any AnyVariable] { [] }
     /// False, so the component needs no mail server.
     public static var sendsMail: Bool { false }
+    /// False, so the component has no key.
+    public static var hasKey: Bool { false }
     /// A database with the tables of Apus for sagas, events and jobs.
     public static var storage: ComponentStorage { .standard }
     /// No sagas from before the component existed.
@@ -111,6 +117,7 @@ extension Component {
 
     static var schema: DatabaseSchema {
         var schema = DatabaseSchema(name, migrations: hasStandardTables ? allMigrations : migrations)
+        schema.hasKey = hasKey
         if hasAuthStore { schema.afterDataLoss = AuthStore.endAllSessions }
         if hasStandardTables {
             schema.beforeMigration = { stored in try await stored.database.read { try checkAdoption(of: stored, $0) } }

@@ -14,6 +14,9 @@ extension ComponentContext {
         guard let partitionKey else {
             return RPCService(signature.service) { $0.on(method, batchQueue: batchQueue, handler) }
         }
+        if let place = parts.keylessPlace {
+            return keylessService(for: method, in: place, batchQueue: batchQueue, handler)
+        }
         requireKey(in: Input.self, of: "the method '\(signature.name)'", hasCaller: hasCaller)
         let owner = owner
         if environment.isFront {

@@ -16,6 +16,14 @@ enum KeyedSagaID {
 
     static func make(_ id: String, key: String) -> String { "/\(URLCoding.escape(key))/\(id)" }
 
+    /// Returns the ID with which a saga named `name` was started.
+    static func id(in stored: String, of name: String) -> String {
+        let slash = UInt8(ascii: "/")
+        var rest: Substring.UTF8View = stored[...].utf8
+        if rest.first == slash { rest = rest.dropFirst().drop { $0 != slash }.dropFirst() }
+        return String(decoding: rest.dropFirst(name.utf8.count + 1), as: UTF8.self)
+    }
+
     static func key(of id: String) -> String? {
         let slash = UInt8(ascii: "/")
         guard id.utf8.first == slash else { return nil }

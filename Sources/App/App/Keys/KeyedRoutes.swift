@@ -1,5 +1,6 @@
 import ApusCoordination
 import ApusHTTP
+import ApusPrimitives
 import HTTPTypes
 
 /// The first middleware of a partitioned component's routes, which takes each request to the owner of its key.
@@ -15,10 +16,12 @@ struct KeyedRoutes: RouterMiddleware {
     private static let firstHop: HTTPField.Name = HTTPField.Name("apus-partition-first-hop")!
 
     private let isUser: Bool
+    private let keyless: Locked<Set<String>>
     private let environment: ComponentEnvironment
 
-    init(_ key: PartitionKey, in environment: ComponentEnvironment) {
+    init(_ key: PartitionKey, except keyless: Locked<Set<String>>, in environment: ComponentEnvironment) {
         isUser = key.isUser
+        self.keyless = keyless
         self.environment = environment
     }
 
@@ -26,7 +29,7 @@ struct KeyedRoutes: RouterMiddleware {
         _ request: Request, context: ServiceContext,
         next: @concurrent (Request, ServiceContext) async throws -> Response
     ) async throws -> Response {
-        let key: String? = isUser ? Caller.current.subject : context.parameters.get(Self.parameter)
+        let key: String? = key(of: request, context)
         // A test has no partitions.
         guard let client = environment.transport as? ServiceClient else {
             return try await KeyScope.$key.withValue(key) { try await next(request, context) }
@@ -46,6 +49,15 @@ struct KeyedRoutes: RouterMiddleware {
                 try await next(original, context)
             }
         }
+    }
+
+    /// Returns nil for a request that goes to partition 1.
+    private func key(of request: Request, _ context: ServiceContext) -> String? {
+        let method: HTTPRequest.Method = request.method == .head ? .get : request.method
+        let route: String = RequestRules.key(
+            method.rawValue, String((context.endpointPath ?? "").trimmingPrefix(Self.prefix)))
+        if keyless.withLock({ $0.contains(route) }) { return nil }
+        return isUser ? Caller.current.subject : context.parameters.get(Self.parameter)
     }
 
     private func send(_ request: Request, key: String?, with client: ServiceClient) async throws -> Response {
@@ -74,7 +86,9 @@ extension ComponentContext {
     func checkKeysOfRoutes() {
         guard partitionKey?.isUser == false else { return }
         let parameter = "{\(KeyedRoutes.parameter)}"
-        for route in plainRoutes where !route.path.contains(parameter) {
+        let keyless: Set<String> = keylessRoutes.withLock { $0 }
+        for route in plainRoutes
+        where !route.path.contains(parameter) && !keyless.contains(RequestRules.key(route.method, route.path)) {
             reportMissingKey(of: "the route \(route.method) \(route.path)", advice: "add \(parameter) to its path")
         }
     }

@@ -39,6 +39,7 @@ extension PartitionKey {
             PartitionedTables("apus_inbox", id: "received_at_ms", key: .everywhere),
         ])
         if let first = tables.first { partitioning.tables.append(PartitionedTables(tables, key: .column(first.id))) }
+        partitioning.tables += groups
         partitioning.checkedGroup = tables.first?.name
         partitioning.migrations = Self.migrations
         partitioning.immovableTables = Self.keylessTables.filter { !local.contains($0.key) }
@@ -59,7 +60,8 @@ extension PartitionKey {
         let subject = "the `partitionKey` of \(component)"
         // PostgreSQL folds unquoted names, and SQLite keeps their case.
         let tables = tables.map { (name: $0.name.lowercased(), id: $0.id.lowercased()) }
-        let declared = tables.map { $0.name } + local.map { $0.lowercased() }
+        let grouped = groups.flatMap(\.tables).map { (name: $0.name.lowercased(), id: $0.id.lowercased()) }
+        let declared: [String] = (tables + grouped).map { $0.name } + local.map { $0.lowercased() }
         try DeclaredName.checkDistinct(declared) { "\(subject) has the table '\($0)' twice" }
         let columns: [(table: String, name: String, isUsable: Bool)] = try sql.query(
             Self.columns(isOnServer: isOnServer)
@@ -67,6 +69,9 @@ extension PartitionKey {
         .map { try ($0.decode(at: 0), $0.decode(at: 1), $0.decode(at: 2)) }
         if let table = declared.first(where: { name in !columns.contains { $0.table == name } }) {
             throw AppError("\(subject) has the table '\(table)', which no migration creates")
+        }
+        for (table, name) in grouped where !columns.contains(where: { $0.table == table && $0.name == name }) {
+            throw AppError("\(subject) has the column '\(name)', which the table '\(table)' lacks")
         }
         for (table, name) in tables {
             guard let column = columns.first(where: { $0.table == table && $0.name == name }) else {

@@ -6,6 +6,7 @@
 public struct PartitionKey: Sendable {
     let isUser: Bool
     package let tables: [(name: String, id: String)]
+    let groups: [PartitionedTables]
     let local: [String]
 
     /// Partitions by user: the one that a `UserKeyed` input names, or else the `Caller`.
@@ -15,16 +16,21 @@ public struct PartitionKey: Sendable {
     /// - Parameters:
     ///   - tables: each table with its key column, after the tables that it refers to. The column has text or integers, is not
     ///     nullable, never changes, and is part of every primary key and unique index.
+    ///   - groups: tables whose rows follow an ID instead, such as orders and their lines. No two keys may have the same ID.
     ///   - local: the other tables, such as those that migrations fill. Each partition has its own rows, which end with it.
-    public static func user(tables: KeyValuePairs<String, String>, local: [String] = []) -> PartitionKey {
-        PartitionKey(isUser: true, tables: tables.map { ($0.key, $0.value) }, local: local)
+    public static func user(
+        tables: KeyValuePairs<String, String> = [:], groups: [PartitionedTables] = [], local: [String] = []
+    ) -> PartitionKey {
+        PartitionKey(isUser: true, tables: tables.map { ($0.key, $0.value) }, groups: groups, local: local)
     }
 
     /// Partitions by a key that every input and event has as a `PartitionKeyed`, and every route as the parameter `{key}`.
     ///
-    /// The parameters are those of `user(tables:local:)`.
-    public static func input(tables: KeyValuePairs<String, String>, local: [String] = []) -> PartitionKey {
-        PartitionKey(isUser: false, tables: tables.map { ($0.key, $0.value) }, local: local)
+    /// The parameters are those of `user(tables:groups:local:)`.
+    public static func input(
+        tables: KeyValuePairs<String, String> = [:], groups: [PartitionedTables] = [], local: [String] = []
+    ) -> PartitionKey {
+        PartitionKey(isUser: false, tables: tables.map { ($0.key, $0.value) }, groups: groups, local: local)
     }
 
     /// - Throws: `Problem` 401 if the key is the caller, and there is none.

@@ -1,4 +1,5 @@
 import ApusChannels
+import ApusObservability
 import ApusPrimitives
 import ApusRuntime
 
@@ -8,6 +9,8 @@ public final class SagaHandle<State: Codable & Sendable>: Sendable {
     private static var maxStoredIDBytes: Int { BranchCall.maxIDBytes - 64 }
     /// Another instance may end the saga, and this one learns that only from the database.
     package static var pollInterval: Duration { .milliseconds(250) }
+    /// The part of a request's deadline that a wait leaves for the response.
+    private static var responseMargin: Duration { .milliseconds(500) }
 
     /// The component's coordinator, for signals and interventions. It knows a saga by its `storedID(of:)`.
     public let coordinator: SagaCoordinator
@@ -18,7 +21,7 @@ public final class SagaHandle<State: Codable & Sendable>: Sendable {
     private let starts: MarkedTransaction<Void>
     private let waiters: Locked<[String: [Signal<SagaStatus>]]> = Locked([:])
 
-    fileprivate init(_ saga: Saga<State>, on coordinator: SagaCoordinator, of app: ComponentContext) {
+    init(_ saga: Saga<State>, on coordinator: SagaCoordinator, of app: ComponentContext) {
         self.saga = saga
         self.coordinator = coordinator
         self.app = app
@@ -106,20 +109,14 @@ public final class SagaHandle<State: Codable & Sendable>: Sendable {
     ///
     /// - Parameter maxWait: after this time the outcome is `running`, and the caller can repeat the request. It is also
     ///   `running` if the saga moves to another partition, or if its large state has to wait for memory.
-    /// - Throws: as `start`; `Problem` 410 if the saga ended more than seven days ago.
+    /// - Throws: as `start`; `Problem` 410 if the saga ended longer ago than its retention.
     public func run(
         id: String, _ state: State, maxWait: Duration = .seconds(5),
         writes: @escaping @Sendable (any SQLConnection) throws -> Void = { _ in }
     ) async throws -> SagaOutcome {
         let key = try newID(of: id)
-        let ended = Signal<SagaStatus>()
-        waiters.withLock { $0[key, default: []].append(ended) }
-        defer {
-            waiters.withLock { waiters in
-                waiters[key]?.removeAll { $0 === ended }
-                if waiters[key]?.isEmpty == true { waiters[key] = nil }
-            }
-        }
+        let ended: Signal<SagaStatus> = addWaiter(for: key)
+        defer { removeWaiter(ended, for: key) }
         var isRunning = try await start(id: id, state, writes: writes)
         if app.partitionKey != nil { PartitionPass.current?.end() }
         // A waiting request would hold the state for which the coordinator has no memory.
@@ -143,11 +140,49 @@ public final class SagaHandle<State: Codable & Sendable>: Sendable {
         }
     }
 
-    /// Returns the current outcome; nil if there is no such saga, or if it ended more than seven days ago.
+    /// Returns the current outcome; nil if there is no such saga, or if it ended longer ago than its retention.
     ///
     /// - Throws: `Problem` 400 for an invalid ID; `SQLError`.
     public func outcome(of id: String) async throws -> SagaOutcome? {
         try await coordinator.status(of: storedID(of: id)).map { SagaOutcome(id: id, $0) }
+    }
+
+    /// Returns the phase and the steps of a saga; nil if there is none, or if it ended longer ago than its retention.
+    ///
+    /// Its errors may name statements and addresses, so show users only the phases and times, or a `SagaOutcome`.
+    ///
+    /// - Parameter maxWait: how long to wait for the end of an unfinished saga. The wait ends early enough to respond within the
+    ///   current deadline, and when the component stops. If the key moves meanwhile, a safe method runs again at its new owner.
+    /// - Throws: as `outcome(of:)`.
+    public func status(of id: String, maxWait: Duration = .zero) async throws -> SagaStatus? {
+        let key: String = try newID(of: id)
+        guard maxWait > .zero else { return try await currentStatus(of: id, key: key) }
+        let ended: Signal<SagaStatus> = addWaiter(for: key)
+        defer { removeWaiter(ended, for: key) }
+        // A pass would keep the key's slot from moving for the whole wait.
+        if app.partitionKey != nil { PartitionPass.current?.end() }
+        var end: MonotonicTime = app.time.now() + maxWait
+        if let deadline = Deadline.current { end = min(end, deadline.expires - Self.responseMargin) }
+        var intervals = Backoff(from: Self.pollInterval, to: .seconds(1))
+        while let status = try await currentStatus(of: id, key: key) {
+            let remaining: Duration = end - app.time.now()
+            if status.phase.isFinal || remaining <= .zero || app.health.isDraining { return status }
+            let timeout: Duration = min(intervals.next(), remaining)
+            if let last = try? await Deadline.within(timeout, on: app.time, { try await ended.value }) { return last }
+            try Task.checkCancellation()
+        }
+        return nil
+    }
+
+    /// Waits until a new saga could run without queuing in the database, and then runs `body`, which should start one.
+    ///
+    /// A saga that queues costs two more commits and a read, and whatever its request has read becomes stale meanwhile. Callers
+    /// are admitted in the order of their arrival. Sagas that start outside such a `body` are not held back.
+    ///
+    /// - Parameter maxWait: after this time `body` runs anyway. Zero or less does not wait.
+    /// - Throws: the error of `body`, or `CancellationError`.
+    public func withCapacity<Value>(maxWait: Duration, _ body: () async throws -> Value) async throws -> Value {
+        try await coordinator.withCapacity(maxWait: maxWait, body)
     }
 
     /// Returns the ID by which the coordinator knows a saga: `name/id`, or `/key/name/id` if it began with a partition key.
@@ -161,6 +196,27 @@ public final class SagaHandle<State: Codable & Sendable>: Sendable {
         }
         let stored: String = try newID(of: id)
         return try await former.match(id, storedID: stored, name: saga.name) == .repetition ? id : stored
+    }
+
+    /// Reads the database only for a saga that is not running here, and usually once.
+    private func currentStatus(of id: String, key: String) async throws -> SagaStatus? {
+        if let running = coordinator.runningStatus(of: key) { return running }
+        if let stored = try await coordinator.status(of: key) { return stored }
+        let earlierID: String = try await storedID(of: id)
+        return earlierID == key ? nil : try await coordinator.status(of: earlierID)
+    }
+
+    private func addWaiter(for key: String) -> Signal<SagaStatus> {
+        let ended = Signal<SagaStatus>()
+        waiters.withLock { $0[key, default: []].append(ended) }
+        return ended
+    }
+
+    private func removeWaiter(_ ended: Signal<SagaStatus>, for key: String) {
+        waiters.withLock { waiters in
+            waiters[key]?.removeAll { $0 === ended }
+            if waiters[key]?.isEmpty == true { waiters[key] = nil }
+        }
     }
 
     /// A former saga has stored neither its caller nor its first state, so its ID alone identifies the request.
@@ -182,57 +238,5 @@ public final class SagaHandle<State: Codable & Sendable>: Sendable {
             throw Problem.badRequest("The partition key is invalid, or too long for this ID.")
         }
         return stored
-    }
-}
-
-extension ComponentContext {
-    /// Declares a saga, whose steps either all succeed or are undone in reverse order.
-    ///
-    /// - Parameters:
-    ///   - name: must not contain a slash. Unfinished sagas have stored it.
-    ///   - steps: at least one, with distinct names.
-    ///   - checkpoints: with `.decisions`, the saga saves its progress less often, and repeats more steps after a crash. Its steps must
-    ///     then be made by `call`, `tcc` and `transaction`. For others, set `Saga.hasFixedState` and `Saga.checkpoints`.
-    public func saga<State>(
-        _ name: String, of state: State.Type, checkpoints: SagaCheckpoints = .everyStep, steps: [SagaStep<State>]
-    ) -> SagaHandle<State> {
-        var saga = Saga<State>(name, steps: steps)
-        if checkpoints != .everyStep, let step = steps.first(where: { !$0.onlyReadsState }) {
-            let error = AppError(
-                "the step '\(step.name)' may change the state, so the saga '\(name)' must save it after every step")
-            declare { $0.error = $0.error ?? error }
-        } else {
-            saga.checkpoints = checkpoints
-        }
-        return self.saga(saga)
-    }
-
-    /// Declares any saga, such as one with parallel stages.
-    public func saga<State>(_ saga: Saga<State>) -> SagaHandle<State> {
-        precondition(
-            !saga.name.isEmpty && !saga.name.contains("/"), "the saga name '\(saga.name)' is empty or has a slash")
-        if component?.adoptedSagas.contains(saga.name) == true, let step = saga.steps.first(where: \.onlyReadsState) {
-            let error = AppError(
-                "the step '\(step.name)' would skip the undo of an adopted saga '\(saga.name)'; use it in a new saga")
-            declare { $0.error = $0.error ?? error }
-        }
-        var saga: Saga<State> = saga
-        // The state is then not decoded and encoded for each step.
-        if saga.steps.allSatisfy(\.onlyReadsState) { saga.hasFixedState = true }
-        var settings = SagaCoordinator.Settings()
-        // Each running request can have a saga that does not queue, which would cost it two more commits.
-        settings.maxConcurrent = HostSettings.applicationConcurrency
-        settings.maxStateBytes = SizeLimits.current.sagaStateBytes
-        settings.maxRunningBytes = SizeLimits.current.runningBytes
-        let coordinator: SagaCoordinator = parts.coordinator ?? SagaCoordinator(on: runner, settings: settings)
-        declare("the saga '\(saga.name)'") { parts in
-            if parts.coordinator == nil {
-                parts.services.append(coordinator)
-                partition?.admit(sagasOf: coordinator) { id, _ in KeyedSagaID.key(of: id) }
-            }
-            parts.coordinator = coordinator
-            coordinator.register(saga)
-        }
-        return SagaHandle(saga, on: coordinator, of: self)
     }
 }

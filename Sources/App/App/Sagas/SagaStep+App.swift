@@ -9,27 +9,34 @@ extension SagaStep {
     ///
     /// - Parameters:
     ///   - name: the name of the step, if the saga uses the method twice; the default is that of the method.
-    ///   - deadline: how long the action is retried.
+    ///   - retry: limits the attempts of the action; by default only `deadline` does. An outage of the peer costs no attempt.
+    ///   - deadline: how long the action is retried, or may wait.
     ///   - input: must return the same value for the action and for the compensation.
     public static func call<Input>(
-        _ peer: Peer, _ step: StepMethod<Input>, named name: String? = nil, deadline: Duration = .seconds(3_600),
+        _ peer: Peer, _ step: StepMethod<Input>, named name: String? = nil, retry: RetryPolicy? = nil,
+        deadline: Duration = .seconds(3_600),
         input: @escaping @Sendable (State) -> Input
     ) -> SagaStep {
         let body: Body = calling(peer, step, input: input)
-        return task(name ?? step.method.signature.name, deadline: deadline, body, undo: body).readingState
+        return SagaStep(
+            name ?? step.method.signature.name, retry: retry ?? untilDeadline, deadline: deadline,
+            compensationRetry: untilDeadline, classify: rejectingValues, action: body, compensation: body
+        ).readingState
     }
 
     /// Returns a try-confirm-cancel step that a peer handles. It is tried in its place, and confirmed after all steps have succeeded.
     ///
-    /// The parameters are those of `call`.
+    /// `confirmName` names the confirm in the saga's status, by default `NAME/confirm`. The other parameters are those of `call`.
     public static func tcc<Input>(
-        _ peer: Peer, _ method: TCCMethod<Input>, named name: String? = nil, deadline: Duration = .seconds(3_600),
+        _ peer: Peer, _ method: TCCMethod<Input>, named name: String? = nil, confirmName: String? = nil,
+        retry: RetryPolicy? = nil, deadline: Duration = .seconds(3_600),
         input: @escaping @Sendable (State) -> Input
     ) -> SagaStep {
         let body: Body = calling(peer, method.step, input: input)
         return tcc(
-            name ?? method.step.method.signature.name, retry: untilDeadline, deadline: deadline,
-            endRetry: untilDeadline, classify: rejectingValues, try: body, confirm: body, cancel: body
+            name ?? method.step.method.signature.name, retry: retry ?? untilDeadline, deadline: deadline,
+            endRetry: untilDeadline, classify: rejectingValues, confirmStep: confirmName, try: body, confirm: body,
+            cancel: body
         ).readingState
     }
 
@@ -87,7 +94,12 @@ extension SagaStep {
             var branch = BranchCall(context)
             // The sagas of two components can have the same ID.
             branch.transactionID = "\(peer.origin)/\(context.sagaID)"
-            _ = try await peer.call(step.method, .init(branch: branch, input: input(state), history: context.history))
+            do {
+                _ = try await peer.call(
+                    step.method, .init(branch: branch, input: input(state), history: context.history))
+            } catch let problem as Problem {
+                throw SagaWait(problem) ?? problem
+            }
         }
     }
 

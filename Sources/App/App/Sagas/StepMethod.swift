@@ -85,9 +85,7 @@ extension ComponentContext {
         declare { $0.hasBarrierSteps = true }
         serveCountingCrashes(step) { [logger, partitionKey] call in
             let operation: SagaOperation = call.branch.operation
-            guard let handler = handlers[operation] else {
-                throw Problem.badRequest("The step has no \(operation.rawValue).")
-            }
+            guard let handler = handlers[operation] else { throw Problem.missing(operation) }
             do {
                 try await handler(
                     KeyedCall(
@@ -95,6 +93,8 @@ extension ComponentContext {
                         input: call.input))
             } catch let abort as SagaAbort {
                 throw Problem.conflict(abort.reason)
+            } catch let wait as SagaWait {
+                throw wait.problem
             } catch let error as SQLError where operation.isFirst && error.isAboutValues {
                 // Retries would fail alike, and open the breaker for all other callers.
                 logger.warning("a statement of a step failed", metadata: ["error": "\(error)"])
@@ -106,22 +106,50 @@ extension ComponentContext {
         }
     }
 
-    /// Handles a step whose effect is outside the database, such as a payment.
+    /// Handles a step whose effect is outside the database, such as a payment, or that needs more than one transaction.
     ///
     /// There is no barrier: both closures can run repeatedly, and `undo` also without the action or before a late one. They get
-    /// the same key for one step of one saga, by which the other system can deduplicate them.
+    /// the same key for one step of one saga, by which the other system can deduplicate them. The action can throw `SagaWait` to be
+    /// called again later.
     public func serveExternal<Input>(
         _ step: StepMethod<Input>, _ action: @escaping @Sendable (Input, _ key: String) async throws -> Void,
         undo: @escaping @Sendable (Input, _ key: String) async throws -> Void
     ) {
+        serveExternal(step, [.action: action, .compensation: undo])
+    }
+
+    /// Handles a try-confirm-cancel step without a barrier, like `serveExternal(_:_:undo:)`.
+    ///
+    /// Each closure can run repeatedly, and `cancel` also without the try or before a late one. `confirm` and `cancel` never both run.
+    public func serveExternal<Input>(
+        _ method: TCCMethod<Input>, try reserve: @escaping @Sendable (Input, _ key: String) async throws -> Void,
+        confirm: @escaping @Sendable (Input, _ key: String) async throws -> Void,
+        cancel: @escaping @Sendable (Input, _ key: String) async throws -> Void
+    ) {
+        serveExternal(method.step, [.try: reserve, .confirm: confirm, .cancel: cancel])
+    }
+
+    private func serveExternal<Input>(
+        _ step: StepMethod<Input>, _ handlers: [SagaOperation: @Sendable (Input, String) async throws -> Void]
+    ) {
         serveCountingCrashes(step) { call in
-            let key = try Fingerprint.of([call.branch.transactionID, call.branch.branch])
+            let operation: SagaOperation = call.branch.operation
+            guard let handler = handlers[operation] else { throw Problem.missing(operation) }
+            let key: String = try Fingerprint.of([call.branch.transactionID, call.branch.branch])
             do {
-                try await (call.branch.operation == .action ? action : undo)(call.input, key)
+                try await handler(call.input, key)
             } catch let abort as SagaAbort {
                 throw Problem.conflict(abort.reason)
+            } catch let wait as SagaWait {
+                throw wait.problem
             }
             return NoContent()
         }
+    }
+}
+
+extension Problem {
+    fileprivate static func missing(_ operation: SagaOperation) -> Problem {
+        .badRequest("The step has no \(operation.rawValue).")
     }
 }

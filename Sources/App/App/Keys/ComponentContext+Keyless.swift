@@ -1,0 +1,55 @@
+import ApusCoordination
+import ApusPrimitives
+
+/// The partition that runs the work of a partitioned component which belongs to no key.
+enum KeylessPlace: Sendable {
+    case first
+    case any
+}
+
+extension ComponentContext {
+    /// Declares methods and routes that have no partition key, and always run in partition 1, such as those of a catalog.
+    ///
+    /// Their handlers should touch only `local` tables, or use `withKey`. Without a `partitionKey`, this only calls `declarations`.
+    public func inFirstPartition(_ declarations: () throws -> Void) rethrows {
+        let earlier: Set<String> = routeKeys
+        try declaring(in: .first, declarations)
+        keylessRoutes.withLock { [added = routeKeys.subtracting(earlier)] in $0.formUnion(added) }
+    }
+
+    /// Declares methods that have no partition key, and run in the partition that a call reaches.
+    ///
+    /// A call from a partition stays there. `Peer.call(_:_:at:)` names one, and `Peer.callEach` asks all, as a report would. During a
+    /// resharding, a query also finds rows of keys that are elsewhere; `partition?.serves` tells which.
+    public func inEachPartition(_ declarations: () throws -> Void) rethrows {
+        try declaring(in: .any, declarations)
+    }
+
+    func keylessService<Input, Output>(
+        for method: RPCMethod<Input, Output>, in place: KeylessPlace, batchQueue: (any BatchHolding)?,
+        _ handler: @escaping @Sendable (Input) async throws -> Output
+    ) -> RPCService {
+        let isElsewhere: Bool = place == .first && (partition?.number ?? 1) != 1
+        if environment.isFront || isElsewhere {
+            let route: PartitionRoute? = place == .first ? .partition(1) : nil
+            return RPCService(method.signature.service) { [owner] in
+                $0.on(method) { try await owner.call(method, $0, by: route) }
+            }
+        }
+        return RPCService(method.signature.service) {
+            $0.on(method, batchQueue: batchQueue) { input in
+                // A caller in this process passes its own key on, which may be in another partition.
+                try await KeyScope.$key.withValue(nil) { try await handler(input) }
+            }
+        }
+    }
+
+    private var routeKeys: Set<String> { Set(plainRoutes.map { RequestRules.key($0.method, $0.path) }) }
+
+    private func declaring(in place: KeylessPlace, _ declarations: () throws -> Void) rethrows {
+        let outer: KeylessPlace? = parts.keylessPlace
+        declare { $0.keylessPlace = place }
+        defer { declare { $0.keylessPlace = outer } }
+        try declarations()
+    }
+}
