@@ -115,7 +115,7 @@ struct PlantedTree {
         ("Sources/Coordination/Late/Late.swift", "struct Late {}\n"),
         ("Sources/Services/RPC/Call.swift", "public import ApusResilience\nimport Logging\nimport Foundation\n"),
         ("Sources/Services/RPC/Migrations/Call+Migration.swift", "// Version 0.1.0 and earlier releases stored it.\n"),
-        ("Sources/Programs/Shop/Legacy/Flags.swift", "// The flags of 0.2.0.\n"),
+        ("Sources/Programs/Shop/Upgrade/Flags.swift", "// The flags of 0.2.0.\n"),
         ("Sources/Services/RPC/Hosts.swift", "// 10.0.2.0/24, 0.1.0.5\n@available(macOS 26, *)\nstruct Hosts {}\n"),
         ("Sources/Traffic/Gateway/Proxy.swift", "import ApusKV\nimport NIOCore\n"),
         ("Sources/Coordination/Etcd/Etcd.swift", "import ApusKV\n"),
