@@ -41,7 +41,7 @@ COPY --from=unpacked /apus/share/doc/apus/ /usr/share/doc/apus/
 USER 65532:65532
 WORKDIR /var/lib/apus
 VOLUME /var/lib/apus
-ENV PATH=/usr/bin:/bin SHOP_HOST=0.0.0.0 SHOP_DATA=/var/lib/apus/shop
+ENV PATH=/usr/bin:/bin APUS_HOST=0.0.0.0 APUS_DATA=/var/lib/apus/shop
 EXPOSE 8080 2379 2380
 HEALTHCHECK --interval=5s --timeout=5s --start-period=30s CMD ["shop", "health"]
 CMD ["shop", "run"]

@@ -21,8 +21,8 @@ x-node: &node
     test: [CMD, apus, ctl, endpoint, health]
 
 x-settings: &settings
-  SHOP_ENDPOINTS: http://node-1:2379,http://node-2:2379,http://node-3:2379
-  SHOP_DATABASE: postgres://shop:${POSTGRES_PASSWORD:?put one into .env}@postgres/shop
+  APUS_ENDPOINTS: http://node-1:2379,http://node-2:2379,http://node-3:2379
+  DATABASE_URL: postgres://shop:${POSTGRES_PASSWORD:?put one into .env}@postgres/shop
   SHOP_KEYS: /var/lib/apus-keys
   APUS_METRICS_TOKEN: ${APUS_METRICS_TOKEN:-}
   SHOP_INTERNAL_PORT: "9000"
@@ -65,37 +65,37 @@ services:
 
   user:
     <<: *shop
-    environment: {<<: *settings, SHOP_ONLY: user, SHOP_INTERNAL_HOST: user}
+    environment: {<<: *settings, APUS_COMPONENTS: user, APUS_INTERNAL_HOST: user}
   auth:
     <<: *shop
-    environment: {<<: *settings, SHOP_ONLY: auth, SHOP_INTERNAL_HOST: auth}
+    environment: {<<: *settings, APUS_COMPONENTS: auth, APUS_INTERNAL_HOST: auth}
   cart:
     <<: *shop
-    environment: {<<: *settings, SHOP_ONLY: cart, SHOP_INTERNAL_HOST: cart}
+    environment: {<<: *settings, APUS_COMPONENTS: cart, APUS_INTERNAL_HOST: cart}
   inventory:
     <<: *shop
-    environment: {<<: *settings, SHOP_ONLY: inventory, SHOP_INTERNAL_HOST: inventory}
+    environment: {<<: *settings, APUS_COMPONENTS: inventory, APUS_INTERNAL_HOST: inventory}
   payment:
     <<: *shop
-    environment: {<<: *settings, SHOP_ONLY: payment, SHOP_INTERNAL_HOST: payment}
+    environment: {<<: *settings, APUS_COMPONENTS: payment, APUS_INTERNAL_HOST: payment}
   order:
     <<: *shop
-    environment: {<<: *settings, SHOP_ONLY: order, SHOP_INTERNAL_HOST: order}
+    environment: {<<: *settings, APUS_COMPONENTS: order, APUS_INTERNAL_HOST: order}
   mail:
     <<: *shop
-    environment: {<<: *settings, SHOP_ONLY: mail, SHOP_INTERNAL_HOST: mail}
+    environment: {<<: *settings, APUS_COMPONENTS: mail, APUS_INTERNAL_HOST: mail}
     volumes: ["mail:/var/lib/apus"]
   dashboard:
     <<: *shop
-    environment: {<<: *settings, SHOP_ONLY: dashboard, SHOP_INTERNAL_HOST: dashboard}
+    environment: {<<: *settings, APUS_COMPONENTS: dashboard, APUS_INTERNAL_HOST: dashboard}
 
   gateway-1:
     <<: *shop
-    environment: {<<: *settings, SHOP_ONLY: gateway, SHOP_NUMBER: "1"}
+    environment: {<<: *settings, APUS_COMPONENTS: gateway, SHOP_NUMBER: "1"}
     ports: ["127.0.0.1:8080:8080"]
   gateway-2:
     <<: *shop
-    environment: {<<: *settings, SHOP_ONLY: gateway, SHOP_NUMBER: "2"}
+    environment: {<<: *settings, APUS_COMPONENTS: gateway, SHOP_NUMBER: "2"}
     ports: ["127.0.0.1:8081:8080"]
 
 volumes:

@@ -128,8 +128,8 @@ class Cluster:
         told = ["sh", "-c", f'printf "%s %s\\n" $(date +%s.%N) "$(tr -d "\\n")" >> {folder}/told']
         receivers = {"route": {"receiver": "people", "group_by": ["alertname", "incident", "event", "text"], "group_wait": "0s"},
                      "receivers": [{"name": "people", "command_configs": [{"command": told, "send_resolved": False}]}]}
-        environment = dict(os.environ, OTEL_TRACES_SAMPLER_ARG="0.05", OTEL_METRIC_EXPORT_INTERVAL="1000", SHOP_ZONES="west,east",
-                           APUS_SECRET=SECRET, SHOP_RECEIVERS=self.file("receivers.yml", json.dumps(receivers)))
+        environment = dict(os.environ, OTEL_TRACES_SAMPLER_ARG="0.05", OTEL_METRIC_EXPORT_INTERVAL="1000", APUS_ZONES="west,east",
+                           APUS_SECRET=SECRET, APUS_RECEIVERS=self.file("receivers.yml", json.dumps(receivers)))
         with open(self.file("output", ""), "w", encoding="utf-8") as output:
             self.process = subprocess.Popen(
                 [self.program, "cluster", "--port", "0", "--console", "0", "--chaos", "--data", self.data, "--apus", self.apus,

@@ -22,7 +22,8 @@ STOCK = 100_000_000
 TIMEOUT_SECONDS = 120
 HTTP = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 # The user's variables might name a database that is in use.
-ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.startswith("SHOP_")}
+SETTINGS: tuple[str, ...] = ("SHOP_", "APUS_", "DATABASE_URL", "BROKER_URL", "SMTP_URL")
+ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.startswith(SETTINGS)}
 ENVIRONMENT["APUS_METRICS_TOKEN"] = orders.METRICS_TOKEN
 ENVIRONMENT["APUS_SECRET"] = orders.SECRET
 

@@ -191,7 +191,7 @@ struct LocalCluster: Sendable {
 
     /// The nodes would take some of these for their own, and must not get the passwords in others.
     private static func isOfApp(_ variable: String, _ app: any App.Type) -> Bool {
-        ["APUS_", "\(app.name.uppercased())_", "DATABASE_URL", "BROKER_URL", "REDIS_URL"].contains(
+        ["APUS_", "\(app.name.uppercased())_", "DATABASE_URL", "BROKER_URL", "REDIS_URL", "SMTP_URL"].contains(
             where: variable.hasPrefix)
             && !variable.hasPrefix("APUS_TRACES_")
     }

@@ -84,9 +84,9 @@ struct BenchShop {
     private static func start(_ arguments: [String], secret: String? = nil, log: String) async throws -> ChildProcess {
         var command = ProcessCommand(
             ProcessCommand.ownProgram, arguments,
-            // Inherited variables might name a database that is in use.
+            // Inherited variables might name a database that is in use, or a real mail server.
             environment: ProcessInfo.processInfo.environment.filter { name, _ in
-                !["SHOP_", "APUS_", "DATABASE_URL", "BROKER_URL"].contains(where: name.hasPrefix)
+                !["SHOP_", "APUS_", "DATABASE_URL", "BROKER_URL", "SMTP_URL"].contains(where: name.hasPrefix)
             })
         command.environment[InstallationSecret.variable] = secret
         return try await ChildProcess.start(command, log: log)

@@ -23,7 +23,7 @@ import Testing
         let folder = try TemporaryDirectory()
         try Self.rules.write(toFile: folder.file("rules.yml"), atomically: false, encoding: .utf8)
         let shop = try BackgroundProgram([
-            TestSecret.variable, "OTEL_METRIC_EXPORT_INTERVAL=1000", "SHOP_RULES=\(folder.file("rules.yml"))",
+            TestSecret.variable, "OTEL_METRIC_EXPORT_INTERVAL=1000", "APUS_RULES=\(folder.file("rules.yml"))",
             try BuiltProgram.url("shop").path,
             "--port", "0", "--console", "0", "--data", folder.file("data"),
         ])

@@ -68,7 +68,7 @@ import Testing
             config: ("startup files", "n.key"), setup: ["apus edge keys", "apus edge enroll node n"]),
         Server(command: "apus up stack.yml --data up", ready: "are ready", config: ("startup files", "stack.yml")),
         Server(
-            command: "SHOP_RULES=rules.yml shop run --port 0 --console 0 --data shop", ready: "Ctrl-C",
+            command: "APUS_RULES=rules.yml shop run --port 0 --console 0 --data shop", ready: "Ctrl-C",
             config: ("rules", "rules.yml")),
         Server(
             command: "APUS_HOST=127.0.0.1 APUS_PORT=PORT APUS_TLS_CERT_FILE=cert.pem APUS_TLS_KEY_FILE=key.pem hello",

@@ -13,7 +13,7 @@ import Testing
             """
         try Data(receivers.utf8).write(to: URL(filePath: folder.file("receivers.yml")))
         let shop = try BackgroundProgram([
-            TestSecret.variable, "SHOP_RECEIVERS=\(folder.file("receivers.yml"))", try BuiltProgram.url("shop").path,
+            TestSecret.variable, "APUS_RECEIVERS=\(folder.file("receivers.yml"))", try BuiltProgram.url("shop").path,
             "--port", "0",
             "--console", "0", "--heal", "act", "--data", folder.file("data"),
         ])

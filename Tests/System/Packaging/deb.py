@@ -63,10 +63,11 @@ def units(root, net, there):
     run(*there, "systemctl", "stop", "apus-shop")
     check(show("Result", "apus-shop") == ["success"], "it stops cleanly")
 
-    (root / "etc/apus/shop.env").write_text("SHOP_PORT=eighty\n")
-    succeeds(*there, "systemctl", "start", "apus-shop")
-    check(show("ExecMainStatus", "apus-shop") + show("SubState", "apus-shop") == ["64", "failed"], "a wrong setting is not retried")
-    run(*there, "systemctl", "reset-failed")
+    for setting, kind in ("SHOP_PORT=8080", "renamed"), ("APUS_PORT=eighty", "wrong"):
+        (root / "etc/apus/shop.env").write_text(f"{setting}\n")
+        succeeds(*there, "systemctl", "start", "apus-shop")
+        check(show("ExecMainStatus", "apus-shop") + show("SubState", "apus-shop") == ["64", "failed"], f"a {kind} setting is not retried")
+        run(*there, "systemctl", "reset-failed")
 
     run(*there, "systemctl", "enable", "--now", "apus-control-plane", "apus-services.target", "apus-gateway")
     every = ["apus-control-plane", "apus-gateway", "apus-service@*"]

@@ -55,8 +55,8 @@ struct ServiceBench: Sendable {
         var logger = Logger(label: "test")
         logger.logLevel = .critical
         var start = ShopStart(data: directory.url, variables: variables, clock: clock.clock)
-        start.variables["SHOP_ONLY"] = parts.map(\.rawValue).joined(separator: ",")
-        start.variables["SHOP_FAULTS"] = "1"
+        start.variables["APUS_COMPONENTS"] = parts.map(\.rawValue).joined(separator: ",")
+        start.variables["APUS_FAULTS"] = "1"
         start.variables["APUS_SECRET"] = TestSecret.value
         let shop = try await start.process(logger: logger)
         let store = shop.runtime.store

@@ -88,7 +88,7 @@ def parse():
 def main():
     arguments = parse()
     path = f"{arguments.bin.resolve()}:{os.environ['PATH']}"
-    # Neither a proxy nor the caller's SHOP_… may reach the programs.
+    # Neither a proxy nor the caller's settings may reach the programs.
     os.environ.clear()
     os.environ["PATH"] = path
     memory = isolate()

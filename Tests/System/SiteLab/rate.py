@@ -154,7 +154,7 @@ def main() -> None:
     if min(arguments.rounds, arguments.seconds, arguments.buyers) <= 0:
         parser.error("--rounds, --seconds and --buyers must be positive")
     path = f"{arguments.bin.resolve()}:{os.environ['PATH']}"
-    # Neither a proxy nor the caller's SHOP_… may reach the programs.
+    # Neither a proxy nor the caller's settings may reach the programs.
     os.environ.clear()
     os.environ["PATH"] = path
     isolate()

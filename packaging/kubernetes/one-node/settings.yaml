@@ -3,4 +3,4 @@ kind: ConfigMap
 metadata: {name: settings}
 data:
   FOUNDERS: "1"
-  SHOP_ENDPOINTS: http://control-plane-0.control-plane:2379
+  APUS_ENDPOINTS: http://control-plane-0.control-plane:2379

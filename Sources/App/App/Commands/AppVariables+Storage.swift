@@ -4,8 +4,8 @@ extension AppVariables {
     /// The directory that `APUS_DATA` names.
     var dataDirectory: URL { URL(filePath: self["APUS_DATA"] ?? "data", directoryHint: .isDirectory) }
 
-    /// Whether no file outlasts this process. It throws `AppError.invalid` for an invalid `APUS_STATELESS`.
-    package var isStateless: Bool {
+    /// Whether no file outlasts this process, as `APUS_STATELESS` says. It throws `AppError.invalid` unless that is 1, 0 or `auto`.
+    public var isStateless: Bool {
         get throws {
             guard let text = self["APUS_STATELESS"] else { return false }
             if detectsVolume { return !hasVolume }

@@ -1,17 +1,16 @@
 import ApusApp
 import ArgumentParser
 
-struct DataOptions: ShopFlags {
+struct DataOptions: VariableFlags {
     @Option(
         help: .shop(
-            "directory", "The data directory.", "SHOP_DATA", default: "./shop-data; ./shop-cluster-data for a cluster"))
+            "directory", "The data directory.", "APUS_DATA", default: "./shop-data; ./shop-cluster-data for a cluster"))
     var data: String?
     @Option(
         help: .shop(
             "url",
             "PostgreSQL: postgres://user:password@host:5432/name. A bare postgres:// stands for DATABASE_URL or the PG… variables.",
-            "SHOP_DATABASE",
-            default: "the SQLite files in the data directory; for a new shop, DATABASE_URL if it is set"))
+            "DATABASE_URL", default: "SQLite files in the data directory"))
     var database: String?
     @Option(
         help: .shop(
@@ -20,35 +19,50 @@ struct DataOptions: ShopFlags {
     @Option(help: .shop("directory", "Where payment.key and order.key are.", "SHOP_KEYS", default: "--data"))
     var keys: String?
 
-    func settings() throws -> DataSettings { try reading { try Shop.dataSettings(from: $0) } }
+    var bindings: [Binding] {
+        let isBare: Bool = database?.wholeMatch(of: /postgres(?:ql)?:\/\//) != nil
+        let url: String? = isBare && AppVariables.current.isSet("DATABASE_URL") ? nil : database
+        // Each replica ends with a line break, because a connection string may have spaces.
+        let replicas: String? = replica.isEmpty ? nil : replica.map { "\($0)\n" }.joined()
+        return [
+            ("--data", "APUS_DATA", data), ("--database", "DATABASE_URL", url),
+            ("--replica", "SHOP_REPLICAS", replicas), ("--keys", "SHOP_KEYS", keys),
+        ]
+    }
+
+    func settings() throws -> DataSettings {
+        let variables: AppVariables = try variables()
+        do { return try Shop.dataSettings(from: variables) } catch { throw namingFlags(in: error) }
+    }
 }
 
-struct ProcessFlags: ShopFlags {
-    @Option(help: .shop("address", "The address on which the gateway listens.", "SHOP_HOST", default: "127.0.0.1"))
+struct ProcessFlags: VariableFlags {
+    @Option(help: .shop("address", "The address on which the gateway listens.", "APUS_HOST", default: "127.0.0.1"))
     var host: String?
-    @Option(help: .shop("number", "The port of the gateway; 0 picks a free one.", "SHOP_PORT", default: "8080"))
+    @Option(help: .shop("number", "The port of the gateway; 0 picks a free one.", "APUS_PORT", default: "8080"))
     var port: String?
     @Option(
         help: .shop(
-            "url", "The URL under which clients reach the shop; its OAuth issuer.", "SHOP_PUBLIC_URL",
+            "url", "The URL under which clients reach the shop; its OAuth issuer.", "APUS_PUBLIC_URL",
             default: "that of --host and --port"))
     var publicURL: String?
     @Option(
         help: .shop(
             "origin,…", "Origins that may call the shop from a browser, such as https://*.app.example or *.",
-            "SHOP_CORS_ORIGINS"))
+            "APUS_CORS_ORIGINS"))
     var corsOrigins: String?
-    @Option(help: .shop("level", "The log level, from trace to critical.", "SHOP_LOG_LEVEL", default: "notice"))
+    @Option(help: .shop("level", "The log level, from trace to critical.", "APUS_LOG_LEVEL", default: "notice"))
     var logLevel: String?
     @Option(
-        help: .shop("port", "Serve the console on this loopback port; auto takes 4318 if it is free.", "SHOP_CONSOLE"))
+        help: .shop(
+            "port", "Serve the console on this loopback port; auto takes 4318 if it is free.", "APUS_CONSOLE_PORT"))
     var console: String?
     @Option(
-        help: .shop("tell|ask|act", "Run a healer, which notifies, waits for approval, or remediates.", "SHOP_HEAL"))
+        help: .shop("tell|ask|act", "Run a healer, which notifies, waits for approval, or remediates.", "APUS_HEAL"))
     var heal: String?
-    @Option(help: .shop("file", "The healer's playbooks, in YAML.", "SHOP_PLAYBOOKS", default: "the built-in ones"))
+    @Option(help: .shop("file", "The healer's playbooks, in YAML.", "APUS_PLAYBOOKS", default: "the built-in ones"))
     var playbooks: String?
-    @Flag(help: .shop(nil, "Use mutual TLS, and let only the order service call the payment service.", "SHOP_MESH=1"))
+    @Flag(help: .shop(nil, "Use mutual TLS, and let only the order service call the payment service.", "APUS_MESH=1"))
     var mesh: Bool = false
 
     @Flag(
@@ -62,17 +76,17 @@ struct ProcessFlags: ShopFlags {
             "SHOP_RETENTION"))
     var retention: String?
 
-    @Option(help: .shop("url", "RabbitMQ, as an amqp:// URL.", "SHOP_BROKER", default: "an embedded log"))
+    @Option(help: .shop("url", "RabbitMQ, as an amqp:// URL.", "BROKER_URL", default: "an embedded log"))
     var broker: String?
     @Option(
         help: .shop(
             "url",
             "The mail server: smtp://user:password@host:587 or smtps://…, with an optional ?ca=FILE, ?tls=required or ?tls=off.",
-            "SHOP_SMTP", default: "files in mail/"))
+            "SMTP_URL", default: "files in mail/"))
     var smtp: String?
     @Option(
         help: .shop(
-            "address", "The sender of the mails, whose name also signs them.", "SHOP_MAIL_FROM",
+            "address", "The sender of the mails, whose name also signs them.", "MAIL_FROM",
             default: MailSettings.defaultSender))
     var mailFrom: String?
     @Option(
@@ -97,20 +111,51 @@ struct ProcessFlags: ShopFlags {
         help: .shop("file", "The file that lists all sites; the first one begins with all the stock.", "SHOP_SITES"))
     var sites: String?
 
-    @Option(help: .shop("url,…", "The members of `apus server` or etcd.", "SHOP_ENDPOINTS", default: "embedded"))
+    @Option(help: .shop("url,…", "The members of `apus server` or etcd.", "APUS_ENDPOINTS", default: "embedded"))
     var endpoints: String?
-    @Option(help: .shop("name:password", "The user of the control plane.", "SHOP_USER"))
+    @Option(help: .shop("name:password", "The user of the control plane.", "APUS_USER"))
     var user: String?
-    @Option(help: .shop("file", "The CA certificates that verify the members, a PEM file.", "SHOP_CACERT"))
+    @Option(help: .shop("file", "The CA certificates that verify the members, a PEM file.", "APUS_CACERT"))
     var cacert: String?
-    @Option(help: .shop("file", "The client certificate, a PEM file.", "SHOP_CERT"))
+    @Option(help: .shop("file", "The client certificate, a PEM file.", "APUS_CERT"))
     var cert: String?
-    @Option(help: .shop("file", "The key of the client certificate, a PEM file.", "SHOP_KEY"))
+    @Option(help: .shop("file", "The key of the client certificate, a PEM file.", "APUS_KEY"))
     var key: String?
+
+    var bindings: [Binding] {
+        [
+            ("--host", "APUS_HOST", host),
+            ("--port", "APUS_PORT", port),
+            ("--public-url", "APUS_PUBLIC_URL", publicURL),
+            ("--cors-origins", "APUS_CORS_ORIGINS", corsOrigins),
+            ("--log-level", "APUS_LOG_LEVEL", logLevel),
+            ("--console", "APUS_CONSOLE_PORT", console),
+            ("--heal", "APUS_HEAL", heal),
+            ("--playbooks", "APUS_PLAYBOOKS", playbooks),
+            ("--mesh", "APUS_MESH", mesh ? "1" : nil),
+            ("--partitioned", "SHOP_PARTITIONED", partitioned ? "1" : nil),
+            ("--retention", "SHOP_RETENTION", retention),
+            ("--broker", "BROKER_URL", broker),
+            ("--smtp", "SMTP_URL", smtp),
+            ("--mail-from", "MAIL_FROM", mailFrom),
+            ("--cache", "SHOP_CACHE", cache),
+            ("--carts", "SHOP_CARTS", carts),
+            ("--cart-listen", "SHOP_CART_LISTEN", cartListen),
+            ("--cart-peers", "SHOP_CART_PEERS", cartPeers),
+            ("--site", "SHOP_SITE", site),
+            ("--sites", "SHOP_SITES", sites),
+            ("--endpoints", "APUS_ENDPOINTS", endpoints),
+            ("--user", "APUS_USER", user),
+            ("--cacert", "APUS_CACERT", cacert),
+            ("--cert", "APUS_CERT", cert),
+            ("--key", "APUS_KEY", key),
+        ]
+    }
 }
 
-struct InstanceFlags: ShopFlags {
-    @Option(help: .shop("part,…", "Run only these components; name the gateway too.", "SHOP_ONLY", default: "all"))
+struct InstanceFlags: VariableFlags {
+    @Option(
+        help: .shop("part,…", "Run only these components; name the gateway too.", "APUS_COMPONENTS", default: "all"))
     var only: String?
     @Option(help: .shop("plan", "1 to 16 of each component, or order=2,cart=3.", "SHOP_INSTANCES", default: "1"))
     var instances: String?
@@ -123,7 +168,7 @@ struct InstanceFlags: ShopFlags {
     var name: String?
     @Option(
         help: .shop(
-            "address", "The address at which other processes call the components.", "SHOP_INTERNAL_HOST",
+            "address", "The address at which other processes call the components.", "APUS_INTERNAL_HOST",
             default: "127.0.0.1"))
     var internalHost: String?
     @Option(
@@ -131,6 +176,17 @@ struct InstanceFlags: ShopFlags {
             "number", "The private port, which all components of the process share.",
             "SHOP_INTERNAL_PORT", default: "a free one"))
     var internalPort: String?
+
+    var bindings: [Binding] {
+        [
+            ("--only", "APUS_COMPONENTS", only),
+            ("--instances", "SHOP_INSTANCES", instances),
+            ("--number", "SHOP_NUMBER", number),
+            ("--name", "SHOP_NAME", name),
+            ("--internal-host", "APUS_INTERNAL_HOST", internalHost),
+            ("--internal-port", "SHOP_INTERNAL_PORT", internalPort),
+        ]
+    }
 }
 
 extension ArgumentHelp {

@@ -3,7 +3,8 @@ import Foundation
 
 /// Names the instances of a process by `SHOP_INSTANCES`, `SHOP_NUMBER` and `SHOP_NAME`. The names are stable over restarts.
 enum InstancePlan {
-    static let loopbackHosts: [String] = ["127.0.0.1", "::1", "localhost"]
+    static let variableNames: [String] = ["SHOP_INSTANCES", "SHOP_NUMBER", "SHOP_NAME", "SHOP_INTERNAL_PORT"]
+    private static let loopbackHosts: [String] = ["127.0.0.1", "::1", "localhost"]
 
     /// More would gain nothing, because the instances of a process share the same cores and database file.
     private static let counts: ClosedRange<Int> = 1...16

@@ -23,7 +23,7 @@ struct ShopSettings: Sendable {
 
     /// - Throws: `AppError.invalid`, which never quotes a URL, because that may hold a password.
     init(_ variables: AppVariables) throws {
-        mail = try MailSettings(smtp: variables["SHOP_SMTP"], from: variables["SHOP_MAIL_FROM"])
+        mail = try MailSettings(smtp: variables["SMTP_URL"], from: variables["MAIL_FROM"])
         cache = try Self.cache(in: variables)
         retention = try variables["SHOP_RETENTION"].map(Self.retention)
         carts = try CartReplication(variables)
@@ -98,11 +98,11 @@ struct ShopSettings: Sendable {
 extension MailSettings {
     /// - Throws: `AppError.invalid`, which never quotes the URL.
     init(smtp: String?, from: String?) throws {
-        do { server = try smtp.map(SMTPSettings.init(url:)) } catch { throw AppError.invalid("SHOP_SMTP: \(error)") }
+        do { server = try smtp.map(SMTPSettings.init(url:)) } catch { throw AppError.invalid("SMTP_URL: \(error)") }
         self.from = from ?? Self.defaultSender
         guard let mailbox = MailAddress(self.from) else {
             throw AppError.invalid(
-                "SHOP_MAIL_FROM: \(self.from.debugDescription) is not one mail address; use the form 'My Shop <shop@example.com>'"
+                "MAIL_FROM: \(self.from.debugDescription) is not one mail address; use the form 'My Shop <shop@example.com>'"
             )
         }
         sender = mailbox
@@ -110,7 +110,7 @@ extension MailSettings {
 
     /// Throws if a process that keeps no files would lose mails, or strand those that are queued in `data`.
     func checkStateless(data: URL) throws {
-        guard server != nil else { throw AppError.invalid("set SHOP_SMTP: with APUS_STATELESS, mails cannot be files") }
+        guard server != nil else { throw AppError.invalid("set SMTP_URL: with APUS_STATELESS, mails cannot be files") }
         let queue: String = data.appending(path: "mail/outgoing").path
         let names: [String] = (try? FileManager.default.contentsOfDirectory(atPath: queue)) ?? []
         guard names.contains(where: { $0.hasSuffix(".eml") }) else { return }

@@ -58,7 +58,7 @@ def main() -> int:
     old, new = Release(arguments.old), Release(arguments.new)
     if old.version == new.version and arguments.scenario != "stateless":
         parser.error(f"both packages are {old.version}")
-    # Neither a proxy nor the caller's SHOP_… may reach the programs. Everything begins with the old ones.
+    # Neither a proxy nor the caller's settings may reach the programs. Everything begins with the old ones.
     path = f"{old.programs}:{os.environ['PATH']}"
     os.environ.clear()
     os.environ["PATH"] = path

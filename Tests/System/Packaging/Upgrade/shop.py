@@ -1,7 +1,6 @@
 """Upgrades a shop with two processes of each service and two gateways, on three members of the control plane, while customers buy."""
 
 import functools
-import os
 from pathlib import Path
 from typing import Any
 
@@ -83,14 +82,14 @@ def upgrade(rollout: Rollout, directory: Path, network: Network, goes_back: bool
             on_postgres: bool = False) -> None:
     if on_postgres:
         Postgres(directory)
-        # The backups and the audit need it too.
-        os.environ["SHOP_DATABASE"] = URL
-    cluster, diary = Cluster(directory, network, flags), Diary()
+    # The releases have different variables for the database, but the same flag.
+    database: tuple[str, ...] = ("--database", URL) if on_postgres else ()
+    cluster, diary = Cluster(directory, network, (*flags, *database)), Diary()
     shoppers = Shoppers(rollout, diary, [cluster])
     for name in "ada", "grace":
         shoppers.add_buyer(Customer(name, diary).sign_up(cluster.hosts[0]))
     rollout.await_progress()
-    run(rollout.old.shop, "backup", "--data", cluster.data, "--to", directory / "before-upgrade")
+    run(rollout.old.shop, "backup", "--data", cluster.data, *database, "--to", directory / "before-upgrade")
 
     cluster.switch(rollout, rollout.new)
     if goes_back:
@@ -108,6 +107,6 @@ def upgrade(rollout: Rollout, directory: Path, network: Network, goes_back: bool
     check(not cancelled, f"{len(cancelled)} orders with a valid card were cancelled, such as {cancelled[:1]}")
     await_mails(cluster.data / "mail", orders)
     cluster.stop()
-    audit = run(rollout.new.shop, "audit", "--data", cluster.data)
+    audit = run(rollout.new.shop, "audit", "--data", cluster.data, *database)
     print(audit)
     verdict.judge(diary, orders, audit)

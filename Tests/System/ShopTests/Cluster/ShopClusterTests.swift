@@ -16,7 +16,7 @@ struct ShopClusterTests {
     init() throws { directory = try TemporaryDirectory() }
 
     private func cluster(_ given: [String: String] = [:]) async throws -> LocalCluster {
-        var variables = AppVariables(["SHOP_DATA": directory.path, "SHOP_PORT": "0"].merging(given) { $1 })
+        var variables = AppVariables(["APUS_DATA": directory.path, "APUS_PORT": "0"].merging(given) { $1 })
         ClusterDefaults().adjust(&variables)
         let plan = try await variables.apply { try await LocalCluster.plan(of: Shop.self) }
         return try await LocalCluster(plan, as: .shop, apus: "/bin/sh", hasMesh: false)
@@ -33,7 +33,7 @@ struct ShopClusterTests {
     @Test func `each process has its name, its port and the nodes, whatever the variables of a single one say`()
         async throws
     {
-        var cluster = try await cluster(["SHOP_ONLY": "user", "SHOP_NUMBER": "7", "SHOP_CONSOLE": "0"])
+        var cluster = try await cluster(["APUS_COMPONENTS": "user", "SHOP_NUMBER": "7", "APUS_CONSOLE_PORT": "0"])
         #expect(cluster.roles.map(\.name) == ShopPart.allCases.map(\.rawValue))
         let gateway = try await plan(of: ("gateway", ["gateway"]), in: cluster)
         #expect(gateway.runtime.instances.map(\.id) == ["gateway-2"] && gateway.port.port == cluster.gatewayPorts[1])
@@ -49,8 +49,8 @@ struct ShopClusterTests {
     @Test func `the settings reach the processes by their environment`() async throws {
         let url = "amqp://shop:secret@127.0.0.1/shop"
         let cluster = try await cluster([
-            "SHOP_BROKER": url, "SHOP_ENDPOINTS": "a:2379, b:2379", "SHOP_USER": "root:a:secret", "ETCD_NAME": "x",
-            "SHOP_CARTS": "crdt", "SHOP_CART_LISTEN": "[::1]:7400", "SHOP_ZONES": "east,west", "SHOP_MESH": "1",
+            "BROKER_URL": url, "APUS_ENDPOINTS": "a:2379, b:2379", "APUS_USER": "root:a:secret", "ETCD_NAME": "x",
+            "SHOP_CARTS": "crdt", "SHOP_CART_LISTEN": "[::1]:7400", "APUS_ZONES": "east,west", "APUS_MESH": "1",
         ])
         #expect(cluster.nodes == nil)
         let command = cluster.command(of: cluster.roles[2], 2)
@@ -62,14 +62,20 @@ struct ShopClusterTests {
         #expect(address?.description == "[::1]:7401")
     }
 
+    @Test func `its services stay on the loopback, and it chooses their zones itself`() {
+        var variables = AppVariables(["APUS_INTERNAL_HOST": "10.0.0.2", "APUS_ZONE": "west", "APUS_DATA": "data"])
+        ClusterDefaults().adjust(&variables)
+        #expect(variables.values == ["APUS_DATA": "data"])
+    }
+
     @Test func `its directory is not that of a shop in one process`() {
         var variables = AppVariables()
         ClusterDefaults().adjust(&variables)
-        #expect(variables["SHOP_DATA"] == "shop-cluster-data")
+        #expect(variables["APUS_DATA"] == "shop-cluster-data")
     }
 
     @Test func `the second gateway needs a port`() async {
-        let error = await #expect(throws: AppError.self) { try await cluster(["SHOP_PORT": "65535"]) }
+        let error = await #expect(throws: AppError.self) { try await cluster(["APUS_PORT": "65535"]) }
         #expect(error?.description.contains("at most 65534") == true)
     }
 

@@ -22,14 +22,14 @@ extension ReleasedShopTests {
             // The mails would otherwise wait until the claims of the killed process expire.
             try sample.advanceClock(by: .seconds(120))
             environment["APUS_STATELESS"] = "1"
-            environment["SHOP_DATABASE"] = try await sample.database(from: "shop.sql")
+            environment["DATABASE_URL"] = try await sample.database(from: "shop.sql")
             return try await LiveShop(arguments: arguments, environment: environment)
         }
         if name.hasSuffix("postgres") {
             let server = try await PostgresServer.shared
             let url = try await server.newDatabase()
             try await server.sql(String(contentsOfFile: source + "/shop.sql", encoding: .utf8), at: url)
-            environment["SHOP_DATABASE"] = url
+            environment["DATABASE_URL"] = url
             source += "/shop-data"
         }
         let shop = try await LiveShop(arguments: arguments, environment: environment)

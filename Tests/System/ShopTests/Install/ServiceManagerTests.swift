@@ -12,9 +12,9 @@ struct ServiceManagerTests {
         let (socket, url) = (try NoticeSocket(directory.file("notify")), "http://127.0.0.1:\(ports[0])")
         let program = try BuiltProgram.url(part == "apus" ? "apus" : "shop").path
         let settings = [
-            "NOTIFY_SOCKET=\(socket.name)", "WATCHDOG_USEC=900000", "SHOP_ONLY=\(part)",
-            "SHOP_DATA=\(directory.file("data"))",
-            "SHOP_PORT=\(ports[0])", "SHOP_INTERNAL_PORT=\(ports[0])", "ETCD_DATA_DIR=\(directory.file("data"))",
+            "NOTIFY_SOCKET=\(socket.name)", "WATCHDOG_USEC=900000", "APUS_COMPONENTS=\(part)",
+            "APUS_DATA=\(directory.file("data"))",
+            "APUS_PORT=\(ports[0])", "SHOP_INTERNAL_PORT=\(ports[0])", "ETCD_DATA_DIR=\(directory.file("data"))",
             "ETCD_LISTEN_CLIENT_URLS=\(url)", "ETCD_ADVERTISE_CLIENT_URLS=\(url)",
             "ETCD_LISTEN_PEER_URLS=http://127.0.0.1:\(ports[1])",
         ]

@@ -20,7 +20,7 @@ extension LiveTests {
 
         @Test(.timeLimit(.minutes(3)))
         func `a slow or failing service causes no cascading failure`() async throws {
-            let shop = try await LiveShop(environment: ["SHOP_FAULTS": "1"])
+            let shop = try await LiveShop(environment: ["APUS_FAULTS": "1"])
             try await shop.start()
             let client = HTTPClient(eventLoopGroupProvider: .singleton)
             do {

@@ -21,7 +21,7 @@ extension LiveTests {
         func `the audit passes on PostgreSQL, which is killed too`(variant: [String: String]) async throws {
             let server = try await PostgresServer()
             try await run(
-                LiveShop(environment: variant.merging(["SHOP_DATABASE": server.url()]) { $1 }),
+                LiveShop(environment: variant.merging(["DATABASE_URL": server.url()]) { $1 }),
                 kills: Search.count(2, of: 72), server: server)
         }
 

@@ -25,7 +25,7 @@ extension LiveTests {
             try await eventually { try await Customer.call(.shared, .GET, rejected.url + "/readyz").status == 503 }
             #expect(try await rejected.stop() == 0, "\(rejected.log)")
 
-            let (shop, backup) = (try await LiveShop(environment: ["SHOP_BROKER": url]), directory.file("backup"))
+            let (shop, backup) = (try await LiveShop(environment: ["BROKER_URL": url]), directory.file("backup"))
             try await LiveShop.expect(0, "verified", "backup", "--data", rejected.data, "--to", backup)
             try await LiveShop.expect(0, "verified", "restore", "--from", backup, "--data", shop.data)
             try await shop.start()
@@ -119,7 +119,7 @@ extension LiveTests {
                 let key = Data(repeating: 7, count: 32).base64EncodedString()
                 let variables = [
                     "APUS_STATELESS": "1", "DATABASE_URL": try await PostgresServer.shared.newDatabase(),
-                    "SHOP_PAYMENT_KEY": key, "SHOP_ORDER_KEY": key, "SHOP_SMTP": server.url,
+                    "SHOP_PAYMENT_KEY": key, "SHOP_ORDER_KEY": key, "SMTP_URL": server.url,
                 ]
                 var replicas: [LiveShop] = []
                 for _ in 0..<2 {

@@ -16,7 +16,7 @@ extension LiveTests {
             let first = ["--mesh", "--carts", "crdt", "--cart-listen", ports[0], "--cart-peers", ports[1]]
             let here = try await LiveShop(arguments: first)
             let there = try await LiveShop(environment: [
-                "SHOP_CARTS": "crdt", "SHOP_CART_LISTEN": ports[1], "SHOP_CART_PEERS": ports[0], "SHOP_MESH": "1",
+                "SHOP_CARTS": "crdt", "SHOP_CART_LISTEN": ports[1], "SHOP_CART_PEERS": ports[0], "APUS_MESH": "1",
             ])
             try await here.start()
             func copyCredentials(to shop: LiveShop) throws {

@@ -15,7 +15,7 @@ extension LiveTests {
             let pooler = try await PgBouncer(before: server)
             defer { pooler.stop() }
             let url = pooler.url(for: try await server.newDatabase())
-            let shop = try await LiveShop(environment: moves ? [:] : ["SHOP_DATABASE": url])
+            let shop = try await LiveShop(environment: moves ? [:] : ["DATABASE_URL": url])
             try await shop.start()
             var promised: Set<String> = []
             try await shop.underLoad(of: 3, seed: Search.seed(0xB0C3)) { record, _ in

@@ -14,7 +14,7 @@ extension LiveTests {
                 let url = try await PostgresServer.shared.newDatabase()
                 let shop = try await LiveShop(environment: [
                     "APUS_STATELESS": "1", "DATABASE_URL": url, "SHOP_PAYMENT_KEY": key, "SHOP_ORDER_KEY": key,
-                    "SHOP_SMTP": server.url,
+                    "SMTP_URL": server.url,
                 ])
                 try await shop.start()
                 try await Operator(of: shop, client: .shared).makeSignUpCheap()

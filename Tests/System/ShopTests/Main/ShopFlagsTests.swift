@@ -1,6 +1,8 @@
 import ApusEtcd
+import ApusPostgres
 import Foundation
 import TestSupport
+import TestTiers
 import Testing
 
 @testable import ApusApp
@@ -20,27 +22,49 @@ struct ShopFlagsTests {
     }
 
     @Test func `a flag overrides its variable, and a blank variable is not set`() async throws {
-        let variables = ["SHOP_PORT": "9000", "SHOP_HOST": " 0.0.0.0\n", "SHOP_LOG_LEVEL": "Debug", "SHOP_DATA": " "]
+        let variables = ["APUS_PORT": "9000", "APUS_HOST": " 0.0.0.0\n", "APUS_LOG_LEVEL": "Debug", "APUS_DATA": " "]
         let plan = try await ShopStart.plan(["--port", "9001"], variables)
         #expect(plan.port.port == 9001 && plan.port.host == "0.0.0.0" && plan.port.logLevel == .debug)
         #expect(plan.runtime.data.directory.lastPathComponent == "shop-data")
     }
 
-    @Test func `a new shop uses DATABASE_URL, and one with files keeps them`() async throws {
-        let directory = try TemporaryDirectory()
+    @Test func `the standard variables apply, and only a stateless shop has its engines on PostgreSQL`() async throws {
         var variables = ["PORT": "9000", "DATABASE_URL": "postgres://db/shop", "BROKER_URL": "amqp://mq"]
-        variables["SHOP_DATA"] = directory.file("data")
-        let new = try await ShopStart.plan([], variables)
-        #expect(new.runtime.data.database != nil)
-        #expect(new.runtime.broker == "amqp://mq")
-        try await ShopStart(data: directory.url.appending(path: "data")).migrate()
-        let alone = try await ShopStart.plan([], variables)
-        #expect(alone.port.port == 8080 && alone.runtime.data.database == nil && alone.runtime.broker == nil)
-        let earlier = try await ShopStart.plan(["--database", "postgres://other/shop"], variables)
-        #expect(earlier.runtime.data.database != nil && !earlier.runtime.usesPostgresEngines)
-        variables.merge(["APUS_STATELESS": "1", "SHOP_SMTP": "smtp://mail:25"]) { $1 }
-        let replica = try await ShopStart.plan([], variables)
-        #expect(replica.port.port == 9000 && replica.runtime.usesPostgresEngines)
+        let withDisk = try await ShopStart.plan([], variables)
+        #expect(withDisk.port.port == 9000)
+        #expect(withDisk.runtime.data.database != nil)
+        #expect(withDisk.runtime.broker == "amqp://mq")
+        #expect(!withDisk.runtime.usesPostgresEngines)
+        variables.merge(["APUS_STATELESS": "auto", "SMTP_URL": "smtp://mail:25", "MAIL_FROM": "a@shop.test"]) { $1 }
+        #expect(try await ShopStart.plan(["--data", "/no-volume"], variables).runtime.usesPostgresEngines)
+        #expect(try await !ShopStart.plan(["--data", "/dev/shm/volume"], variables).runtime.usesPostgresEngines)
+    }
+
+    @Test func `a database flag replaces the file of the variable, and a bare one keeps the variable`() async throws {
+        let url = "postgres://db/shop"
+        let flagged = try await ShopStart.plan(["--database", url], ["DATABASE_URL_FILE": "/nowhere"])
+        #expect(flagged.variables["DATABASE_URL"] == url)
+        let bare = try await ShopStart.plan(["--database", "postgres://"], ["DATABASE_URL": url])
+        #expect(bare.variables["DATABASE_URL"] == url)
+    }
+
+    @Test(.tags(.system)) func `a shop with SQLite files does not start on an empty database`() async throws {
+        let directory = try TemporaryDirectory()
+        var start = ShopStart(data: directory.url)
+        try await start.migrate()
+        start.database = try await PostgresAddress(PostgresServer.shared.newDatabase())
+        let error = await #expect(throws: AppError.self) { try await start.migrate() }
+        #expect(error?.description.contains("has the data of a shop; use `shop move`") == true)
+        withExtendedLifetime(directory) {}
+    }
+
+    @Test func `renamed variables are rejected together, with their replacements`() async throws {
+        let old = ["SHOP_DATA": "data", "SHOP_DATABASE_FILE": "/url", "SHOP_ONLY": "mail", "SHOP_MESH": " "]
+        let error = try await #require(throws: AppError.self) { try await ShopStart.plan(["--data", "data"], old) }
+        #expect(error.isInvalidSetting)
+        let steps = "SHOP_DATA to APUS_DATA, SHOP_DATABASE_FILE to DATABASE_URL_FILE, SHOP_ONLY to APUS_COMPONENTS"
+        #expect(error.description.hasSuffix("rename \(steps)"), "\(error)")
+        #expect(throws: AppError.self) { try Shop.dataSettings(from: AppVariables(old)) }
     }
 
     @Test func `instances are chosen, counted, numbered and named`() async throws {
@@ -52,7 +76,7 @@ struct ShopFlagsTests {
         #expect(numbered == ["order-3", "order-4", "gateway-3"])
         #expect(try await ids("--only mail --name pod-7") == ["mail-1-pod-7"])
         #expect(try await ids("--only mail --internal-host 10.0.0.5") == ["mail-1-10.0.0.5"])
-        #expect(try await ids("--endpoints a:1", ["SHOP_ONLY": "mail", "APUS_INSTANCE": "other"]) == ["mail-1"])
+        #expect(try await ids("--endpoints a:1", ["APUS_COMPONENTS": "mail", "APUS_INSTANCE": "other"]) == ["mail-1"])
     }
 
     @Test(arguments: [
@@ -79,7 +103,7 @@ struct ShopFlagsTests {
         #expect(error.isInvalidSetting && error.description.contains(message), "\(error)")
     }
 
-    @Test(arguments: ["SHOP_INSTANCES", "SHOP_PORT", "SHOP_MESH", "SHOP_CONSOLE", "SHOP_FAULTS", "APUS_PORT"])
+    @Test(arguments: ["SHOP_INSTANCES", "APUS_PORT", "APUS_MESH", "APUS_CONSOLE_PORT", "APUS_FAULTS"])
     func `an invalid variable is named as it was given`(name: String) async throws {
         let error = try await #require(throws: AppError.self) { try await ShopStart.plan([], [name: "many"]) }
         #expect(error.description.hasPrefix("\(name): "), "\(error)")
@@ -87,7 +111,7 @@ struct ShopFlagsTests {
 
     @Test func `a process without the gateway has the issuer of the gateway`() async throws {
         let directory = try TemporaryDirectory()
-        let start = ShopStart(data: directory.url, variables: ["SHOP_ONLY": "user", "SHOP_HOST": "shop.test"])
+        let start = ShopStart(data: directory.url, variables: ["APUS_COMPONENTS": "user", "APUS_HOST": "shop.test"])
         let process = try await start.process(logger: .silent)
         #expect(try await process.url == "http://shop.test:8080")
         await process.runtime.close()
@@ -104,7 +128,7 @@ struct ShopFlagsTests {
     @Test func `a password and the connection string of a replica keep their spaces`() async throws {
         let plan = try await ShopStart.plan(
             ["--database", "host=a dbname=shop", "--replica", "host=b dbname=shop"],
-            ["SHOP_ENDPOINTS": " http://127.0.0.1:2379 ", "SHOP_USER": "root: x "])
+            ["APUS_ENDPOINTS": " http://127.0.0.1:2379 ", "APUS_USER": "root: x "])
         #expect(plan.runtime.controlPlane?.endpoints == ["http://127.0.0.1:2379"])
         #expect(plan.runtime.controlPlane?.user?.password == " x ")
         #expect(plan.runtime.data.replicas.count == 1)

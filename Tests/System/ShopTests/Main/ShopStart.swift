@@ -23,7 +23,7 @@ struct ShopStart: Sendable {
     var data: URL
     var database: PostgresAddress?
     var isPartitioned = false
-    var variables: [String: String] = ["SHOP_PORT": "0"]
+    var variables: [String: String] = ["APUS_PORT": "0"]
     var clock = WallClock.system
 
     var dataSettings: DataSettings {
@@ -87,8 +87,8 @@ struct ShopStart: Sendable {
 
     private func plan() async throws -> RunPlan {
         var all = variables
-        all["SHOP_DATA"] = data.path
-        all["SHOP_DATABASE"] = database?.secretURL
+        all["APUS_DATA"] = data.path
+        all["DATABASE_URL"] = database?.secretURL
         all["SHOP_PARTITIONED"] = "\(isPartitioned)"
         var plan = try await Self.plan([], all)
         plan.runtime.clock = clock

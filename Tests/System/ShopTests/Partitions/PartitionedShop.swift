@@ -36,7 +36,7 @@ final class PartitionedShop: Sendable {
         controlPlane = cluster.members[0]
         data = cluster.folder.file("data")
         port = try await freePorts(1)[0]
-        variables = [TestSecret.variable] + (database.map { ["SHOP_DATABASE=\($0)"] } ?? [])
+        variables = [TestSecret.variable] + (database.map { ["DATABASE_URL=\($0)"] } ?? [])
     }
 
     /// Starts the shop, runs `body`, stops the shop and audits it. An error includes the logs of all processes.

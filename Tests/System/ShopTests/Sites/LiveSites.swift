@@ -40,7 +40,7 @@ struct LiveSites {
         for shop in all where !shop.isRunning { try await shop.start() }
         for shop in all { try await shop.sees(["up", "up", "up"]) }
         // In the mesh, an operator needs a token. Such a site gets the settings from the others.
-        for shop in all where shop.environment["SHOP_MESH"] == nil {
+        for shop in all where shop.environment["APUS_MESH"] == nil {
             try await Operator(of: shop, client: .shared).makeSignUpCheap()
         }
     }

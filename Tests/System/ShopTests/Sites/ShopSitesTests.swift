@@ -18,7 +18,7 @@ extension LiveTests {
         func `a released shop, one on PostgreSQL and one in the mesh are one shop`() async throws {
             let url = try await PostgresServer.shared.newDatabase()
             let sites = try await LiveSites(environments: [
-                "b": ["SHOP_DATABASE": url], "c": ["SHOP_MESH": "1"],
+                "b": ["DATABASE_URL": url], "c": ["APUS_MESH": "1"],
             ])
             try await LiveShop.unpackFirstRelease(to: sites.a.data)
             let file = sites.directory.file("sites.yaml")

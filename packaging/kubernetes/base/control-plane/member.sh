@@ -11,7 +11,7 @@ own=$(peer_url "$ETCD_NAME")
 
 is_founder() { [ "${ETCD_NAME##*-}" -lt "$FOUNDERS" ]; }
 has_data() { [ -e "$ETCD_DATA_DIR/identity" ]; }
-ctl() { apus ctl --endpoints "$SHOP_ENDPOINTS,http://$stateful_set:2379" --dial-timeout 2s --command-timeout 3s "$@"; }
+ctl() { apus ctl --endpoints "$APUS_ENDPOINTS,http://$stateful_set:2379" --dial-timeout 2s --command-timeout 3s "$@"; }
 
 # Sets $row to "ID, status, name, peer URL, client URL, is learner", or to nothing if this pod is no member.
 look() {

@@ -6,6 +6,6 @@ spec:
     spec:
       containers:
         - name: shop
-          env: [{name: SHOP_HOST, value: 0.0.0.0}]
+          env: [{name: APUS_HOST, value: 0.0.0.0}]
           # Its callers come through a Service, which takes some seconds to forget a pod.
           lifecycle: {preStop: {exec: {command: [sleep, "5"]}}}

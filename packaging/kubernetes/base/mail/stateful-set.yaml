@@ -32,13 +32,13 @@ spec:
           command: [shop, run]
           envFrom: [{configMapRef: {name: settings}}]
           env:
-            - {name: SHOP_ONLY, value: mail}
+            - {name: APUS_COMPONENTS, value: mail}
             - {name: APUS_SECRET, valueFrom: {secretKeyRef: {name: shop-secret, key: secret}}}
             - {name: APUS_METRICS_TOKEN, valueFrom: {secretKeyRef: {name: shop-metrics, key: token, optional: true}}}
             - {name: SHOP_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
-            - {name: SHOP_INTERNAL_HOST, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
+            - {name: APUS_INTERNAL_HOST, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
             - {name: SHOP_INTERNAL_PORT, value: "8080"}
-            - {name: SHOP_DATA, value: /var/lib/apus}
+            - {name: APUS_DATA, value: /var/lib/apus}
           ports: [{name: http, containerPort: 8080}]
           startupProbe: {httpGet: {path: /livez, port: http}, periodSeconds: 1, timeoutSeconds: 3, failureThreshold: 120}
           readinessProbe: {httpGet: {path: /readyz, port: http}, periodSeconds: 2, timeoutSeconds: 3, failureThreshold: 3}

@@ -6,4 +6,4 @@ spec:
     spec:
       containers:
         - name: shop
-          env: [{name: SHOP_DATABASE, valueFrom: {secretKeyRef: {name: shop-database, key: url}}}]
+          env: [{name: DATABASE_URL, valueFrom: {secretKeyRef: {name: shop-database, key: url}}}]
