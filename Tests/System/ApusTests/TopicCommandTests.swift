@@ -118,7 +118,7 @@ import Testing
         #expect(try FileManager.default.contentsOfDirectory(atPath: folder.path) == ["log"])
     }
 
-    @Test(.tags(.system)) func `the commands work on RabbitMQ, or say why not`() async throws {
+    @Test(.tags(.prove)) func `the commands work on RabbitMQ, or say why not`() async throws {
         try await run(
             on: RabbitServer.shared().url,
             [

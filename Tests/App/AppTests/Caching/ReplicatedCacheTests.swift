@@ -58,7 +58,9 @@ import Testing
         try await replica.stop()
     }
 
-    @Test func `a key that has changed in another partition is loaded again after its return`() async throws {
+    @Test(.tags(.prove)) func `a key that has changed in another partition is loaded again after its return`()
+        async throws
+    {
         let replica = try await Replica.start(PartitionedGuild.self, PostgresServer.shared.newDatabase())
         let roster = replica.app.runtime.context().peer(PartitionedGuild.Roster.self)
         let names = (0..<16).map { "member \($0)" }

@@ -174,7 +174,7 @@ struct ManualObjectTests {
         }
     }
 
-    @Test(.tags(.system)) func `a new partition keeps the name of a table that is called like its schema`() async throws
+    @Test(.tags(.prove)) func `a new partition keeps the name of a table that is called like its schema`() async throws
     {
         let schema = RowCopyTests.schema(
             [

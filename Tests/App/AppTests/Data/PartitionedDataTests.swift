@@ -81,7 +81,7 @@ struct PartitionedDataTests {
         await data.expectError("newer version") { try await $0.run() }
     }
 
-    @Test(.tags(.system)) func `neither a start nor a copy needs the server of another partition`() async throws {
+    @Test(.tags(.prove)) func `neither a start nor a copy needs the server of another partition`() async throws {
         let server = try await PostgresServer.shared
         let url = try await server.newDatabase()
         let data = try await DataFixture.partitioned()
@@ -127,7 +127,7 @@ struct PartitionedDataTests {
         #expect(try await target.noteCounts() == [0, 1, 1])
     }
 
-    @Test(.tags(.system)) func `a backup of partitions on two servers has the events, within the smallest budget`()
+    @Test(.tags(.prove)) func `a backup of partitions on two servers has the events, within the smallest budget`()
         async throws
     {
         var data = try await DataFixture(DataFixture.notes, onServer: true)

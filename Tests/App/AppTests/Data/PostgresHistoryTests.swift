@@ -65,7 +65,7 @@ import Testing
         try await first.run()
     }
 
-    @Test(arguments: [(false, false), (true, false), (false, true)])
+    @Test(.tags(.prove), arguments: [(false, false), (true, false), (false, true)])
     func `components share an extension and its operators`(isInstalled: Bool, isPooled: Bool) async throws {
         let server = try await PostgresServer.shared
         let pooler = isPooled ? try await PgBouncer(before: server) : nil

@@ -86,7 +86,8 @@ import Testing
         }
     }
 
-    @Test mutating func `the store, the broker and the listener replace connections that have gone silent`()
+    @Test(.tags(.prove))
+    mutating func `the store, the broker and the listener replace connections that have gone silent`()
         async throws
     {
         let proxy = try await connect(with: "silent")

@@ -110,7 +110,9 @@ import Testing
         for replica in [first, second] { try await replica.stop() }
     }
 
-    @Test func `replicas share the limits of a tenant, and another tenant overtakes its 20,000 jobs`() async throws {
+    @Test(.tags(.prove)) func `replicas share the limits of a tenant, and another tenant overtakes its 20,000 jobs`()
+        async throws
+    {
         let url = try await PostgresServer.shared.newDatabase()
         let (first, second) = (try await Replica.start(Works.self, url), try await Replica.start(Works.self, url))
         for part in 0..<20 {

@@ -149,7 +149,7 @@ import Testing
         withExtendedLifetime((rabbit, etcd)) {}
     }
 
-    @Test func `a backup of PostgreSQL restores its events and settings to both engines`() async throws {
+    @Test(.tags(.prove)) func `a backup of PostgreSQL restores its events and settings to both engines`() async throws {
         var app = try await Fixture(onServer: true)
         app.settings.instances = Fixture.layout.schemas.map { ComponentInstance($0.name) }
         let path = app.directory.file("backup")

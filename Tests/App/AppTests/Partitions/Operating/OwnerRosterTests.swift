@@ -8,7 +8,7 @@ import Testing
 @testable import ApusApp
 
 struct OwnerRosterTests {
-    @Test(.tags(.system)) func `the later of two processes with different control planes stops`() async throws {
+    @Test(.tags(.prove)) func `the later of two processes with different control planes stops`() async throws {
         let bank = try await PartitionedBank(onServer: true)
         let shared = try await EtcdServer(.apus())
         let other = try await EtcdServer(.apus())

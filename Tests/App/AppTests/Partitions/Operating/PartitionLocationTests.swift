@@ -120,7 +120,7 @@ struct PartitionLocationTests {
         try await moved.run { _ in _ = try await moved.partition(2) }
     }
 
-    @Test(.tags(.system)) func `a dump of the first partition is noticed, also with another password`() async throws {
+    @Test(.tags(.prove)) func `a dump of the first partition is noticed, also with another password`() async throws {
         let (original, staging, second) = (try await Tenant(), try await Tenant(), try await Tenant())
         let bank = try await PartitionedBank(onServer: false, database: original.url("first-secret"))
         try await bank.run { _ in try await bank.reshard("--add", second.url("first-secret")) }

@@ -21,7 +21,9 @@ import Testing
         "INSERT INTO notes VALUES (\(Self.key), \(verbatim: number))"
     }
 
-    @Test(arguments: [(true, "123456789.00000001"), (true, "123456789012345678901"), (false, "1.234")], [false, true])
+    @Test(
+        .tags(.prove), arguments: [(true, "123456789.00000001"), (true, "123456789012345678901"), (false, "1.234")],
+        [false, true])
     func `a number that the target would round stops the copy`(change: (Bool, String), isLarge: Bool) async throws {
         let (fromServer, number) = change
         let bench = try await bench(
