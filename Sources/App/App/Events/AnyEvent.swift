@@ -26,14 +26,16 @@ public struct Event<Payload: Codable & Sendable>: AnyEvent {
     /// - Throws: `PoisonMessage`.
     package func payload(of message: Message) throws -> Payload {
         do {
-            return try payloadForHandler(of: message)
+            return try decode(message)
         } catch {
             throw PoisonMessage("\(error)")
         }
     }
 
+    /// Returns the payload of a message, for a handler of `onMessages`.
+    ///
     /// - Throws: `UnreadableMessage`; `PoisonMessage` for malformed JSON, which no version can read.
-    func payloadForHandler(of message: Message) throws -> Payload {
+    public func decode(_ message: Message) throws -> Payload {
         do {
             return try JSONCoding.decode(Payload.self, fromStored: message.body)
         } catch {

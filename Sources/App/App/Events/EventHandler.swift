@@ -124,7 +124,7 @@ extension ComponentContext {
         _ handler: @escaping @Sendable (Payload, any SQLConnection) throws -> Void
     ) -> EventHandler.SequenceHandler {
         { [database] messages in
-            let payloads: [Payload] = try messages.map(event.payloadForHandler)
+            let payloads: [Payload] = try messages.map(event.decode)
             return try await database.transaction { sql in
                 let end: ContinuousClock.Instant = .now + Self.maxSequenceTime
                 var count: Int = 0
@@ -152,7 +152,7 @@ extension ComponentContext {
         let handler = EventHandler(
             subscription: EventSubscription(of: instance.component, to: topic),
             handle: { [self] message in
-                let payload = try event.payloadForHandler(of: message)
+                let payload = try event.decode(message)
                 guard let key = try partitionKey?.value(for: payload) else {
                     return try await handler(payload, message)
                 }

@@ -1,3 +1,5 @@
+import ApusPrimitives
+
 /// Sends the mails of an application, immediately or from a transaction. A component that uses it sets `sendsMail`.
 public struct MailClient: Sendable {
     /// The payload of the job. Later versions may add only optional fields.
@@ -17,6 +19,13 @@ public struct MailClient: Sendable {
     /// Nil in a command, a service of the process, or a dependency.
     fileprivate let context: ComponentContext?
 
+    /// The directory of the mails that were not sent to a server; nil in tests, and while the application is only described.
+    public var files: MailFiles? {
+        // A start has created the transport. Creating it for a description would need the variables, and make a directory.
+        let known: (any Sendable)? = app.environment.dependencies.values.withLock { $0[MailTransport.dependency.key] }
+        return (known as? MailTransport)?.files
+    }
+
     /// Sends a mail in one attempt, and returns when the server has accepted it for all recipients.
     ///
     /// After an error, some or all recipients may have the mail nevertheless.
@@ -34,6 +43,27 @@ public struct MailClient: Sendable {
             ?? Problem(
                 "mail-rejected", status: 422, title: "Mail Rejected",
                 detail: "The mail server has rejected the address of a recipient.")
+    }
+
+    /// Makes one attempt for each mail, like `send(_:id:)`. A server gets them in their order, and files are written together.
+    ///
+    /// - Returns: the errors of the mails that were not sent, by their IDs.
+    /// - Throws: an error that concerns all of the mails, such as a full disk.
+    public func send(each mails: [(mail: Mail, id: String)]) async throws -> [String: any Error] {
+        try checkIsDeclared()
+        let sendAll = try app.dependency(MailTransport.dependency).sendAll
+        var failures: [String: any Error] = [:]
+        var batch: [OutgoingMail] = []
+        for (mail, id) in mails {
+            do {
+                if sendAll == nil { try await send(mail, id: id) } else { batch.append(try OutgoingMail(mail, id: id)) }
+            } catch {
+                try Task.checkCancellation()
+                failures[id] = error
+            }
+        }
+        if !batch.isEmpty { try await sendAll?(batch) }
+        return failures
     }
 
     /// Enqueues a mail, which is sent at least once if the transaction commits. All attempts have the same Message-ID.

@@ -2,7 +2,6 @@ import ApusChannels
 import ApusMail
 import ApusPrimitives
 import ApusRuntime
-import ApusStorage
 import Foundation
 
 /// Carries one attempt of a mail: to the SMTP server, into a file during development, or to the server of a test.
@@ -21,8 +20,12 @@ package struct MailTransport: Sendable {
 
     package static let dependency: Dependency<Self> = Dependency("apus.mail") { app in
         let settings = try MailVariables(app.variables, secrets: app.environment.secrets)
-        guard let server = settings.server else { return files(settings, clock: app.clock, logger: app.logger) }
-        return smtp(server, sender: settings.sender, clock: app.clock)
+        let files = try MailFiles(at: settings.directory, isInUse: settings.server == nil)
+        var transport: Self =
+            settings.server.map { smtp($0, sender: settings.sender, clock: app.clock) }
+            ?? writing(to: files, settings, clock: app.clock, logger: app.logger)
+        transport.files = files
+        return transport
     }
     /// The connections of a process. Further mails wait for one.
     static let maxConnections: Int = 16
@@ -32,6 +35,11 @@ package struct MailTransport: Sendable {
 
     /// Returns the failures by address. All other recipients have been accepted.
     let send: @Sendable (OutgoingMail) async throws -> [String: Failure]
+
+    /// Sends many mails at less cost than `send`, if the transport can. It throws unless all are accepted.
+    private(set) var sendAll: (@Sendable ([OutgoingMail]) async throws -> Void)?
+    /// Nil in a test.
+    private(set) var files: MailFiles?
 
     package init(send: @escaping @Sendable (OutgoingMail) async throws -> [String: Failure]) { self.send = send }
 
@@ -66,25 +74,34 @@ package struct MailTransport: Sendable {
         return Failure(error.affectsAllMail ? .outage : error.isPermanent ? .permanent : .temporary, reason: reason)
     }
 
-    private static func files(_ settings: MailVariables, clock: WallClock, logger: Logger) -> Self {
-        let directory = DiskFolder(path: settings.directory.path(percentEncoded: false))
-        logger.notice("mails are written to \(directory.path) and not sent, because SMTP_URL is not set")
-        return Self { mail in
-            let name: String = "\(mail.id).eml"
-            try directory.create()
-            try DiskFolder.replace(
-                fileAt: directory.file(name),
-                with: mail.bytes(from: mail.from ?? settings.sender, unixSeconds: clock.seconds))
-            // The encoding of the file breaks long links, so the log has the text too.
-            let text: String = mail.mail.text.isEmpty ? mail.mail.html ?? "" : mail.mail.text
-            logger.notice(
-                "a mail was written to a file",
-                metadata: [
-                    "file": "\(directory.file(name))", "to": "\(mail.recipients.joined(separator: ", "))",
-                    "subject": "\(String(mail.mail.subject.unicodeScalars.prefix(maxLoggedScalars)))",
-                    "text": "\(String(text.unicodeScalars.prefix(maxLoggedScalars)))",
-                ])
+    private static func writing(to files: MailFiles, _ settings: MailVariables, clock: WallClock, logger: Logger)
+        -> Self
+    {
+        if !settings.isQuiet {
+            logger.notice("mails are written to \(files.directory.path) and not sent, because SMTP_URL is not set")
+        }
+        let write: @Sendable ([OutgoingMail]) async throws -> Void = { mails in
+            let now: Int64 = clock.seconds
+            try await files.write(mails.map { ($0.id, $0.bytes(from: $0.from ?? settings.sender, unixSeconds: now)) })
+            for mail in mails where !settings.isQuiet { log(mail, in: files, to: logger) }
+        }
+        var transport = Self { mail in
+            try await write([mail])
             return [:]
         }
+        transport.sendAll = write
+        return transport
+    }
+
+    /// The encoding of the file breaks long links, so the log has the text too.
+    private static func log(_ mail: OutgoingMail, in files: MailFiles, to logger: Logger) {
+        let text: String = mail.mail.text.isEmpty ? mail.mail.html ?? "" : mail.mail.text
+        logger.notice(
+            "a mail was written to a file",
+            metadata: [
+                "file": "\(files.path(of: mail.id))", "to": "\(mail.recipients.joined(separator: ", "))",
+                "subject": "\(String(mail.mail.subject.unicodeScalars.prefix(maxLoggedScalars)))",
+                "text": "\(String(text.unicodeScalars.prefix(maxLoggedScalars)))",
+            ])
     }
 }

@@ -14,12 +14,15 @@ struct MailVariables: Sendable {
     let sender: MailAddress
     /// The place of those files.
     let directory: URL
+    /// Whether the log leaves out the mails that become files.
+    let isQuiet: Bool
 
     /// - Throws: `AppError.invalid`, which never quotes the URL.
     init(_ variables: AppVariables, secrets: SecretSource) throws {
         let url: String? = try secrets.text(Self.url.name)?.trimmingCharacters(in: .whitespaces)
         let from: String? = variables["MAIL_FROM"]
-        let isDevelopment: Bool = try variables.flag("APUS_DEV_MAIL") ?? Self.isOnLaptop(variables)
+        isQuiet = variables["APUS_DEV_MAIL"] == "quiet"
+        let isDevelopment: Bool = try isQuiet ? true : variables.flag("APUS_DEV_MAIL") ?? Self.isOnLaptop(variables)
         if url == nil, !isDevelopment {
             throw AppError.invalid(
                 "the application sends mail, so set SMTP_URL, such as smtp://user:password@mail.example.com"

@@ -60,9 +60,17 @@ package struct OutgoingMail: Sendable {
 
     /// Replacing only the invalid characters could give two mails one ID, and mailboxes would then hide the second.
     private static func messageID(_ id: String) -> String {
-        id.utf8.count <= 200
-            && id.wholeMatch(of: /[A-Za-z0-9_\-]+(?:\.[A-Za-z0-9_\-]+)*/.matchingSemantics(.unicodeScalar)) != nil
-            ? id : Secrets.digest(id)
+        let isValid: Bool = id.utf8.split(separator: UInt8(ascii: "."), omittingEmptySubsequences: false).allSatisfy {
+            !$0.isEmpty && $0.allSatisfy(isIDByte)
+        }
+        return isValid && id.utf8.count <= 200 ? id : Secrets.digest(id)
+    }
+
+    private static func isIDByte(_ byte: UInt8) -> Bool {
+        switch Unicode.Scalar(byte) {
+        case "a"..."z", "A"..."Z", "0"..."9", "_", "-": true
+        default: false
+        }
     }
 
     private static func parse(_ texts: [String], as field: String) throws(Problem) -> [MailAddress] {

@@ -35,7 +35,7 @@ extension ComponentContext {
         messages: @escaping @Sendable (Payload) throws -> [StreamMessage<Output>]
     ) -> StreamHandle<Output> {
         declareStream(route, topics: event.topics, to: audience, key: key) {
-            try messages(event.payloadForHandler(of: $0))
+            try messages(event.decode($0))
         }
     }
 

@@ -123,4 +123,23 @@ struct MailTransportTests {
         let text = try String(contentsOfFile: directory.file("data/mail/one.eml"), encoding: .utf8)
         #expect(text.contains("To: <ann@example.com>\r\nSubject: Hello\r\n"))
     }
+
+    @Test func `files are written together, and are removed by their text or their age`() async throws {
+        let path = directory.file("data/mail")
+        try await run(["APUS_DEV_MAIL": "quiet"]) { app in
+            func names() throws -> [String] {
+                try FileManager.default.contentsOfDirectory(atPath: path).filter { $0 != ".drafts" }.sorted()
+            }
+            try FileManager.default.removeItem(atPath: path)
+            let mails = ["a", "b", "c", "in valid"].map { (mail: Mail(to: "\($0)@example.com", subject: ""), id: $0) }
+            #expect(try await Array(app.mail.send(each: mails + mails).keys) == ["in valid"])
+            #expect(try names() == ["a.eml", "b.eml", "c.eml"])
+
+            let files = try #require(app.mail.files)
+            try await files.remove { $0.contains("<a@example.com>") }
+            try FileManager.default.setAttributes([.modificationDate: Date.now - 7_200], ofItemAtPath: path + "/b.eml")
+            try await files.remove(olderThan: .seconds(3_600))
+            #expect(try names() == ["c.eml"])
+        }
+    }
 }
