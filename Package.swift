@@ -538,11 +538,11 @@ house.app(
         "Primitives", "Channels", "Resilience", "KV", "Text", "Observability", "SQL", "Coordination", "RPC", "Hosting",
         "Gateway", "Transactions", "Etcd", "Postgres", "Messaging", "Security", "HTTP", "Cache", "Redis", "Console",
         "Deployment", "Healing", "Healer", "Identity", "Mesh", "Sharding", "CRDT", "Consistency", "SiteHealth", "Sites",
-        "Runtime", "App", "Cluster", "Placement", "CSV", "Mail", "PromQL", "ShopLoad",
+        "Runtime", "App", "Cluster", "Placement", "CSV", "PromQL", "ShopLoad",
     ],
     using: [
         .argumentParser, .asyncHTTPClient, .crypto, .httpTypes, .hummingbird, .lifecycle, .logging, .metrics, .nioCore,
-        .nioHTTP1, .nioPosix,
+        .nioHTTP1,
     ], except: ["contract.json"])
 house.app(
     "apus", product: "apus",
@@ -911,7 +911,7 @@ house.tests(
     on: [
         "shop", "apus", "Primitives", "Channels", "Resilience", "KV", "Observability", "SQL", "Coordination", "RPC",
         "Hosting", "Gateway", "Transactions", "Messaging", "Security", "Console", "Deployment", "Consistency", "Sites",
-        "Storage", "Postgres", "Runtime", "App", "Cluster", "Etcd", "Placement", "Mail", "Testing", "ShopLoad", "HTTP",
+        "Storage", "Postgres", "Runtime", "App", "Cluster", "Etcd", "Placement", "Testing", "ShopLoad", "HTTP",
         "CSV", "Text",
     ], support: ["TestSupport", "TestTiers"],
     using: [

@@ -117,9 +117,6 @@ def disk(data: str, orders: int) -> dict[str, Figure]:
     """Returns the allocated bytes for each order, by database or top directory."""
     sizes: collections.Counter[str] = collections.Counter()
     for path in Path(data).rglob("*"):
-        # The mail journal is cleared at 32 MiB, so its size says nothing about growth.
-        if path.suffix == ".journal":
-            continue
         top: str = re.sub(r"\.db\W.*", ".db", path.relative_to(data).parts[0])
         name: str = top if top.endswith(".db") or Path(data, top).is_dir() else "other files"
         sizes[name] += path.lstat().st_blocks * 512

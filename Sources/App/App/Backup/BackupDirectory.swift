@@ -50,9 +50,6 @@ struct BackupDirectory {
             }
             try DataDirectory.create(copy.deletingLastPathComponent())
             try bytes.write(to: copy)
-            // The modification times of a spool's files are their order.
-            let time: Any? = try FileManager.default.attributesOfItem(atPath: original.path)[.modificationDate]
-            if let time { try FileManager.default.setAttributes([.modificationDate: time], ofItemAtPath: copy.path) }
             guard try Self.checksum(copy) == entry.1 else {
                 throw AppError("\(original.path) is damaged: its checksum differs")
             }

@@ -62,12 +62,6 @@ extension DataLayout {
         }
         if engines == nil { try registry.synchronize() }
         try copyBackupFiles(from: settings.directory, to: draft)
-        // The file of an event that the copied log no longer has is in its spool by now.
-        for name in backupSpools {
-            notes += try SpoolCopy(name: name, source: settings.directory, target: draft).run().map {
-                "\($0) is not included, because its name has other characters than letters, digits and _ - ."
-            }
-        }
         try BackupDirectory(url: draft).seal(as: destination)
 
         report("\(rows) rows were copied to \(destination.path) and verified.")
@@ -94,7 +88,14 @@ extension DataLayout {
     }
 
     func copyBackupFiles(from source: URL, to target: URL) throws {
-        for name in backupFiles where FileManager.default.fileExists(atPath: source.appending(path: name).path) {
+        let names: [String] = try backupFiles.flatMap { name -> [String] in
+            guard name.hasSuffix("/") else { return [name] }
+            return try DirectoryMirror.files(in: source.appending(path: name)).map { name + $0 }
+        }
+        for name in names where FileManager.default.fileExists(atPath: source.appending(path: name).path) {
+            guard BackupDirectory.canList(URL(filePath: name).lastPathComponent) else {
+                throw AppError("the name of \(name) has other characters than letters, digits and _ - .; rename it")
+            }
             let bytes: Data = try Data(contentsOf: source.appending(path: name))
             let copy: URL = target.appending(path: name)
             // An interrupted restore may have left an empty file.

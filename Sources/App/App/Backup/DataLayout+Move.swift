@@ -69,7 +69,7 @@ extension DataLayout {
         guard case .directory(let directory) = target else { return }
         let files: [String] = schemas.filter(\.hasKey).map { "\($0.name).key" } + ["\(DataDirectory.registry)/"]
         guard !DiskFolder(path: directory.path).has(files[0]) else { return }
-        let list = (files + ([DataDirectory.messages] + backupSpools).map { "\($0)/" }).joined(separator: ", ")
+        let list = (files + ["\(DataDirectory.messages)/"]).joined(separator: ", ")
         report(
             "Before you start \(application) there, copy \(list) (without the files named \(Installation.markerName)) "
                 + "from its old data \(terms.directory).")

@@ -128,9 +128,6 @@ extension DataLayout {
             try KeyFile(schema, of: self, with: settings).restore(from: KeyFile(schema, of: self, in: unpacked))
         }
         try copyBackupFiles(from: unpacked, to: settings.directory)
-        for name in backupSpools where !keepsEvents || !DiskFolder(path: settings.directory.path).has(name) {
-            try SpoolCopy(name: name, source: unpacked, target: settings.directory).run()
-        }
         if try DirectoryMirror.files(in: settings.directory.appending(path: DataDirectory.registry)).isEmpty {
             directories.append(DataDirectory.registry)
         }

@@ -32,12 +32,9 @@ public struct DataLayout: Sendable {
     public var terms: Terms = Terms()
     /// Further small files that backups include if they exist, as paths relative to the data directory.
     ///
+    /// A path that ends with a slash stands for all files of that directory.
     /// Their names may have letters, digits and `_ - .`. A restore fails if the target has such a file with other contents.
     public var backupFiles: [String] = []
-    /// The directories of `FileSpool`s whose files backups include, as paths relative to the data directory.
-    ///
-    /// They are copied after the events, in this order. If files move from one spool to another, list their source first.
-    public var backupSpools: [String] = []
     /// The settings of a running component's SQLite database.
     public var sqlite: SQLiteDatabase.Settings = SQLiteDatabase.Settings()
     /// The settings of a running component's PostgreSQL database, with 4 connections by default.

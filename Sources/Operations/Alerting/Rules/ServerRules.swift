@@ -48,10 +48,12 @@ enum ServerRules {
         - name: apus-mail
           rules:
           - alert: MailDelayed
-            expr: max by (job) (shop_mail_delay_seconds) > 900
+            expr: >-
+              max by (job) ((shop_mail_delayed_total unless shop_mail_delayed_total offset 10m)
+              or increase(shop_mail_delayed_total[10m])) > 0
             labels: {severity: warning}
             annotations:
-              summary: "A mail of {{ $labels.job }} has been failing for {{ $value | humanizeDuration }}. The log has the reason."
+              summary: "Mails of {{ $labels.job }} have been failing for over 15 minutes. The log has the reason."
           - alert: NotificationsFailing
             expr: sum by (job, receiver) (increase(apus_alert_notices_total{outcome="failed"}[10m])) > 0
             for: 15m

@@ -81,7 +81,7 @@ struct ProcessFlags: VariableFlags {
     @Option(
         help: .shop(
             "url",
-            "The mail server: smtp://user:password@host:587 or smtps://…, with an optional ?ca=FILE, ?tls=required or ?tls=off.",
+            "The mail server: smtp://user:password@host:587 or smtps://…, with an optional ?ca=FILE or ?tls=off.",
             "SMTP_URL", default: "files in mail/"))
     var smtp: String?
     @Option(

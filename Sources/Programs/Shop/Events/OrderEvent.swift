@@ -1,6 +1,5 @@
 import ApusApp
 import ApusObservability
-import Foundation
 
 /// An event of an order, as JSON in the topic `orders`. Other programs read it, so fields may only be added.
 struct OrderEvent: Codable, Sendable, Equatable {
@@ -45,7 +44,7 @@ struct OrderEvent: Codable, Sendable, Equatable {
 
     var orderKey: OrderRPC.OrderKey { OrderRPC.OrderKey(orderID: orderID, userID: userID) }
 
-    /// The message ID, which stays the same when the event is published again.
+    /// The ID of its message and its mail, which stays the same when the event is published again.
     var id: String { orderID + "." + kind.rawValue }
 
     static func addToOutbox(_ events: [OrderEvent], in connection: any SQLConnection) throws {
@@ -55,31 +54,5 @@ struct OrderEvent: Codable, Sendable, Equatable {
                 $0.trace)
         }
         try Outbox.add(each: messages, to: event.name, in: connection)
-    }
-}
-
-extension OrderEvent {
-    /// The years 1970 to 9999.
-    private static let times: Range<Int64> = 0..<253_402_300_800_000
-
-    /// Validates the message, because anybody can publish one, and the order ID is used in a file name and in headers.
-    ///
-    /// - Throws: `PoisonMessage`; `UnreadableMessage` for a kind that a later version may have added.
-    init(_ message: Message) throws {
-        do {
-            self = try JSONCoding.decode(from: message.body)
-        } catch let problem as Problem {
-            let members: [String: JSONValue]? = try? JSONCoding.decode([String: JSONValue].self, from: message.body)
-            if let kind = members?[CodingKeys.kind.rawValue]?.stringValue, Kind(rawValue: kind) == nil {
-                throw UnreadableMessage("an order event of an unknown kind")
-            }
-            throw PoisonMessage("not an order event: \(problem.detail ?? problem.title)")
-        }
-        func check(_ isValid: Bool, _ key: CodingKeys) throws {
-            if !isValid { throw PoisonMessage("not an order event: invalid \(key.stringValue)") }
-        }
-        try check(Identifiers.isRecordID(orderID), .orderID)
-        try check(Identifiers.isRecordID(userID), .userID)
-        try check(Self.times.contains(time), .time)
     }
 }

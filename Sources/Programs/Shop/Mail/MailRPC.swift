@@ -1,13 +1,13 @@
 import ApusApp
 
 enum MailRPC {
-    /// Returns when the mail is durable, as a file, in the SMTP queue or at the mail server.
+    /// Makes one attempt, and stores nothing. It returns when the mail is a file, or the server has accepted it or rejected its address.
     static let send: RPCMethod<Request, NoContent> = RPCMethod("shop.Mail.Send", .idempotent)
-    /// Returns when the request is durable. Every mail instance then erases the account's mails in the background.
+    /// Returns when the request is durable. A job then erases the account's mails.
     static let forget: RPCMethod<Account, NoContent> = RPCMethod("shop.Mail.Forget", .idempotent)
 
     struct Request: Codable, Sendable {
-        /// Record IDs joined by dots. It names the file and the Message-ID, so a repeated request has no effect.
+        /// It names the file and the Message-ID, so that a mailbox can drop the mail of a repeated request.
         let id: String
         let userID: String
         let name: String

@@ -1,24 +1,26 @@
-import ApusMail
+import ApusApp
 import ApusText
-import Foundation
 
+/// The parts of the variables of `app.mail` that the shop shows to its buyers and its operator.
 struct MailSettings: Sendable {
-    static let defaultSender: String = "\(ShopMail.defaultShopName) <orders@shop.example>"
+    static let dependency: Dependency<MailSettings> = Dependency("mail") { MailSettings($0.variables) }
+    static let defaultSender: String = "Apus Shop <orders@shop.example>"
 
-    /// Nil writes files.
-    let server: SMTPSettings?
-    let sender: MailAddress
-    /// The sender as the operator has written it.
-    let from: String
+    private let variables: AppVariables
 
+    init(_ variables: AppVariables) { self.variables = variables }
+
+    /// The name of the sender, or else its domain.
     var shopName: String {
-        var name: String = from.contains("<") ? from.prefix { $0 != "<" }.trimmed : ""
+        var name: String = sender.contains("<") ? sender.prefix { $0 != "<" }.trimmed : ""
         if name.count > 1, name.first == "\"", name.last == "\"" { name = name.dropFirst().dropLast().trimmed }
-        return name.isEmpty ? sender.domain : name
+        return name.isEmpty ? String(sender.split { "@>".contains($0) }.last ?? "") : name
     }
 
-    func summary(data: URL) -> String {
-        server.map { "Mails are sent through \($0), from \(from)." }
-            ?? "Mails are written to \(data.appending(path: "mail").path)."
+    func summary(data: String) -> String {
+        variables["SMTP_URL"] ?? variables["SMTP_URL_FILE"] == nil
+            ? "Mails are written to \(data)/mail." : "Mails are sent by SMTP, from \(sender)."
     }
+
+    private var sender: String { variables["MAIL_FROM"] ?? Self.defaultSender }
 }

@@ -1,64 +1,39 @@
 import ApusApp
-import ApusMail
 import Foundation
 
+/// The subject and the text of a mail to a buyer, without its greeting and its signature.
 struct ShopMail {
-    static let defaultShopName: String = "Apus Shop"
-    private static let userHeader: String = "X-Shop-User"
-    /// The line "-- " before a signature, in quoted-printable.
-    private static let signatureMark: [UInt8] = Array("\r\n--=20\r\n".utf8)
+    struct Recipient: Sendable {
+        let id: String
+        let name: String
+        let email: String
+    }
 
-    let id: String
-    let userID: String
+    /// The header by which an erasure finds the files of a user.
+    static let userHeader: String = "X-Shop-User"
+
     let subject: String
     let text: String
-    let unixSeconds: Int64
 
-    var fileName: String { id + ".eml" }
-
-    func file(
-        from sender: MailAddress, to recipient: MailAddress, named name: String,
-        signedBy shopName: String = defaultShopName
-    ) -> SpoolFile {
-        var message = MailMessage(
-            id: id, from: sender, to: [recipient], subject: subject,
-            text: "Hello \(Self.oneLine(name)),\n\n\(text)\n\n-- \n\(shopName)\n", unixSeconds: unixSeconds)
-        message.headers = [(Self.userHeader, userID)]
-        return SpoolFile(name: fileName, text: message.bytes)
+    func mail(to recipient: Recipient, signedBy shopName: String) -> Mail {
+        Mail(
+            to: recipient.email, subject: subject,
+            text: "Hello \(Self.oneLine(recipient.name)),\n\n\(text)\n\n-- \n\(shopName)\n",
+            headers: [Self.userHeader: recipient.id])
     }
 
-    static func userID(in file: [UInt8]) -> String? { header(userHeader, in: file) }
+    static func userID(in message: String) -> String? { header(userHeader, in: message) }
 
-    static func recipient(in file: [UInt8]) -> MailAddress? { header("To", in: file).flatMap(MailAddress.init) }
-
-    /// Returns the file with the current sender, which the operator may have corrected since the mail was queued.
-    static func replacingSender(in file: [UInt8], with sender: MailAddress) -> [UInt8] {
-        guard file.starts(with: "From: ".utf8), let next = file.firstRange(of: Array("\r\nTo: ".utf8)) else {
-            return file
-        }
-        return Array("From: \(sender.header)".utf8) + file[next.lowerBound...]
-    }
-
-    /// Returns false for a file that still needs repair after a power failure.
-    static func isComplete(_ file: [UInt8]) -> Bool {
-        func ends(with text: String) -> Bool { file.reversed().starts(with: text.utf8.reversed()) }
-        guard !file.contains(0) else { return false }
-        guard let mark = file.ranges(of: signatureMark).last else { return hasUnmarkedSignature(file) }
-        // The signature is one line, and `=` would continue it.
-        return mark.upperBound < file.count && ends(with: "\r\n") && !ends(with: "=\r\n")
+    /// Returns the first line of a header of an encoded message.
+    static func header(_ name: String, in message: String) -> String? {
+        let prefix: String = "\(name): "
+        let lines: [String] = Array(message.components(separatedBy: "\r\n").prefix { !$0.isEmpty })
+        return lines.first { $0.hasPrefix(prefix) }.map { String($0.dropFirst(prefix.count)) }
     }
 
     /// Returns a user's text without line breaks and control characters, so that it cannot pose as a part of the mail.
     private static func oneLine(_ text: String) -> String {
         text.utf8.allSatisfy { (0x20..<0x7F).contains($0) } ? text : text.plainLine(separator: " ").withoutControls
-    }
-
-    private static func header(_ name: String, in file: [UInt8]) -> String? {
-        let prefix: [UInt8] = Array("\(name): ".utf8)
-        let lines: ArraySlice<ArraySlice<UInt8>> = file.split(separator: UInt8(ascii: "\n")).prefix { $0.count > 1 }
-        return lines.first { $0.starts(with: prefix) }.map {
-            String(decoding: $0.dropFirst(prefix.count).dropLast(), as: UTF8.self)
-        }
     }
 }
 
@@ -80,9 +55,7 @@ extension ShopMail {
             for row in address.rows { text += "  \(Self.oneLine(row))\n" }
         }
         text += "\nView your order:\n\(origin)\(OrderPages.path(of: event.orderID))"
-        self.init(
-            id: event.id, userID: event.userID, subject: "Your order \(event.orderID) was \(outcome)", text: text,
-            unixSeconds: event.time / 1000)
+        self.init(subject: "Your order \(event.orderID) was \(outcome)", text: text)
     }
 
     private static func summary(of event: OrderEvent, total: String, lines: [OrderLine]) -> String {

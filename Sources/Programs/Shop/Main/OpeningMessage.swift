@@ -9,7 +9,7 @@ enum OpeningMessage {
         let data: DataSettings = opening.settings.data
         var lines: [String] = []
         if opening.settings.instances.contains(where: { $0.component == Mailer.name }) {
-            lines.append((try? ShopSettings(opening.settings.variables).mail.summary(data: data.directory)) ?? "")
+            lines.append(MailSettings(opening.settings.variables).summary(data: data.directory.path))
         }
         if let dashboard = opening.instances.first(where: { $0.id.hasPrefix(Dashboard.name) }) {
             lines.append("The operator's dashboard is at \(dashboard.url)\(Dashboard.path)")

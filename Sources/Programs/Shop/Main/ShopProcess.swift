@@ -6,9 +6,9 @@ import ApusSecurity
 struct ShopProcess: AppExtension {
     func configure(_ layout: inout DataLayout) {
         layout.terms.deployment = "shop"
-        layout.backupSpools = ["mail/outgoing", "mail"]
         // The registry has the trust domain, which cannot be used without its keys.
         layout.backupFiles = ["mesh/authority.key", "mesh/root.key", "mesh/policy.yaml"]
+        layout.backupFiles.append(ReleasedMails.queue)
         layout.sqlite.queriesOnCaller = true
         layout.postgres.connections = nil
         layout.postgres.maxSilence = .seconds(20)
@@ -30,12 +30,13 @@ struct ShopProcess: AppExtension {
         plan.runtime.host.maxWaitingRequests = standard.maxWaitingRequests
         plan.runtime.host.maxConcurrentRequests = standard.maxConcurrentRequests
         plan.runtime.host.maxConnections = standard.maxConnections
-        // Each mail is a file of its own, so the order of a buyer's events does not matter.
+        // The events of an order come from one partition, so they stay in order while that has one owner.
         plan.runtime.prefersLocalEventLog = true
     }
 
     func attach(to process: inout ProcessContext) async throws {
         let app: AppContext = process.app
+        try await ReleasedMails.adopt(in: process)
         try await app.dependency(ShopSettings.dependency).site?.attach(to: &process)
         process.services += try app.dependency(ShopCaches.dependency).services
         guard process.data.isPartitioned else { return }

@@ -1,5 +1,4 @@
 import ApusApp
-import ApusMail
 import ApusPromQL
 import ApusRedis
 import ApusSites
@@ -11,7 +10,6 @@ struct ShopSettings: Sendable {
     /// The value of `cache` that needs no server.
     static let cacheInMemory: String = "memory"
 
-    let mail: MailSettings
     /// The URL of Redis, with its password, or `cacheInMemory`; nil caches nothing.
     let cache: String?
     /// How long the working records of an ended order are kept, in whole seconds; nil removes none.
@@ -23,7 +21,6 @@ struct ShopSettings: Sendable {
 
     /// - Throws: `AppError.invalid`, which never quotes a URL, because that may hold a password.
     init(_ variables: AppVariables) throws {
-        mail = try MailSettings(smtp: variables["SMTP_URL"], from: variables["MAIL_FROM"])
         cache = try Self.cache(in: variables)
         retention = try variables["SHOP_RETENTION"].map(Self.retention)
         carts = try CartReplication(variables)
@@ -36,9 +33,6 @@ struct ShopSettings: Sendable {
 
     /// Adds the startup checks that reject data which conflicts with these settings, and merges order shards.
     func checkData(at plan: inout RunPlan) throws {
-        if plan.runtime.usesPostgresEngines, plan.runtime.instances.contains(where: { $0.component == Mailer.name }) {
-            try mail.checkStateless(data: plan.runtime.data.directory)
-        }
         let (conflict, wantsPartitions) = (
             partitionConflict(of: plan.runtime.instances), plan.runtime.data.isPartitioned
         )
@@ -92,29 +86,6 @@ struct ShopSettings: Sendable {
         // This only validates the URL: the client does not connect before it is used.
         do { _ = try RedisClient(url: url) } catch { throw AppError.invalid("\(name): \(error.message)") }
         return url
-    }
-}
-
-extension MailSettings {
-    /// - Throws: `AppError.invalid`, which never quotes the URL.
-    init(smtp: String?, from: String?) throws {
-        do { server = try smtp.map(SMTPSettings.init(url:)) } catch { throw AppError.invalid("SMTP_URL: \(error)") }
-        self.from = from ?? Self.defaultSender
-        guard let mailbox = MailAddress(self.from) else {
-            throw AppError.invalid(
-                "MAIL_FROM: \(self.from.debugDescription) is not one mail address; use the form 'My Shop <shop@example.com>'"
-            )
-        }
-        sender = mailbox
-    }
-
-    /// Throws if a process that keeps no files would lose mails, or strand those that are queued in `data`.
-    func checkStateless(data: URL) throws {
-        guard server != nil else { throw AppError.invalid("set SMTP_URL: with APUS_STATELESS, mails cannot be files") }
-        let queue: String = data.appending(path: "mail/outgoing").path
-        let names: [String] = (try? FileManager.default.contentsOfDirectory(atPath: queue)) ?? []
-        guard names.contains(where: { $0.hasSuffix(".eml") }) else { return }
-        throw AppError("mails wait in \(queue); run without APUS_STATELESS until they are sent, or move them away")
     }
 }
 

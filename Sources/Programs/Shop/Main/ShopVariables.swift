@@ -35,6 +35,9 @@ struct ShopVariables: AppExtension {
         if variables["APUS_DATA"] == nil { variables.values["APUS_DATA"] = "shop-data" }
         if variables["APUS_LOG_LEVEL"] == nil { variables.values["APUS_LOG_LEVEL"] = "notice" }
         variables.values["APUS_DEV_TOKENS"] = "0"
+        if variables["MAIL_FROM"] == nil { variables.values["MAIL_FROM"] = MailSettings.defaultSender }
+        // Without a server, mails become files. The log must not get their addresses and links.
+        if variables["APUS_DEV_MAIL"] == nil, try !variables.isStateless { variables.values["APUS_DEV_MAIL"] = "quiet" }
     }
 
     func configure(_ layout: inout DataLayout) {

@@ -60,7 +60,7 @@ tests:
 - name: mails and notifications keep failing, and a single failure is no alert
   interval: 1m
   input_series:
-  - {series: 'shop_mail_delay_seconds{job="mail", instance="a"}', values: 0+60x20}
+  - {series: 'shop_mail_delayed_total{job="mail", instance="a"}', values: _x16 1x20}
   - {series: 'apus_alert_notices_total{job="console", receiver="a", outcome="failed"}', values: 1x4 2x4 3x4 4x4 5x4}
   - {series: 'apus_alert_notices_total{job="console", receiver="b", outcome="failed"}', values: 1 2x24}
   alert_rule_test:
@@ -69,7 +69,8 @@ tests:
     alertname: MailDelayed
     exp_alerts:
     - exp_labels: {job: mail, severity: warning}
-      exp_annotations: {summary: "A mail of mail has been failing for 16m 0s. The log has the reason."}
+      exp_annotations: {summary: "Mails of mail have been failing for over 15 minutes. The log has the reason."}
+  - {eval_time: 30m, alertname: MailDelayed}
   - {eval_time: 19m, alertname: NotificationsFailing}
   - eval_time: 20m
     alertname: NotificationsFailing

@@ -138,8 +138,8 @@ import Testing
         #expect(try await ForeignProgram(exposed).run() == "")
         try await shop.stop()
 
-        try await shell("rm -r *.db* coordination", in: shop.data)
-        try await LiveShop.expect(0, "were kept", "restore", "--from", backup, "--data", shop.data)
+        try await shell("rm -r *.db* coordination messages", in: shop.data)
+        try await LiveShop.expect(0, "verified", "restore", "--from", backup, "--data", shop.data)
         try await shop.start()
         for customer in [bo, zoe, late] {
             #expect(try await Customer.retrying { try await customer.get("/cart") }.status == 401)

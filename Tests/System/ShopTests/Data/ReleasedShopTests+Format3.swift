@@ -30,7 +30,8 @@ extension ReleasedShopTests {
             broker,
         ]).run()
         #expect(letters.contains("bad-1") && letters.contains("not an order event"), "\(letters)")
-        try await eventually { try queuedMailCount(of: shop) == 22 }
+        try await eventually { try await Mails.unsentCount(in: shop.data) == 22 }
+        #expect(try Mails.names(in: shop.data) == [])
         try await orderAndAudit(contents, at: shop)
     }
 
@@ -41,7 +42,7 @@ extension ReleasedShopTests {
             let shop = try await open("format-3/shop-data", arguments: Self.publicURL + ["--smtp", server.url])
             try await shop.start()
             // The last mail is written when Ada's open order is confirmed.
-            try await eventually { try queuedMailCount(of: shop) == 0 && server.mails().count >= 22 }
+            try await eventually { try await Mails.unsentCount(in: shop.data) == 0 && server.mails().count >= 22 }
             let mails: [MailServer.Mail] = try server.mails()
             #expect(Set(mails.map { $0.headers["Message-ID"] }).count == 22)
             let texts: String = mails.filter { $0.to == ["bo@example.com"] }.map(\.text).joined()
@@ -165,9 +166,5 @@ extension ReleasedShopTests {
                 .shared, .POST, shop.url + "/auth/refresh", body: ["refresh_token": token])
             #expect(refreshed.status == status, "\(refreshed.text)")
         }
-    }
-
-    private func queuedMailCount(of shop: LiveShop) throws -> Int {
-        try FileManager.default.contentsOfDirectory(atPath: shop.data + "/mail/outgoing").count { $0.hasSuffix(".eml") }
     }
 }

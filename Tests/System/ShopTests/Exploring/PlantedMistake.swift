@@ -4,7 +4,7 @@ import Testing
 @testable import ApusTesting
 @testable import shop
 
-/// An ordinary mistake in the shop. Most are SQL triggers that do what the wrong code would, so the shop needs no switches.
+/// An ordinary mistake in the shop. Each is an SQL trigger that does what the wrong code would, so the shop needs no switches.
 enum PlantedMistake: String, CaseIterable, Codable, Sendable {
     /// The cart does not remember the Idempotency-Key of an addition.
     case cartKeyIsLost
@@ -24,8 +24,6 @@ enum PlantedMistake: String, CaseIterable, Codable, Sendable {
     case chargesTwice
     /// A repeated refund pays again.
     case refundsTwice
-    /// The mailer keeps no record of what it has sent.
-    case mailsTwice
 
     /// A part of the reason of the failure that it must cause.
     var symptom: String {
@@ -38,7 +36,6 @@ enum PlantedMistake: String, CaseIterable, Codable, Sendable {
         case .lacksBarrier: "holds stock for an order that is cancelled"
         case .chargesTwice: "charged another amount"
         case .refundsTwice: "its balance should be"
-        case .mailsTwice: "must have one mail"
         }
     }
 
@@ -46,13 +43,13 @@ enum PlantedMistake: String, CaseIterable, Codable, Sendable {
     var declinedPartition: Int { self == .releasesTwice ? 1 : 2 }
 
     func plant(in shop: SimulatedShop) async throws {
-        guard let (part, event, action) = trigger else { return Self.sendMails(of: shop) }
+        let (part, event, action) = trigger
         for database in try shop.app.databases(of: part.rawValue) {
             try await database.execute(SQLQuery(unchecked: "CREATE TRIGGER planted \(event) BEGIN \(action); END"))
         }
     }
 
-    private var trigger: (part: ShopPart, event: String, action: String)? {
+    private var trigger: (part: ShopPart, event: String, action: String) {
         func change(of table: String, from old: String, to new: String) -> String {
             "AFTER UPDATE ON \(table) WHEN OLD.state = '\(old)' AND NEW.state = '\(new)'"
         }
@@ -102,19 +99,6 @@ enum PlantedMistake: String, CaseIterable, Codable, Sendable {
                 .payment, change(of: "charges", from: "refunded", to: "refunded"),
                 "UPDATE ledger SET amount = amount - NEW.amount WHERE \(own) AND kind = 'refund'"
             )
-        case .mailsTwice: nil
-        }
-    }
-
-    /// Takes each file out of the spool, as `MailRelay` does, but without the receipt that keeps it from being written again.
-    private static func sendMails(of shop: SimulatedShop) {
-        let spool: String = shop.data.appending(path: "mail").path
-        shop.app.world.host.spawn {
-            while (try? await Task.sleep(for: .milliseconds(100))) != nil {
-                for name in ((try? Mails.names(in: shop.data.path)) ?? []).sorted() where name.hasSuffix(".eml") {
-                    rename("\(spool)/\(name)", "\(spool)/\(name).\(UUID())")
-                }
-            }
         }
     }
 }

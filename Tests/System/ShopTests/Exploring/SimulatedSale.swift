@@ -192,9 +192,9 @@ final class SimulatedSale: Sendable {
                     #expect(isDeclined, "the order has ended before its charge")
                 }
             }
-            mails += (["placed", outcome] + (isRefunded ? ["cancelled"] : [])).map { "\(order.id).\($0)" }
+            mails += (["placed", outcome] + (isRefunded ? ["refunded"] : [])).map { "Your order \(order.id) was \($0)" }
         }
-        let sent: [String] = try Mails.names(in: cast.shop.data.path).map { $0.components(separatedBy: ".eml")[0] }
+        let sent: [String] = cast.shop.app.mails.map(\.subject)
         #expect(sent.sorted() == mails.sorted(), "each event of an order must have one mail")
     }
 }

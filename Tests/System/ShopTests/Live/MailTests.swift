@@ -87,19 +87,14 @@ extension LiveTests {
                 let ada = try await Customer("ada", client: .shared, url: shop.url)
                 _ = try await Customer.retrying { try await ada.add("nest-box", quantity: 1) }
                 _ = try await Customer.retrying { try await ada.order(card: TestCard.approves.rawValue, key: "1") }
-                try await eventually {
-                    try FileManager.default.contentsOfDirectory(atPath: shop.data + "/mail/outgoing")
-                        .count { $0.hasSuffix(".eml") } == 2
-                }
+                try await eventually { try await Mails.unsentCount(in: shop.data) == 2 }
                 try await wait(for: ["dead letters</dt><dd>1<"], at: shop)
-                try Data("given up".utf8).write(to: URL(filePath: shop.data + "/mail/rejected.eml"))
                 let backup = shop.data + "-backup"
                 try await LiveShop.expect(0, "verified", "backup", "--data", shop.data, "--to", backup)
                 try await shop.kill()
 
                 let restored = try await LiveShop(arguments: ["--smtp", server.url])
                 try await LiveShop.expect(0, "verified", "restore", "--from", backup, "--data", restored.data)
-                #expect(try String(contentsOfFile: restored.data + "/mail/rejected.eml", encoding: .utf8) == "given up")
                 try server.respond([:])
                 try await restored.start()
                 try await eventually { try server.mails().count >= 2 }

@@ -14,6 +14,14 @@ enum Mails {
         Set(try FileManager.default.contentsOfDirectory(atPath: "\(data)/mail")).subtracting([".drafts"])
     }
 
+    /// Returns the number of mails that wait for the server, in a shop on SQLite.
+    static func unsentCount(in data: String) async throws -> Int? {
+        let database = try SQLiteDatabase(path: "\(data)/mail.db")
+        defer { database.close() }
+        return try await database.queryValue(
+            "SELECT (SELECT COUNT(*) FROM unsent_mails) + (SELECT COUNT(*) FROM released_mails)")
+    }
+
     /// Waits until each order has ended and has its two mails, and checks that they are complete and the only ones.
     ///
     /// - Parameter database: the URL of PostgreSQL, if the orders are there.

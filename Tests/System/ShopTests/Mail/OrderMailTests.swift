@@ -7,15 +7,17 @@ import Testing
 
 struct OrderMailTests {
     @Test func `a sender without a name signs with its domain`() throws {
-        let names = try ["a@nest.example", "<a@nest.example>", " Nest <a@b.example>"].map {
-            try MailSettings(smtp: nil, from: $0).shopName
+        let names = ["a@nest.example", "<a@nest.example>", " Nest <a@b.example>"].map {
+            MailSettings(AppVariables(["MAIL_FROM": $0])).shopName
         }
         #expect(names == ["nest.example", "nest.example", "Nest"])
     }
 
     /// An order with an expected total begins as a draft, which stores the address earlier.
     @Test(arguments: [nil, 2_980] as [Int64?])
-    func `every mail of an order has its products, address and link, and the name of the shop`(total: Int64?)
+    func `a file has the products, the address, a link and the shop's name, and is erased with its account`(
+        total: Int64?
+    )
         async throws
     {
         let parts: [ShopPart] = [.user, .auth, .inventory, .cart, .payment, .order, .mail]
@@ -44,8 +46,6 @@ struct OrderMailTests {
                 }
                 #expect(mail.hasSuffix("\nNest, Feder & C=C3=B6\n") && !mail.contains("Apus"), "\(mail)")
             }
-            let whole = try await file("\(id).placed")
-            #expect((0...whole.count).filter { ShopMail.isComplete(Array(whole.prefix($0))) } == [whole.count])
 
             try await bench.database(.inventory).execute(
                 "UPDATE products SET initial = initial - available, available = 0")
@@ -55,7 +55,18 @@ struct OrderMailTests {
             _ = try await bench.call("POST", .user, "/users/password-resets", json: ["email": "ada@example.org"])
             try await eventually { try Mails.names(in: bench.directory.path).contains { $0.hasSuffix(".reset.eml") } }
             let reset = try #require(Mails.names(in: bench.directory.path).first { $0.hasSuffix(".reset.eml") })
-            #expect(try await !text(String(reset.dropLast(4))).contains("Apus"))
+            let resetText = try await text(String(reset.dropLast(4)))
+            #expect(!resetText.contains("Apus"))
+
+            // The first release wrote no user ID, and only a header counts as one.
+            let user = String(try #require(resetText.firstMatch(of: /X-Shop-User: (\w+)/)).1)
+            for (name, to) in [("old", "ada@example.org"), ("other", "bob@example.org")] {
+                try Data("To: <\(to)>\r\n\r\nX-Shop-User: \(user)\r\n".utf8).write(
+                    to: bench.directory.appending(path: "mail/\(name).eml"))
+            }
+            let password = JSONValue.string(ServiceBench.password)
+            _ = try await bench.call("DELETE", .user, "/users/\(user)", token: token, json: ["password": password])
+            try await eventually { try Mails.names(in: bench.directory.path) == ["other.eml"] }
         }
     }
 }

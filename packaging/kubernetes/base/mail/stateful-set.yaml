@@ -12,7 +12,7 @@ kind: StatefulSet
 metadata: {name: shop-mail, annotations: {apus/most-replicas: "1"}}
 spec:
   serviceName: shop-mail
-  # A repeated event is recognized by its file, which a second pod would not see. While the pod is down, events wait.
+  # Without SMTP_URL, mails are files on this volume, which a second pod could not erase. While the pod is down, events wait.
   replicas: 1
   selector: {matchLabels: {app.kubernetes.io/name: shop, app.kubernetes.io/component: mail}}
   minReadySeconds: 2
@@ -33,6 +33,7 @@ spec:
           envFrom: [{configMapRef: {name: settings}}]
           env:
             - {name: APUS_COMPONENTS, value: mail}
+            - {name: DATABASE_URL, valueFrom: {secretKeyRef: {name: shop-database, key: url}}}
             - {name: APUS_SECRET, valueFrom: {secretKeyRef: {name: shop-secret, key: secret}}}
             - {name: APUS_METRICS_TOKEN, valueFrom: {secretKeyRef: {name: shop-metrics, key: token, optional: true}}}
             - {name: SHOP_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
