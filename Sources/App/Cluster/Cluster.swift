@@ -74,6 +74,7 @@ extension Cluster: ClusterExtension {
     package func serve(_ process: inout RunningProcess) async throws {
         let runtime: AppRuntime = process.assembly.runtime
         let context: ClusterContext = try runtime.immediateContext.cluster
+        context.publicPort.withLock { $0 = process.publicPort }
         var notes: [@Sendable () async throws -> String] = []
         let gateway: Gateway? = process.plan.hasGateway ? try await addGateway(to: &process) : nil
         if let plan = try ConsolePlan(runtime.settings.variables), let port = context.consolePort {

@@ -19,13 +19,15 @@ public struct ClusterContext: Sendable {
     let port: HostSettings
     let origin: String?
     let gateway: Locked<Gateway?> = Locked(nil)
+    let publicPort: Locked<ServiceHost?> = Locked(nil)
     let additions: Locked<ConsoleAdditions> = Locked(ConsoleAdditions())
 
-    /// `APUS_PUBLIC_URL`, or else the address of the gateway.
+    /// `APUS_PUBLIC_URL`, or else the address of the gateway or the public port.
     public var publicURL: PublicURL {
         origin.map(PublicURL.init)
             ?? PublicURL(host: port.host, port: port.port) {
-                try await gateway.withLock { $0 }?.boundAddress.port
+                if let host = publicPort.withLock({ $0 }) { return try await host.boundAddress.port }
+                return try await gateway.withLock { $0 }?.boundAddress.port
             }
     }
 

@@ -2,7 +2,9 @@ import ApusPrimitives
 import ApusSecurity
 import ApusTesting
 import ArgumentParser
+import Foundation
 import HTTPTypes
+import ServiceLifecycle
 import TestSupport
 import Testing
 
@@ -17,6 +19,7 @@ struct SessionIssuerTests {
     struct Accounts: Component {
         static let migrations: [SQLMigration] = AuthStore.migrations
         static let logIn = RPCMethod<String, SessionTokens>("Accounts.LogIn")
+        static let whose = RPCMethod<String, String>("Accounts.Whose")
 
         static func build(_ app: ComponentContext) {
             let url = "https://club.example"
@@ -24,6 +27,8 @@ struct SessionIssuerTests {
             app.router.post("/guest") { _, _ in try Response.json(await sessions.begin(for: "guest")) }
             app.router(for: .users).get("/me") { _, _ in try Caller.current.user }
             app.router(for: .scope("read")).get("/export") { _, _ in try Caller.current.user }
+            app.router(for: .users(within: "read").or(.machines(with: "read"))).get("/news") { _, _ in "none" }
+            app.expose(whose, to: .anyone) { try await app.caller(for: $0).user }
             app.expose(logIn, to: .anyone) { try await sessions.begin(for: $0) }
             OAuthRoutes(sessions, publicURL: PublicURL(url), scopes: ["read"], page: Page()) { account, password in
                 guard password == "right" else { throw Problem.forbidden("The password is wrong.") }
@@ -155,19 +160,66 @@ struct SessionIssuerTests {
         await #expect(throws: AppError.self) { try await run("remove", client.id) }
     }
 
-    @Test func `prefetched keys are returned once during an outage`() async throws {
-        let database = try SQLiteDatabase.inMemory()
-        defer { database.close() }
-        try await database.migrate(AuthStore.migrations)
-        let published = try await SigningKeys(store: AuthStore(database: database)) { 600 }.published()
-        let isDown = Locked(false)
-        let standby = StandbyKeys {
-            if isDown.withLock({ $0 }) { throw AppError("the issuer is down") }
-            return published
+    @Test func `sessions have the declared names, and a component can check a token by itself`() async throws {
+        struct Named: App {
+            static let components: [any Component.Type] = [Accounts.self]
+            static let login: [LoginProvider] = [.sessions(of: Accounts.self, issuer: "club", audience: "api")]
         }
-        await standby.prefetch()
-        isDown.withLock { $0 = true }
-        #expect(try await standby.load().keys == published.keys)
-        await #expect(throws: AppError.self) { try await standby.load() }
+        try await Named.test { app in
+            // The name of the token's client does not make its user a machine.
+            let tokens = try await app.call(Accounts.logIn, "api")
+            #expect(try JSONWebToken(tokens.accessToken).claimedIssuer == "club")
+            #expect(try await app.request(.get, "/me", headers: tokens.header).text == "api")
+            #expect(try await app.call(Accounts.whose, tokens.accessToken) == "api")
+            #expect(try await app.request(.post, "/auth/logout", headers: tokens.header).status == 204)
+            let ended = await expectProblem(401) { try await app.call(Accounts.whose, tokens.accessToken) }
+            #expect(ended?.slug == "invalid-token")
+            let unknown = await expectProblem(401) { try await app.call(Accounts.whose, "nonsense") }
+            #expect(unknown?.slug == "token-missing")
+        }
+    }
+
+    @Test func `a scope limits only the users whose tokens have scopes, and every machine`() async throws {
+        try await Club.test { app in
+            let callers: [(Caller, isAdmitted: Bool)] = [
+                (Caller(user: "ada"), true), (Caller(user: "ada", scopes: ["read"]), true),
+                (Caller(user: "ada", scopes: []), false), (Caller(machine: "report", scopes: ["read"]), true),
+                (Caller(machine: "report"), false),
+            ]
+            for (caller, isAdmitted) in callers {
+                let headers: HTTPFields = [.authorization: "Bearer \(app.token(for: caller))"]
+                let response = try await app.request(.get, "/news", headers: headers)
+                #expect(response.status == (isAdmitted ? 200 : 403))
+                #expect(response.text.contains("insufficient-scope") != isAdmitted)
+            }
+        }
+    }
+
+    @Test func `a process fetches the keys before a token needs them, and keeps them during an outage`() async throws {
+        let directory = try TemporaryDirectory()
+        defer { withExtendedLifetime(directory) {} }
+        let own = try #require(Club.login[0].issuer)
+        let isDown = Locked(false)
+        let failingLater = LoginProvider.Issuer(names: own.names, audiences: own.audiences, sessions: own.sessions) {
+            if isDown.withLock({ $0 }) { throw AppError("the issuer is down") }
+            let keys = try await own.loadKeys($0)
+            isDown.withLock { $0 = true }
+            return keys
+        }
+        let settings = try AppEnvironment(of: Club.name, ["APUS_DATA": directory.file("data")]).runtime(for: [
+            "accounts"
+        ])
+        let logger = Logger(label: "club") { _ in SwiftLogNoOpLogHandler() }
+        let app = try await AppAssembly(
+            Club.self, running: Club.components, settings: settings, login: [LoginProvider(issuer: failingLater)],
+            preloadsKeys: true, logger: logger)
+        let group = ServiceGroup(services: app.services, logger: logger)
+        async let ended: Void = group.run()
+        try await eventually { isDown.withLock { $0 } }
+        let tokens = try await app.runtime.context().peer(Accounts.self).call(Accounts.logIn, "ada")
+        #expect(try await app.contexts[0].caller(for: tokens.accessToken).user == "ada")
+        await group.triggerGracefulShutdown()
+        try await ended
+        await app.runtime.close()
     }
 }

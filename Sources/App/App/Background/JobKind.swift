@@ -39,6 +39,22 @@ public struct JobKind<Payload: Codable & Sendable>: Sendable {
             maxLocal: ComponentContext.maxJobsOfKind, maxConcurrent: maxConcurrent,
             maxConcurrentPerTenant: maxConcurrentPerTenant, rate: rate)
     }
+
+    /// Enqueues a job from a migration or a command, which has the database of a component but does not run it.
+    ///
+    /// The component finds the job within seconds, or at its next start. It must have no `partitionKey`, and
+    /// `BackgroundTables.migrations` must have run. The parameters are those of `ComponentContext.enqueue`.
+    ///
+    /// - Throws: `Problem` 400 for an invalid key; `WorkflowError` for an invalid payload or tenant; `SQLError`.
+    public func enqueue(_ payload: Payload, key: String? = nil, delay: Duration = .zero, in sql: any SQLConnection)
+        throws
+    {
+        // This worker never runs, and writes only through the connection.
+        let worker = try WorkflowWorker(database: MissingDatabase(of: name), owner: name)
+        worker.register(job: name, retry: retry, timeout: timeout, limits: limits, tenant: tenant) { _, _ in }
+        let id: String = try KeyedSagaID.plain(key ?? ComponentContext.newJobKey(), of: name)
+        try worker.replace(id, with: name, input: payload, delay: delay, in: sql)
+    }
 }
 
 /// What `enqueue` does if a job with the same key has not ended.

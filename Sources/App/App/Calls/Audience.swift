@@ -10,6 +10,8 @@ public struct Audience: Sendable {
         enum Callers: Equatable, Sendable {
             case anyone, users, machines
             case scope(String)
+            case usersWithin(scope: String)
+            case machinesWith(scope: String)
         }
 
         let callers: Callers
@@ -29,6 +31,18 @@ public struct Audience: Sendable {
     /// Users and machines whose token has this scope. Other tokens get 403.
     public static func scope(_ scope: String) -> Audience {
         Audience(alternatives: [Alternative(callers: .scope(scope))])
+    }
+
+    /// Users whose token has this scope or is not limited to any, as that of a login without scopes. Machines get 403.
+    ///
+    /// So a user can do everything, and an OAuth client only what the user has granted.
+    public static func users(within scope: String) -> Audience {
+        Audience(alternatives: [Alternative(callers: .usersWithin(scope: scope))])
+    }
+
+    /// Machines whose token has this scope. Other tokens get 403.
+    public static func machines(with scope: String) -> Audience {
+        Audience(alternatives: [Alternative(callers: .machinesWith(scope: scope))])
     }
 
     /// Returns those callers of this audience that a rule admits for the input of their call.
@@ -66,7 +80,10 @@ public struct Audience: Sendable {
     var text: String { alternatives.map(\.text).joined(separator: " or ") }
 
     /// Whether `needsToken` and `scope` say all about it.
-    var isPlain: Bool { alternatives.count == 1 && rules.isEmpty && alternatives[0].callers != .machines }
+    var isPlain: Bool {
+        guard alternatives.count == 1, rules.isEmpty else { return false }
+        return scope != nil || [.anyone, .users].contains(alternatives[0].callers)
+    }
 
     /// Returns the alternatives of a `text`.
     static func alternatives(in text: String) -> [Substring] { text.split(separator: #/ or (?![^(]*\))/#) }
@@ -81,6 +98,8 @@ extension Audience.Alternative {
             case .users: "users"
             case .machines: "machines"
             case .scope(let scope): "scope \(scope)"
+            case .usersWithin(let scope): "users within scope \(scope)"
+            case .machinesWith(let scope): "machines with scope \(scope)"
             }
         return base + rules.map { " (\($0.name))" }.joined()
     }
@@ -92,6 +111,19 @@ extension Audience.Alternative {
         case .users: caller.subject != nil && !caller.isMachine
         case .machines: caller.isMachine
         case .scope(let scope): caller.scopes?.contains(scope) == true
+        case .usersWithin(let scope):
+            caller.subject != nil && !caller.isMachine && caller.scopes?.contains(scope) != false
+        case .machinesWith(let scope): caller.isMachine && caller.scopes?.contains(scope) == true
+        }
+    }
+
+    /// Returns the scope that this needs from a caller of that kind, or nil if no scope would include it.
+    func scope(for caller: Caller) -> String? {
+        switch callers {
+        case .anyone, .users, .machines: nil
+        case .scope(let scope): scope
+        case .usersWithin(let scope): caller.isMachine ? nil : scope
+        case .machinesWith(let scope): caller.isMachine ? scope : nil
         }
     }
 }

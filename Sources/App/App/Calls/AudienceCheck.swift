@@ -8,7 +8,7 @@ final class AudienceCheck: RouterMiddleware {
     /// - Parameter places: the application's places for tokens, which a 401 names.
     init(_ audience: Audience, places: [TokenPlace]) {
         self.audience = audience
-        missingToken = .missingToken(besides: places)
+        missingToken = .tokenMissing(besides: places)
     }
 
     /// Rejects a caller whom no input can admit, so that the input need not be decoded.
@@ -16,8 +16,10 @@ final class AudienceCheck: RouterMiddleware {
         let caller: Caller = Caller.current
         guard !audience.alternatives.contains(where: { $0.includes(caller) }) else { return }
         guard caller.subject != nil else { throw missingToken }
+        if let scope = audience.alternatives.lazy.compactMap({ $0.scope(for: caller) }).first {
+            throw Problem.insufficientScope(scope)
+        }
         guard audience.isPlain else { throw denial }
-        if let scope = audience.scope { throw Problem.forbidden("The access token lacks the scope \"\(scope)\".") }
         throw Problem.forbidden("This access token does not belong to a user.")
     }
 

@@ -19,6 +19,7 @@ struct AudienceRule: Sendable {
         members = TypeMetadata.storedProperties(of: Members.self)
         let names: [String] = members.keys.sorted()
         admits = { source in
+            if let nothing = NoContent() as? Members { return try await rule(nothing) }
             switch source {
             case .input(let input):
                 return try await rule(input as? Members ?? PropertyDecoder.decode(from: input))
@@ -56,6 +57,7 @@ struct AudienceRule: Sendable {
     }
 
     private func checkedMembers() throws -> [(key: String, value: any Any.Type)] {
+        if type == NoContent.self { return [] }
         guard case .structure(let structure)? = try? TypeSchema.of(type),
             Set(structure.fields.map(\.name)) == Set(members.keys)
         else {

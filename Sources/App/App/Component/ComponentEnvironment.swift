@@ -21,6 +21,8 @@ package struct ComponentEnvironment: Sendable {
     var claimSuffix: String = ""
     package var hostSettings: HostSettings = HostSettings()
     package var login: [LoginProvider] = []
+    /// Checks a token as the public port does.
+    package var authenticate: Caller.Authenticate = { _ in .anonymous }
     package var secrets: SecretSource = .placeholders
     package var dependencies: DependencyValues = DependencyValues()
     package var time: TimeSource = .continuous

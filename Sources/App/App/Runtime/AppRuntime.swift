@@ -307,6 +307,7 @@ public struct AppRuntime: Sendable {
         environment.variables = settings.variables
         environment.clock = settings.clock
         environment.login = settings.login
+        if let authenticate = settings.verifier?.authenticate { environment.authenticate = authenticate }
         environment.dependencies = dependencies
         environment.secrets = settings.data.secrets
         return environment

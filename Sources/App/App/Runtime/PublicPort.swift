@@ -53,7 +53,12 @@ package enum PublicPort {
         cors.origins += corsOrigins
         if !cors.origins.isEmpty { settings.corsHeaders = { [cors] in cors.headers(for: $0) ?? unlisted } }
         settings.foreignOriginDetail = "To allow pages of other origins, list them in App.cors or APUS_CORS_ORIGINS."
-        settings.translateError = AppProblems.translateForClients
+        // The host and `Caller` report a missing token without a problem type.
+        let untyped: [Problem] = [.missingToken(), .missingToken(besides: app.tokenPlaces)]
+        settings.translateError = { [typed = Problem.tokenMissing(besides: app.tokenPlaces)] error, logger in
+            if let problem = error as? Problem, untyped.contains(problem) { return typed }
+            return AppProblems.translateForClients(error, logger)
+        }
         let routes = RouteDeclarations(settings)
         if !cors.origins.isEmpty { routes.add(middleware: try CORSHandler(cors)) }
         if !hubs.isEmpty, !app.middleware.isEmpty { routes.add(middleware: DeclaredStream.OriginalHead()) }

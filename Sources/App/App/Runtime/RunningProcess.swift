@@ -7,6 +7,8 @@ package struct RunningProcess: Sendable {
     package let assembly: AppAssembly
     /// All services, in the order of their start.
     package var services: [any Service]
+    /// Nil behind a gateway.
+    package private(set) var publicPort: ServiceHost?
     /// Each waits until its part is ready, and returns a text for the operator.
     package var announcements: [@Sendable () async throws -> String] = []
 
@@ -35,7 +37,8 @@ package struct RunningProcess: Sendable {
     {
         var settings: HostSettings = settings
         settings.sharedRegistry = assembly.runtime.registry
-        settings.authenticate = assembly.runtime.settings.host.authenticate
+        settings.authenticate =
+            assembly.runtime.settings.verifier?.authenticate ?? assembly.runtime.settings.host.authenticate
         return try PublicPort.host(
             plan.app, name: name, id: id, of: contexts, settings: settings, corsOrigins: plan.environment.corsOrigins,
             health: assembly.health)
@@ -62,6 +65,7 @@ package struct RunningProcess: Sendable {
             throw AppError("\(name) has partitions but no `partitionKey`, so only the routes of a `Cluster` reach it")
         }
         let host: ServiceHost = try publicHost(plan.app.name, id: plan.id, of: assembly.contexts, settings: plan.port)
+        publicPort = host
         services.append(assembly.runtime.whenReady(host))
         announcements.append { [plan] in
             try await host.waitUntilReady()

@@ -44,6 +44,8 @@ public struct RuntimeSettings: Sendable {
     var components: [any Component.Type] = []
     /// The sources of the tokens of an `App`.
     var login: [LoginProvider] = []
+    /// Nil without any.
+    var verifier: LoginVerifier?
     /// The variables of an `App`'s process.
     public internal(set) var variables: AppVariables = AppVariables()
     /// Whether the process has the mesh, a gateway or a console, all of which connect to the private port.

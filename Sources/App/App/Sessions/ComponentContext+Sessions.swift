@@ -6,25 +6,37 @@ extension ComponentContext {
     /// The routes are `POST /auth/refresh`, `POST /auth/logout` and `GET /.well-known/jwks.json`. The component needs
     /// `AuthStore.migrations`, no partition key, and the entry `.sessions(of:)` in `App.login`.
     public func sessions(_ configure: (inout SessionSettings) -> Void = { _ in }) -> SessionIssuer {
-        var settings: SessionSettings = SessionSettings(of: instance.component)
+        let name: String = instance.component
+        let own: LoginProvider? = environment.login.first { $0.issuer?.component?.name == name }
+        var settings: SessionSettings = own?.issuer?.sessions?.settings ?? SessionSettings(of: name)
         settings.refreshGrace = .seconds(30)
         configure(&settings)
-        if let own = environment.login.first(where: { $0.issuer?.component?.name == instance.component }) {
+        if let own {
             settings.users = UserNamespace(of: own, among: environment.login)
             settings.cookies = own.places.filter { $0.kind == .cookie }.map(\.name)
-            settings.hasClients = own.issuer?.names != [settings.issuer]
         }
+        settings.localRevocations = environment.runtime()?.settings.verifier?.revocations(of: name)
         let issuer = SessionIssuer(database: database, revocations: store, settings: settings, clock: clock)
         run(issuer.maintenance(time: time, logger: logger))
         serve(SessionIssuer.keysMethod) { _ in try AuthStore.document(await issuer.acceptedKeys()) }
         issuer.addRoutes(to: router, logoutsTo: router(for: .users)) { _ in
-            guard Caller.current.claims[SessionSettings.componentClaim] == issuer.settings.audience else {
+            guard Caller.current.claims[SessionSettings.componentClaim] == name else {
                 throw Problem.forbidden("This access token does not belong to a session of the application.")
             }
             return Caller.current
         }
         SessionIssuer.documentRoutes(in: self)
         return issuer
+    }
+
+    /// Returns the caller of a token that the public port has not seen, such as one inside a cookie of your own.
+    ///
+    /// Bind it with `Caller.$current.withValue` to call peers in its name. They do not check their audiences.
+    ///
+    /// - Returns: `anonymous` for a text that no source of `App.login` knows.
+    /// - Throws: `Problem` 400 for a text that no header can carry, 401 for a rejected token, and 503 while it cannot be checked.
+    public func caller(for token: String) async throws -> Caller {
+        try await Caller.authenticated(BearerToken(token), by: environment.authenticate)
     }
 }
 

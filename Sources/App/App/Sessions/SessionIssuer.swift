@@ -181,7 +181,7 @@ public struct SessionIssuer: Sendable {
         try await Revocations.publish(
             sessionID: session.id, seconds: remaining + Self.clockMarginSeconds, to: revocationStore,
             prefix: settings.revocationPrefix)
-        await settings.afterRevocation(session.id)
+        settings.localRevocations?.remember(session.id)
         try await store.markPublished(session.id)
     }
 

@@ -11,6 +11,8 @@ public struct SessionSettings: Sendable {
     var hasClients: Bool = false
     /// The cookies that a logout deletes.
     var cookies: [String] = []
+    /// The view of this process's verifier, which learns of each logout before its response is sent.
+    var localRevocations: Revocations?
     /// The claim `client_id` of a login's tokens. The default is the audience.
     public var clientID: String
     /// Returns the lifetimes of tokens. It is called for each response, so that a setting can change them.
@@ -29,8 +31,6 @@ public struct SessionSettings: Sendable {
     ///
     /// `until` is the expiry of the session's access tokens, in milliseconds since 1970.
     public var beforeRevocation: @Sendable (_ sessionID: String, _ until: Int64) async throws -> Void = { _, _ in }
-    /// Runs after a revocation is published, for example to invalidate a cache.
-    public var afterRevocation: @Sendable (_ sessionID: String) async -> Void = { _ in }
 
     /// Creates settings with the default lifetimes.
     ///

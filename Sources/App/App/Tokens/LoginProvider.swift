@@ -16,9 +16,19 @@ public struct LoginProvider: Sendable {
         var allowsAnonymousUsers: Bool = false
         /// True for `APUS_JWT_ISSUER`, whose tokens need `aud`, have no nested claims, and never name a machine.
         var isFromVariable: Bool = false
-        /// The component that issues the tokens, if they belong to the application's own sessions.
-        var component: (any Component.Type)?
+        /// Nil unless the tokens belong to the application's own sessions. The first of `names` is then that of logins.
+        var sessions: Sessions?
         let loadKeys: @Sendable (ComponentEnvironment) async throws -> JSONWebKeySet
+
+        var component: (any Component.Type)? { sessions?.component }
+    }
+
+    /// The facts about the application's own sessions that their issuer and all verifiers share.
+    struct Sessions: Sendable {
+        let component: any Component.Type
+        let settings: SessionSettings
+        let oauthURL: (@Sendable (AppContext) throws -> PublicURL)?
+        let partitionsReadStore: Bool
     }
 
     var issuer: Issuer?
@@ -30,15 +40,30 @@ public struct LoginProvider: Sendable {
     /// Accepts the sessions of a component that calls `app.sessions()`, until they end.
     ///
     /// - Parameters:
+    ///   - issuer: the claim `iss` of a login's tokens. The default is `apus:COMPONENT`.
+    ///   - audience: the claim `aud` of all tokens, without quotes or backslashes. The default is the component's name.
+    ///   - revocationPrefix: precedes the ID of an ended session in the store. The default is `apus/revoked/COMPONENT/`.
     ///   - oauthIssuer: the `PublicURL` of the component's `OAuthRoutes`, if it has them.
+    ///   - oauthURL: returns that URL instead, if only the running process knows it.
+    ///   - partitionsReadStore: with false, a process that runs partitions does not read the store for each request. It
+    ///     then learns of a logout in another process a moment after the response.
     ///   - userPrefix: precedes the ID of a session's user in `Caller.user`. The `SessionIssuer` takes IDs without it.
-    public static func sessions(of component: any Component.Type, oauthIssuer: String? = nil, userPrefix: String = "")
-        -> LoginProvider
-    {
-        let settings: SessionSettings = SessionSettings(of: component.name)
+    public static func sessions(
+        of component: any Component.Type, issuer: String? = nil, audience: String? = nil,
+        revocationPrefix: String? = nil, oauthIssuer: String? = nil,
+        oauthURL: (@Sendable (AppContext) throws -> PublicURL)? = nil, partitionsReadStore: Bool = true,
+        userPrefix: String = ""
+    ) -> LoginProvider {
+        let standard: SessionSettings = SessionSettings(of: component.name)
+        var settings = SessionSettings(
+            issuer: issuer ?? standard.issuer, audience: audience ?? standard.audience,
+            revocationPrefix: revocationPrefix.map { Bytes($0) } ?? standard.revocationPrefix)
+        settings.hasClients = oauthIssuer != nil || oauthURL != nil
+        let sessions = Sessions(
+            component: component, settings: settings, oauthURL: oauthURL, partitionsReadStore: partitionsReadStore)
         let names: [String] = [settings.issuer, oauthIssuer].compactMap(\.self)
         return LoginProvider(
-            issuer: Issuer(names: names, audiences: [settings.audience], component: component) {
+            issuer: Issuer(names: names, audiences: [settings.audience], sessions: sessions) {
                 let keys: String = try await Peer(component.name, key: nil, from: $0).call(SessionIssuer.keysMethod)
                 return try JSONCoding.decode(JSONWebKeySet.self, from: Array(keys.utf8))
             }, userPrefix: userPrefix)

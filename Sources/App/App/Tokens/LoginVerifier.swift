@@ -4,9 +4,35 @@ import ServiceLifecycle
 
 /// Turns the bearer tokens of an application's `LoginProvider`s into callers, on all ports of a process.
 package final class LoginVerifier: Sendable {
-    private typealias Issuer = (
-        rules: LoginProvider.Issuer, tokens: JWTVerifier, revocations: Revocations?, users: UserNamespace
-    )
+    private struct Issuer {
+        let rules: LoginProvider.Issuer
+        let keys: IssuerKeys
+        var tokens: JWTVerifier
+        let revocations: Revocations?
+        /// Whether a client's request reads the store, instead of relying on the watch.
+        let readsStore: Bool
+        let users: UserNamespace
+
+        init(_ rules: LoginProvider.Issuer, of users: UserNamespace, in environment: ComponentEnvironment) {
+            self.rules = rules
+            self.users = users
+            keys = IssuerKeys(of: rules, in: environment)
+            var claimRules = JWTRules(
+                issuers: rules.names.flatMap(JWTRules.names(ofIssuer:)), audiences: rules.audiences)
+            claimRules.acceptsClientAsAudience = !rules.isFromVariable && rules.sessions == nil
+            claimRules.requiresStandardTypes = !claimRules.acceptsClientAsAudience
+            tokens = JWTVerifier(claimRules, keys: keys.published, clock: environment.clock)
+            if rules.sessions != nil {
+                tokens.algorithms = [.es256]
+                tokens.requiresAccessTokenHeader = true
+            }
+            revocations = rules.sessions.map {
+                Revocations(store: environment.store, prefix: $0.settings.revocationPrefix, logger: environment.logger)
+            }
+            let runsPartitions: Bool = environment.runtime()?.data.isPartitioned == true
+            readsStore = !runsPartitions || rules.sessions?.partitionsReadStore == true
+        }
+    }
 
     /// A verified token, with all that its next use needs. It is a class, so that a lookup retains one object.
     private final class Checked: Sendable {
@@ -14,6 +40,7 @@ package final class LoginVerifier: Sendable {
         let caller: Caller
         let verifier: JWTVerifier
         let revocations: Revocations?
+        let readsStore: Bool
         let sessionID: String?
         /// The client whose removal also ends the token.
         let clientID: String?
@@ -23,6 +50,7 @@ package final class LoginVerifier: Sendable {
             self.caller = caller
             verifier = issuer.tokens
             revocations = issuer.revocations
+            readsStore = issuer.readsStore
             sessionID = caller.sessionID
             clientID = caller.isMachine ? token.claims.clientID : nil
         }
@@ -44,26 +72,8 @@ package final class LoginVerifier: Sendable {
         verifiers = providers.compactMap { provider in
             provider.verify.map { ($0, UserNamespace(of: provider, among: providers)) }
         }
-        issuers = providers.compactMap { provider -> Issuer? in
-            guard let rules = provider.issuer else { return nil }
-            let keys: PublishedKeys = PublishedKeys(time: environment.time) {
-                do { return try await rules.loadKeys(environment) } catch {
-                    let cause: String = Task.isCancelled ? "timed out" : ErrorText.describe(error)
-                    environment.logger.warning(
-                        "cannot load the keys of \(rules.names[0])", metadata: ["error": "\(cause)"])
-                    throw error
-                }
-            }
-            var claimRules = JWTRules(
-                issuers: rules.names.flatMap(JWTRules.names(ofIssuer:)), audiences: rules.audiences)
-            claimRules.acceptsClientAsAudience = !rules.isFromVariable
-            claimRules.requiresStandardTypes = rules.isFromVariable
-            let prefix: Bytes? = rules.component.map { SessionSettings(of: $0.name).revocationPrefix }
-            return (
-                rules, JWTVerifier(claimRules, keys: keys, clock: environment.clock),
-                prefix.map { Revocations(store: environment.store, prefix: $0, logger: environment.logger) },
-                UserNamespace(of: provider, among: providers)
-            )
+        issuers = providers.compactMap { provider in
+            provider.issuer.map { Issuer($0, of: UserNamespace(of: provider, among: providers), in: environment) }
         }
         try DeclaredName.checkDistinct(issuers.flatMap(\.rules.names)) { "the issuer \($0) is listed twice" }
         try UserNamespace.checkDisjoint(providers)
@@ -71,39 +81,50 @@ package final class LoginVerifier: Sendable {
 
     var services: [any Service] { issuers.compactMap(\.revocations) }
 
+    /// The services that keep the keys of the application's own sessions at hand.
+    var prefetchers: [any Service] {
+        issuers.compactMap { issuer in
+            issuer.rules.component.map { issuer.keys.prefetching(from: $0.name, in: AppContext(environment)) }
+        }
+    }
+
+    package var authenticate: Caller.Authenticate { { try await self.caller(for: $0) } }
+
+    func revocations(of component: String) -> Revocations? {
+        issuers.first { $0.rules.component?.name == component }?.revocations
+    }
+
     /// Begins to fetch the keys of the outside providers. The first request then need not wait for them, and the log
     /// shows a wrong issuer at the start. The components that issue sessions are not running yet.
     func preloadKeys() {
-        for issuer in issuers where issuer.rules.component == nil { issuer.tokens.keys.preload() }
+        for issuer in issuers where issuer.rules.component == nil { issuer.keys.published.preload() }
     }
 
     /// Returns the caller of a token. An unknown one that is not a JWT is anonymous, so that a route can have API keys.
     ///
+    /// - Parameter isForwarded: whether a peer sends it, whose request has just been checked against the store.
     /// - Throws: `Problem` 401 for a rejected token, and 503 while keys or revocations are unavailable; a verifier's error.
-    package func caller(for text: String) async throws -> Caller {
+    package func caller(for text: String, isForwarded: Bool = false) async throws -> Caller {
         do {
             guard let known = checked[text], try known.verifier.recheck(known.token) else {
-                return try await verify(text)
+                return try await verify(text, isForwarded: isForwarded)
             }
-            return try await admit(known)
+            return try await admit(known, isForwarded: isForwarded)
         } catch {
-            throw TokenVerifier.problem(for: error, realm: nil)
+            throw Problem.ofTokenCheck(error)
         }
     }
 
     /// It is not inlined, so that a cached token needs only a small async frame.
     @inline(never)
-    private func verify(_ text: String) async throws -> Caller {
+    private func verify(_ text: String, isForwarded: Bool) async throws -> Caller {
         let parsed: Result<JSONWebToken, any Error> = Result { try JSONWebToken(text) }
         let token: JSONWebToken? = try? parsed.get()
         let name: String = token?.claimedIssuer ?? ""
-        let index: Int? =
-            issuers.firstIndex { $0.rules.names.contains(name) }
-            ?? issuers.firstIndex { $0.tokens.issuers.contains(name) }
-        if let token, let index {
-            let known: Checked = try await check(token, of: index)
+        if let token, let issuer = try await issuer(named: name) {
+            let known: Checked = try await check(token, of: issuer)
             checked.remember(text, known)
-            return try await admit(known)
+            return try await admit(known, isForwarded: isForwarded)
         }
         for (verify, users) in verifiers {
             // A call to a peer must not pass the token on, or it would be verified without end.
@@ -119,8 +140,18 @@ package final class LoginVerifier: Sendable {
         throw TokenError.issuer
     }
 
-    private func check(_ token: JSONWebToken, of index: Int) async throws -> Checked {
-        let issuer: Issuer = issuers[index]
+    private func issuer(named name: String) async throws -> Issuer? {
+        if let issuer = issuers.first(where: { $0.rules.names.contains(name) }) { return issuer }
+        if let issuer = issuers.first(where: { $0.tokens.issuers.contains(name) }) { return issuer }
+        for var issuer in issuers {
+            guard try await issuer.rules.sessions?.oauthURL?(AppContext(environment)).text == name else { continue }
+            issuer.tokens.issuers = [name]
+            return issuer
+        }
+        return nil
+    }
+
+    private func check(_ token: JSONWebToken, of issuer: Issuer) async throws -> Checked {
         do {
             let (verified, members) = try await issuer.tokens.verify(token)
             return Checked(verified, of: try caller(of: verified.claims, members, from: issuer), from: issuer)
@@ -155,9 +186,14 @@ package final class LoginVerifier: Sendable {
         }
         let nested = LoginClaims(members)
         var texts: [String: String] = nested.texts
-        texts[Caller.machineClaim] = nested.isMachine || claims.isOfGoogleServiceAccount ? "true" : nil
+        var scopes: [String]? = nested.scopes(in: rules.scopeClaims)
+        // A user who logs in may choose any name, including that of the token's client.
+        let isLogin: Bool = claims.issuer == rules.sessions?.settings.issuer
+        texts[Caller.machineClaim] = !isLogin && (nested.isMachine || claims.isOfGoogleServiceAccount) ? "true" : nil
         texts[SessionSettings.componentClaim] = rules.component?.name
-        let caller = Caller(user: user, scopes: nested.scopes(in: rules.scopeClaims), claims: texts)
+        // An OAuth client is always limited to its scopes, even if it has none.
+        if rules.sessions != nil, !isLogin { scopes = scopes ?? [] }
+        let caller = Caller(user: user, scopes: scopes, claims: texts)
         // The ID of a session is checked when it begins, because another source's user may exchange a token for one.
         return try rules.component == nil ? place(caller, in: issuer.users) : issuer.users.addingPrefix(to: caller)
     }
@@ -171,12 +207,15 @@ package final class LoginVerifier: Sendable {
     }
 
     @inline(__always)
-    private func admit(_ known: Checked) async throws -> Caller {
+    private func admit(_ known: Checked, isForwarded: Bool) async throws -> Caller {
         guard let revocations = known.revocations else { return known.caller }
-        guard let id = known.sessionID, try await !revocations.contains(sessionID: id) else {
+        let readsStore: Bool = known.readsStore && !isForwarded
+        guard let id = known.sessionID, try await !revocations.contains(sessionID: id, readsStore: readsStore) else {
             throw TokenError.revoked
         }
-        if let client = known.clientID, try await revocations.contains(sessionID: client) { throw TokenError.revoked }
+        if let client = known.clientID, try await revocations.contains(sessionID: client, readsStore: readsStore) {
+            throw TokenError.revoked
+        }
         return known.caller
     }
 
@@ -197,7 +236,11 @@ extension AppRuntime {
         let environment: ComponentEnvironment = makeEnvironment(for: ComponentInstance(layout.application))
         let verifier: LoginVerifier = try LoginVerifier(providers, in: environment)
         if preloadsKeys { verifier.preloadKeys() }
-        settings.host.authenticate = { try await verifier.caller(for: $0) }
-        return verifier.services
+        settings.verifier = verifier
+        // Only an RPC call has that value, and those on the private port come from peers.
+        settings.host.authenticate = {
+            try await verifier.caller(for: $0, isForwarded: Caller.incomingAuthorization != nil)
+        }
+        return verifier.services + (preloadsKeys ? verifier.prefetchers : [])
     }
 }

@@ -6,7 +6,7 @@ public import ServiceLifecycle
 /// Sessions that have ended before their access tokens expire.
 ///
 /// Each is a key in the coordination store, with a lease for the tokens' remaining lifetime. Every token check reads that
-/// key, or a shared cache of it, so a logout applies to every service as soon as it returns. While the store is
+/// key, so a logout applies to every service as soon as it returns. While the store is
 /// unavailable, the set last seen through the watch decides, so a logout is missed until the store
 /// responds again. A session that this object knows stays ended until its tokens expire, even if the store loses its key.
 public final class Revocations: Service, Sendable {
@@ -19,7 +19,7 @@ public final class Revocations: Service, Sendable {
 
     /// The store is unavailable, and has never been read.
     public struct UnavailableError: Error {
-        /// The error of the store or the cache.
+        /// The error of the store.
         public let cause: any Error
     }
 
@@ -27,27 +27,17 @@ public final class Revocations: Service, Sendable {
     private let store: any CoordinationStore
     /// Whether a check never waits, so that it needs no deadline.
     private let isStoreInMemory: Bool
-    private let readsStore: Bool
     private let prefix: Bytes
-    private let cache: (@Sendable (String) async throws -> Bool?)?
     private let time: TimeSource
     private let logger: Logger
 
     /// Creates the view of the revocations under one prefix.
     ///
-    /// - Parameters:
-    ///   - prefix: precedes the ID of a session in its key, such as `tickets/revoked/`.
-    ///   - cache: returns a cached result of `isPublished` for a session. The publisher must invalidate it.
-    ///   - readsStore: with false, checks use the watched set instead of a remote store, so a logout applies a moment later.
-    public init(
-        store: any CoordinationStore, prefix: Bytes, cache: (@Sendable (String) async throws -> Bool?)? = nil,
-        readsStore: Bool = true, time: TimeSource = .continuous, logger: Logger
-    ) {
+    /// - Parameter prefix: precedes the ID of a session in its key, such as `tickets/revoked/`.
+    public init(store: any CoordinationStore, prefix: Bytes, time: TimeSource = .continuous, logger: Logger) {
         self.store = store
         self.prefix = prefix
-        isStoreInMemory = cache == nil && store is EmbeddedStore
-        self.readsStore = readsStore || store is EmbeddedStore
-        self.cache = cache
+        isStoreInMemory = store is EmbeddedStore
         self.time = time
         self.logger = logger
     }
@@ -56,13 +46,17 @@ public final class Revocations: Service, Sendable {
     ///
     /// - Throws: `UnavailableError`, `CancellationError`.
     public func contains(sessionID: String) async throws -> Bool {
-        // The memory covers for a store that has lost data, and for a cache that has missed an invalidation.
+        try await contains(sessionID: sessionID, readsStore: true)
+    }
+
+    /// - Parameter readsStore: with false, the watched set decides once it is complete, so a logout applies a moment later.
+    func contains(sessionID: String, readsStore: Bool) async throws -> Bool {
+        // The memory covers for a store that has lost data.
         let (isKnown, isComplete) = sessions.withLock { ($0.contains(sessionID), $0.isComplete) }
         if isKnown || (isComplete && (!readsStore || Self.trustsWatch)) { return isKnown }
         do {
             guard try await read(sessionID) else { return false }
-            let now: MonotonicTime = time.now()
-            sessions.withLock { $0.insert(sessionID, seconds: nil, isPublished: false, at: now) }
+            remember(sessionID)
             return true
         } catch {
             try Task.checkCancellation()
@@ -76,9 +70,14 @@ public final class Revocations: Service, Sendable {
     private func read(_ sessionID: String) async throws -> Bool {
         if isStoreInMemory { return try await Self.isPublished(sessionID, in: store, prefix: prefix) }
         return try await Deadline.within(Self.readTimeout, on: time) {
-            if let cache { return try await cache(sessionID) == true }
-            return try await Self.isPublished(sessionID, in: store, prefix: prefix)
+            try await Self.isPublished(sessionID, in: store, prefix: prefix)
         }
+    }
+
+    /// Adds a session that has ended, without waiting for the watch to report it.
+    func remember(_ sessionID: String) {
+        let now: MonotonicTime = time.now()
+        sessions.withLock { $0.insert(sessionID, seconds: nil, isPublished: false, at: now) }
     }
 
     /// Whether the session is in the set that decides while the store is unavailable.
@@ -88,7 +87,7 @@ public final class Revocations: Service, Sendable {
     ///
     /// - Parameter seconds: the remaining lifetime of its last token.
     /// - Throws: the error of the store.
-    public static func publish(sessionID: String, seconds: Int64, to store: any CoordinationStore, prefix: Bytes)
+    static func publish(sessionID: String, seconds: Int64, to store: any CoordinationStore, prefix: Bytes)
         async throws
     {
         let lease = try await store.grantLease(ttlSeconds: max(1, seconds))
@@ -98,7 +97,7 @@ public final class Revocations: Service, Sendable {
     /// Reads from the store whether a session has ended.
     ///
     /// - Throws: the error of the store.
-    public static func isPublished(_ sessionID: String, in store: any CoordinationStore, prefix: Bytes) async throws
+    static func isPublished(_ sessionID: String, in store: any CoordinationStore, prefix: Bytes) async throws
         -> Bool
     {
         try await store.get(prefix + Bytes(sessionID)) != nil

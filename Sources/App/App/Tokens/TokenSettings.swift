@@ -2,14 +2,8 @@ public import ApusSecurity
 
 /// The rules of a `TokenVerifier`, beyond the signature and the standard claims.
 public struct TokenSettings: Sendable {
-    /// The realm in `WWW-Authenticate`, without quotes or backslashes; nil for none.
-    public var realm: String?
     /// The sessions that have ended. If it is set, every token needs the claim `sid`.
     public var revocations: Revocations?
-    /// Returns a further accepted issuer that is not known at the start, such as the URL of a server on any free port.
-    public var furtherIssuer: (@Sendable () async throws -> String)?
-    /// Whether a caller whose `scopes` are nil has all scopes instead of none.
-    public var grantsAllScopesByDefault: Bool = false
     /// Whether an anonymous sign-in of Supabase or Firebase names a user. By default, its caller is `anonymous`.
     public var allowsAnonymousUsers: Bool = false
     /// Returns the caller for verified claims and their `sid`, or `anonymous` if they name no user. It may throw `TokenError`.

@@ -21,39 +21,12 @@ public final class TokenVerifier: Sendable {
 
     /// Returns the user of a request, whose token must have `scope` unless that is nil.
     ///
-    /// - Throws: `Problem` 403 if the scope is missing; the errors of `caller(authorization:)`.
+    /// - Throws: `Problem` 400 for several `Authorization` headers, 401 without a bearer token, and 403 for a token that
+    ///   lacks a user or the scope.
     public func caller(of request: Request, needing scope: String?) async throws -> Caller {
         let caller = try await caller(token: token(in: request.headers[values: .authorization]), needsUser: true)
-        if let scope, !(caller.scopes?.contains(scope) ?? settings.grantsAllScopesByDefault) {
-            throw insufficientScope(scope)
-        }
+        if let scope, caller.scopes?.contains(scope) != true { throw Problem.insufficientScope(scope) }
         return caller
-    }
-
-    /// Returns the claims of a request's token, which passes the same checks but need not belong to a user.
-    ///
-    /// - Throws: `Problem` 400 for several `Authorization` headers, and 401 without a bearer token.
-    public func claims(of request: Request) async throws -> JWTClaims {
-        do {
-            return try await accept(token(in: request.headers[values: .authorization])).claims
-        } catch {
-            throw Self.problem(for: error, realm: settings.realm)
-        }
-    }
-
-    /// Returns the `Problem` 403 `insufficient-scope` for a token that lacks `scope`.
-    public func insufficientScope(_ scope: String) -> Problem {
-        Problem(
-            "insufficient-scope", status: 403, title: "Insufficient Scope",
-            detail: "The access token lacks the scope \"\(scope)\".",
-            headers: Self.challenge(["error": "insufficient_scope", "scope": scope], realm: settings.realm))
-    }
-
-    /// Returns the user that the values of the `Authorization` header name.
-    ///
-    /// - Throws: `Problem` 400 for several values, 401 without a bearer token, and 403 for a token without a user.
-    public func caller(authorization: [String]) async throws -> Caller {
-        try await caller(token: token(in: authorization), needsUser: true)
     }
 
     /// Returns the caller of a token, for `HostSettings.authenticate`.
@@ -61,9 +34,9 @@ public final class TokenVerifier: Sendable {
     /// A token without a user is anonymous. So is one that is not a JWT, so that a route can have API keys.
     public func caller(for token: String) async throws -> Caller { try await caller(token: token, needsUser: false) }
 
-    package func caller(token: String, needsUser: Bool = true) async throws -> Caller {
+    private func caller(token: String, needsUser: Bool) async throws -> Caller {
         do {
-            let caller: Caller = try await accept(token).caller
+            let caller: Caller = try await accept(token)
             if needsUser, caller.subject == nil {
                 throw Problem.forbidden("This access token does not belong to a user.")
             }
@@ -72,13 +45,12 @@ public final class TokenVerifier: Sendable {
             return caller
         } catch {
             if !needsUser, error as? TokenError == .malformed { return .anonymous }
-            throw Self.problem(for: error, realm: settings.realm)
+            throw Problem.ofTokenCheck(error)
         }
     }
 
-    @inline(__always)
-    private func accept(_ token: String) async throws -> (caller: Caller, claims: JWTClaims) {
-        let claims = if let known = try? tokens.remembered(token) { known } else { try await verify(token) }
+    private func accept(_ token: String) async throws -> Caller {
+        let claims: JWTClaims = try await tokens.verify(token)
         let sessionID = claims[Caller.sessionClaim]
         let isGuest: Bool = claims.isAnonymousSignIn && !settings.allowsAnonymousUsers
         let caller: Caller = isGuest ? .anonymous : try settings.identify(claims, sessionID)
@@ -91,13 +63,7 @@ public final class TokenVerifier: Sendable {
                 throw TokenError.revoked
             }
         }
-        return (caller, claims)
-    }
-
-    private func verify(_ token: String) async throws -> JWTClaims {
-        var tokens = tokens
-        if let issuer = try await settings.furtherIssuer?() { tokens.issuers.append(issuer) }
-        return try await tokens.verify(token)
+        return caller
     }
 
     private func token(in authorization: [String]) throws -> String {
@@ -105,40 +71,12 @@ public final class TokenVerifier: Sendable {
             throw Problem(
                 "invalid-request", status: 400, title: "Invalid Request",
                 detail: "There is more than one Authorization header.",
-                headers: Self.challenge(["error": "invalid_request"], realm: settings.realm))
+                headers: ["WWW-Authenticate": #"Bearer error="invalid_request""#])
         }
         guard let header = authorization.first, let token = AuthorizationHeader.bearerToken(in: header) else {
-            // By RFC 6750, 3.1, this challenge has no error code.
-            throw Problem(
-                "token-missing", status: 401, title: "Token Missing",
-                detail: "Send the access token in the header Authorization: Bearer <token>.",
-                headers: Self.challenge([:], realm: settings.realm))
+            throw Problem.tokenMissing()
         }
         return token
-    }
-
-    static func problem(for error: any Error, realm: String?) -> any Error {
-        func unavailable(_ what: String) -> Problem {
-            .unavailable(
-                "The access token cannot be verified at the moment: \(what) are unavailable.", policy: "token-check",
-                retryAfter: .seconds(1))
-        }
-        return switch error {
-        case let rejection as TokenError:
-            Problem(
-                "invalid-token", status: 401, title: "Invalid Token",
-                detail: "The access token was rejected: \(rejection.detail).",
-                headers: challenge(["error": "invalid_token", "error_description": rejection.detail], realm: realm))
-        case is PublishedKeys.Unavailable: unavailable("the signing keys")
-        case is Revocations.UnavailableError: unavailable("the revoked sessions")
-        default: error
-        }
-    }
-
-    private static func challenge(_ parameters: KeyValuePairs<String, String>, realm: String?) -> [String: String] {
-        let realm: [String] = realm.map { [" realm=\"\($0)\""] } ?? []
-        let others: [String] = parameters.map { " \($0.key)=\"\($0.value)\"" }
-        return ["WWW-Authenticate": "Bearer" + (realm + others).joined(separator: ",")]
     }
 }
 

@@ -61,6 +61,7 @@ final class Harness: Sendable {
         environment.clock = clock.wall
         environment.secrets = secrets
         environment.login = port.app.login
+        environment.authenticate = { [port] in try await port.caller(for: $0) }
         environment.hostSettings.hasMillisecondDates = port.app.hasMillisecondDates
         environment.transport = ProcessTransport(harness: self, lifetime: nil)
         environment.dependencies = script.dependencies

@@ -24,6 +24,7 @@ final class TestPort: Sendable {
 
     private struct Built {
         let contexts: [ComponentContext]
+        let verifier: LoginVerifier
         let respond: Respond
     }
 
@@ -75,6 +76,10 @@ final class TestPort: Sendable {
         } catch let error as ResilienceError where error.code == .deadlineExceeded { throw TestResponse.endless }
     }
 
+    func caller(for token: String) async throws -> Caller {
+        try await built.withLock { $0?.verifier }?.caller(for: token) ?? .anonymous
+    }
+
     /// Drops the handlers, which hold the harness.
     func close() { built.withLock { $0 = nil } }
 
@@ -89,12 +94,12 @@ final class TestPort: Sendable {
             let environment: ComponentEnvironment = harness.environment(of: app.name, database: nil)
             let verifier: LoginVerifier = try LoginVerifier([own] + app.login, in: environment)
             var settings: HostSettings = HostSettings()
-            settings.authenticate = { try await verifier.caller(for: $0) }
+            settings.authenticate = verifier.authenticate
             (settings.minConcurrentRequests, settings.maxConcurrentRequests) = (Self.maxRequests, Self.maxRequests)
             let respond: Respond = try PublicPort.host(
                 app, id: app.name, of: contexts, settings: settings, innermost: [TypedCall()]
             ).responder(on: harness.clock.timeouts)
-            built = Built(contexts: contexts, respond: respond)
+            built = Built(contexts: contexts, verifier: verifier, respond: respond)
             return respond
         }
     }
