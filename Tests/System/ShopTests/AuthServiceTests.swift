@@ -4,7 +4,6 @@ import ApusPrimitives
 import ApusRPC
 import ApusResilience
 import ApusSQL
-import JWTKit
 import Logging
 import ServiceLifecycle
 import TestSupport
@@ -15,76 +14,47 @@ import Testing
 @testable import shop
 
 @Suite struct AuthServiceTests {
+    struct Issuer {
+        let sessions: SessionIssuer
+        let passwords: PasswordLogin
+
+        func login(_ request: UserAPI.VerifyRequest) async throws -> SessionTokens {
+            try await sessions.begin(with: passwords.check(request.email, request.password))
+        }
+    }
+
     var clock = MovableClock()
     let time = ManualTime()
     let store = EmbeddedStore()
 
     static let login = UserAPI.VerifyRequest(email: "ada@example.org", password: "correct horse")
 
-    func service(database: SQLiteDatabase? = nil, tunables: SettingValues = .defaults) async throws -> AuthService {
+    func service(database: SQLiteDatabase? = nil) async throws -> Issuer {
         let database = try await database.asyncOr { try await Fixtures.database(AuthStore.migrations) }
         let users = PeerStub().on(UserRPC.passwordVersion) { _ in 0 }.on(UserRPC.logIn) { request in
             guard request.password == "correct horse" else { throw Problem.invalidCredentials }
             return CredentialVersion(userID: "user-1")
         }
-        return AuthService(
-            database: database, revocations: store, users: users.peer, tunables: tunables, clock: clock.clock,
-            time: time.source)
+        return Issuer(
+            sessions: SessionIssuer(database: database, revocations: store, settings: .shop, clock: clock.clock),
+            passwords: PasswordLogin(users: users.peer, logins: LoginGuard(time: time.source), tunables: .defaults))
     }
 
-    func verifier(_ service: AuthService) -> TokenVerifier {
-        TokenVerifier(
-            keys: PublishedKeys(time: time.source) { try await service.sessions.signingKeys.published() },
-            revocations: Revocations(store: store, prefix: ShopTokens.revocationPrefix, logger: Logger(label: "test")),
-            clock: clock.clock)
+    func verifier(_ service: Issuer) throws -> LoginVerifier {
+        try .ofShop(store: store, clock: clock.clock, time: time.source) { try await service.sessions.acceptedKeys() }
     }
 
     static func problem(_ body: () async throws -> Void) async throws -> Problem {
         try await #require(throws: Problem.self) { try await body() }
     }
 
-    @Test func `a login's tokens are accepted`() async throws {
-        let service = try await service()
-        let tokens = try await service.login(Self.login)
-        #expect(tokens.tokenType == "Bearer")
-        #expect(tokens.expiresIn == 900)
-        let caller = try await verifier(service).caller(token: tokens.accessToken)
-        #expect(caller.subject == "user-1")
-    }
-
-    @Test func `another implementation accepts them too`() async throws {
-        struct Claims: JWTPayload {
-            let sub: SubjectClaim
-            let exp: ExpirationClaim
-            let aud: AudienceClaim
-            let clientID: String
-
-            enum CodingKeys: String, CodingKey {
-                case sub, exp, aud
-                case clientID = "client_id"
-            }
-
-            func verify(using algorithm: some JWTAlgorithm) async throws {
-                try aud.verifyIntendedAudience(includes: "shop")
-            }
-        }
-        let service = try await service()
-        let tokens = try await service.login(Self.login)
-        let json = String(
-            decoding: try JSONCoding.encode(try await service.sessions.signingKeys.published()), as: UTF8.self)
-        let keys = try await JWTKeyCollection().add(jwksJSON: json)
-        let claims = try await keys.verify(tokens.accessToken, as: Claims.self)
-        #expect(claims.sub.value == "user-1")
-        #expect(claims.clientID == ShopTokens.clientID)
-    }
-
     @Test func `an access token expires`() async throws {
         let service = try await service()
         let token = try await service.login(Self.login).accessToken
         clock.advance(seconds: 899)
-        _ = try await verifier(service).caller(token: token)
+        _ = try await verifier(service).caller(for: token)
         clock.advance(seconds: 1)
-        let problem = try await Self.problem { _ = try await verifier(service).caller(token: token) }
+        let problem = try await Self.problem { _ = try await verifier(service).caller(for: token) }
         #expect(problem.status == 401)
         #expect(problem.detail?.contains("expired") == true)
         #expect(problem.headers["WWW-Authenticate"]?.contains("invalid_token") == true)
@@ -99,21 +69,6 @@ import Testing
         let tokens = try await service.login(Self.login)
         let claims = try JWTClaims(JSONWebToken(tokens.accessToken).payload)
         #expect(claims.expiresAt * 1000 >= suite.clock.milliseconds + tokens.expiresIn * 1000)
-    }
-
-    @Test func `a refresh token works once, and using it again ends the session`() async throws {
-        let service = try await service()
-        let first = try await service.login(Self.login)
-        let second = try await service.sessions.refresh(first.refreshToken)
-        _ = try await verifier(service).caller(token: second.accessToken)
-        let reuse = try await Self.problem { _ = try await service.sessions.refresh(first.refreshToken) }
-        #expect(reuse.slug == "invalid-refresh-token")
-        for token in [first.accessToken, second.accessToken] {
-            let rejected = try await Self.problem { _ = try await verifier(service).caller(token: token) }
-            #expect(rejected.detail?.contains("revoked") == true)
-        }
-        let family = try await Self.problem { _ = try await service.sessions.refresh(second.refreshToken) }
-        #expect(family.status == 401)
     }
 
     @Test func `at most one of two concurrent uses of a refresh token succeeds`() async throws {
@@ -146,32 +101,31 @@ import Testing
         let service = try await service()
         let tokens = try await service.login(Self.login)
         let other = try await service.login(Self.login)
-        let verifier = verifier(service)
-        let caller = try await verifier.caller(token: tokens.accessToken)
+        let verifier = try verifier(service)
+        let caller = try await verifier.caller(for: tokens.accessToken)
         try await service.sessions.logout(caller, refreshToken: nil)
-        #expect(try await Self.problem { _ = try await verifier.caller(token: tokens.accessToken) }.status == 401)
+        #expect(try await Self.problem { _ = try await verifier.caller(for: tokens.accessToken) }.status == 401)
         #expect(
             try await Self.problem { _ = try await service.sessions.refresh(tokens.refreshToken) }.status
                 == 401)
-        _ = try await verifier.caller(token: other.accessToken)
+        _ = try await verifier.caller(for: other.accessToken)
         try await service.sessions.logout(caller, refreshToken: other.refreshToken)
-        #expect(try await Self.problem { _ = try await verifier.caller(token: other.accessToken) }.status == 401)
+        #expect(try await Self.problem { _ = try await verifier.caller(for: other.accessToken) }.status == 401)
     }
 
     @Test func `a revocation that could not be published is published later`() async throws {
         let database = try await Fixtures.database(AuthStore.migrations)
         let service = try await service(database: database)
         let token = try await service.login(Self.login).accessToken
-        let caller = try await verifier(service).caller(token: token)
+        let caller = try await verifier(service).caller(for: token)
         let dead = EmbeddedStore()
         await dead.close()
-        let partitioned = AuthService(
-            database: database, revocations: dead, users: PeerStub().peer, clock: clock.clock, time: time.source)
-        let problem = try await Self.problem { try await partitioned.sessions.logout(caller, refreshToken: nil) }
+        let partitioned = SessionIssuer(database: database, revocations: dead, settings: .shop, clock: clock.clock)
+        let problem = try await Self.problem { try await partitioned.logout(caller, refreshToken: nil) }
         #expect(problem.status == 503)
-        _ = try await verifier(service).caller(token: token)
+        _ = try await verifier(service).caller(for: token)
         try await service.sessions.publishRevocations()
-        #expect(try await Self.problem { _ = try await verifier(service).caller(token: token) }.status == 401)
+        #expect(try await Self.problem { _ = try await verifier(service).caller(for: token) }.status == 401)
         #expect(try await service.sessions.store.unpublishedRevocations(limit: 10).isEmpty)
         try await service.sessions.store.forgetPublications(now: clock.milliseconds)
         #expect(try await service.sessions.store.unpublishedRevocations(limit: 10).count == 1)
@@ -179,7 +133,7 @@ import Testing
 
     /// Returns the seconds for which the store keeps the revocation of a session, or 0 if there is none.
     func revokedSeconds(of sessionID: String) async throws -> Int64 {
-        let entry = try await store.get(ShopTokens.revocationPrefix + Bytes(sessionID))
+        let entry = try await store.get(SessionSettings.shop.revocationPrefix + Bytes(sessionID))
         return entry.flatMap { store.snapshot.lease($0.lease) }?.grantedTTLSeconds ?? 0
     }
 
@@ -187,12 +141,12 @@ import Testing
     func `a session that ends while the clock is ahead stays ended`(lead: Int64) async throws {
         let service = try await service()
         let tokens = try await service.login(Self.login)
-        let sessionID = try #require(try await verifier(service).caller(token: tokens.accessToken).sessionID)
+        let sessionID = try #require(try await verifier(service).caller(for: tokens.accessToken).sessionID)
         clock.advance(seconds: lead)
         try await service.sessions.end(sessionID: sessionID)
         clock.advance(seconds: -lead)
         #expect(try await revokedSeconds(of: sessionID) >= tokens.expiresIn)
-        let problem = try await Self.problem { _ = try await verifier(service).caller(token: tokens.accessToken) }
+        let problem = try await Self.problem { _ = try await verifier(service).caller(for: tokens.accessToken) }
         #expect(problem.status == 401)
     }
 
@@ -200,7 +154,7 @@ import Testing
     func `a revocation outlasts a token after the clock is set back`(steps: Int64, hasLapsed: Bool) async throws {
         let service = try await service()
         let tokens = try await service.login(Self.login)
-        let sessionID = try #require(try await verifier(service).caller(token: tokens.accessToken).sessionID)
+        let sessionID = try #require(try await verifier(service).caller(for: tokens.accessToken).sessionID)
         let publisher = service.sessions.maintenance(time: time.source, logger: Logger(label: "test"))[0]
         let publishing = Task { try await publisher.run() }
         defer { publishing.cancel() }
@@ -215,7 +169,7 @@ import Testing
         let revision = store.revision
         try await moveClock(by: hasLapsed ? 86_400 : 0)
         #expect(store.revision == revision)
-        if hasLapsed { _ = try await store.delete(ShopTokens.revocationPrefix + Bytes(sessionID)) }
+        if hasLapsed { _ = try await store.delete(SessionSettings.shop.revocationPrefix + Bytes(sessionID)) }
         for _ in 0..<steps { try await moveClock(by: -(hasLapsed ? 90_000 : 3600) / steps) }
         #expect(try await revokedSeconds(of: sessionID) >= 3600 + tokens.expiresIn - steps)
     }

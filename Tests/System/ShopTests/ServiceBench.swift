@@ -131,7 +131,7 @@ struct ServiceBench: Sendable {
     func newMerchant() async throws -> String {
         let (id, tokens) = try await newUser()
         let now = clock.milliseconds
-        _ = try await UserStore(database: database(.user)).update(id, now: now) { $0.setMerchant(true, now: now) }
+        _ = try await UserStore(database: database(.user)).update(id) { $0.setMerchant(true, now: now) }
         return tokens.accessToken
     }
 

@@ -85,7 +85,7 @@ struct ShopAppTests {
     }
 }
 
-/// A client of the public routes. They verify the shop's own tokens, so it logs in instead of using `as:`.
+/// A client of the public routes, which signs up and logs in.
 private struct Buyer {
     struct ListedOrder: Decodable {
         let id: String

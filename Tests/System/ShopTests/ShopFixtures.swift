@@ -43,7 +43,7 @@ extension Problem {
         Problem(
             "invalid-token", status: 401, title: "Invalid Token", detail: "The access token was rejected: \(detail).",
             headers: [
-                "WWW-Authenticate": #"Bearer realm="shop", error="invalid_token", error_description="\#(detail)""#
+                "WWW-Authenticate": #"Bearer error="invalid_token", error_description="\#(detail)""#
             ])
     }
 }

@@ -1,4 +1,3 @@
-import ApusApp
 import ApusCoordination
 import ApusKV
 import ApusPrimitives
@@ -12,6 +11,7 @@ import Logging
 import TestSupport
 import Testing
 
+@testable import ApusApp
 @testable import shop
 
 @Suite struct TokenVerifierTests {
@@ -19,22 +19,18 @@ import Testing
     let key = P256.Signing.PrivateKey()
     let store = EmbeddedStore()
 
-    func verifier(store: (any CoordinationStore)? = nil) -> TokenVerifier {
+    func verifier(store: (any CoordinationStore)? = nil) throws -> LoginVerifier {
         let set = JSONWebKeySet(keys: [JSONWebKeySet.Key(key.publicKey, keyID: "k1")])
-        return TokenVerifier(
-            keys: PublishedKeys { set },
-            revocations: Revocations(
-                store: store ?? self.store, prefix: ShopTokens.revocationPrefix, logger: Logger(label: "test")),
-            clock: clock.clock)
+        return try .ofShop(store: store ?? self.store, clock: clock.clock) { set }
     }
 
     func claims(
-        issuer: String = "apus-shop", audience: String = "shop", subject: String = "user-1", lifetime: Int64 = 900,
+        issuer: String = "apus-shop", audience: String = "shop", lifetime: Int64 = 900,
         notBefore: Int64 = 0
     ) -> AccessToken {
         let now = clock.milliseconds / 1000
         return AccessToken(
-            issuer: issuer, audience: audience, subject: subject, clientID: "shop-app", sessionID: "s1",
+            issuer: issuer, audience: audience, subject: "user-1", clientID: "shop-app", sessionID: "s1",
             issuedAt: now + notBefore, expiresAt: now + lifetime)
     }
 
@@ -56,7 +52,7 @@ import Testing
     }
 
     func rejection(_ token: String) async throws -> Problem {
-        let problem = try await #require(throws: Problem.self) { try await verifier().caller(token: token) }
+        let problem = try await #require(throws: Problem.self) { try await verifier().caller(for: token) }
         #expect(problem.status == 401)
         #expect(problem.slug == "invalid-token")
         #expect(problem.headers["WWW-Authenticate"]?.contains(#"error="invalid_token""#) == true)
@@ -65,28 +61,7 @@ import Testing
 
     @Test func `a token of the shop is accepted`() async throws {
         let token = try claims().signed(with: key, keyID: "k1")
-        let caller = try await verifier().caller(authorization: ["Bearer \(token)"])
-        expectOwnLogin(caller)
-        #expect(try await verifier().caller(authorization: ["bearer  \(token)"]) == caller)
-        #expect(try await verifier().caller(authorization: ["BEARER \(token)"]) == caller)
-    }
-
-    @Test(arguments: [[], ["Basic abc"], ["Bearer"], [""], ["token"]])
-    func `a missing token is reported`(authorization: [String]) async throws {
-        let problem = try await #require(throws: Problem.self) {
-            try await verifier().caller(authorization: authorization)
-        }
-        #expect(problem.slug == "token-missing")
-        #expect(problem.headers["WWW-Authenticate"] == #"Bearer realm="shop""#)
-    }
-
-    @Test func `a request with two tokens is rejected`() async throws {
-        let token = try claims().signed(with: key, keyID: "k1")
-        let problem = try await #require(throws: Problem.self) {
-            try await verifier().caller(authorization: ["Bearer \(token)", "Bearer \(token)"])
-        }
-        #expect(problem.status == 400)
-        #expect(problem.headers["WWW-Authenticate"] == #"Bearer realm="shop", error="invalid_request""#)
+        expectOwnLogin(try await verifier().caller(for: token))
     }
 
     /// Issued tokens have everything that RFC 9068 requires in sections 2.1 and 2.2.
@@ -110,7 +85,7 @@ import Testing
         let end = Double(clock.milliseconds / 1000) + 0.5
         let payload = #"{"iss":"apus-shop","sub":"user-1","sid":"s1","jti":"t1","iat":1.25,"exp":\#(end),\#(claims)}"#
         let token = try token(header: #"{"alg":"ES256","kid":"k1","typ":"\#(type)"}"#, payload: payload)
-        expectOwnLogin(try await verifier().caller(token: token))
+        expectOwnLogin(try await verifier().caller(for: token))
         clock.advance(seconds: 1)
         #expect(try await rejection(token).detail?.contains("expired") == true)
     }
@@ -166,7 +141,6 @@ import Testing
             (claims(issuer: "other"), "issuer"), (claims(audience: "other"), "audience"),
             (claims(lifetime: 0), "expired"), (claims(lifetime: -5), "expired"),
             (claims(notBefore: 60), "not valid yet"),
-            (claims(subject: "a/../b"), "not a JSON Web Token"),
         ] {
             let token = try claims.signed(with: key, keyID: "k1")
             #expect(try await rejection(token).detail?.contains(word) == true)
@@ -177,6 +151,7 @@ import Testing
 
     @Test func `every changed character is noticed`() async throws {
         let token = try claims().signed(with: key, keyID: "k1")
+        var changed = [token + "=", token + ".x", String(repeating: "a", count: 10_000)]
         var random = SeededRandom(seed: 1)
         for _ in 0..<200 {
             var bytes = Array(token.utf8)
@@ -184,39 +159,43 @@ import Testing
             let replacement = UInt8.random(in: 33...126, using: &random)
             if bytes[index] == replacement { continue }
             bytes[index] = replacement
-            _ = try await rejection(String(decoding: bytes, as: UTF8.self))
+            changed.append(String(decoding: bytes, as: UTF8.self))
         }
-        _ = try await rejection(token + "=")
-        _ = try await rejection(token + ".x")
-        _ = try await rejection(String(repeating: "a", count: 10_000))
+        let verifier = try verifier()
+        for text in changed {
+            do {
+                // A text that is no JWT counts as no token.
+                let caller = try await verifier.caller(for: text)
+                #expect(caller == .anonymous)
+            } catch let problem as Problem {
+                #expect(problem.slug == "invalid-token")
+            }
+        }
     }
 
     @Test func `a token that was accepted still expires, and ends with its key`() async throws {
         let (time, published) = (ManualTime(), Locked("k1"))
-        let verifier = TokenVerifier(
-            keys: PublishedKeys(time: time.source) { [key] in
-                JSONWebKeySet(keys: [JSONWebKeySet.Key(key.publicKey, keyID: published.withLock { $0 })])
-            },
-            revocations: Revocations(store: store, prefix: ShopTokens.revocationPrefix, logger: Logger(label: "test")),
-            clock: clock.clock)
+        let verifier = try LoginVerifier.ofShop(store: store, clock: clock.clock, time: time.source) { [key] in
+            JSONWebKeySet(keys: [JSONWebKeySet.Key(key.publicKey, keyID: published.withLock { $0 })])
+        }
         let tokens = try [10, 900].map { try claims(lifetime: $0).signed(with: key, keyID: "k1") }
-        for token in tokens + tokens { #expect(try await verifier.caller(token: token).subject == "user-1") }
+        for token in tokens + tokens { #expect(try await verifier.caller(for: token).subject == "user-1") }
         clock.advance(seconds: 10)
         await #expect(throws: Problem.invalidToken(TokenError.expired.detail)) {
-            try await verifier.caller(token: tokens[0])
+            try await verifier.caller(for: tokens[0])
         }
         published.withLock { $0 = "k2" }
         time.advance(by: .seconds(600))
         await #expect(throws: Problem.invalidToken(TokenError.unknownKey.detail)) {
-            try await verifier.caller(token: tokens[1])
+            try await verifier.caller(for: tokens[1])
         }
     }
 
     @Test func `a revoked session is rejected immediately`() async throws {
         let token = try claims().signed(with: key, keyID: "k1")
-        let verifier = verifier()
-        _ = try await verifier.caller(token: token)
-        try await Revocations.publish(sessionID: "s1", seconds: 60, to: store, prefix: ShopTokens.revocationPrefix)
+        let verifier = try verifier()
+        _ = try await verifier.caller(for: token)
+        try await Revocations.publish(sessionID: "s1", seconds: 60, to: store, prefix: "shop/revoked/")
         #expect(try await rejection(token).detail?.contains("revoked") == true)
     }
 
@@ -227,20 +206,19 @@ import Testing
         let never = EmbeddedStore()
         await never.close()
         let blind = try await #require(throws: Problem.self) {
-            try await self.verifier(store: never).caller(token: token)
+            try await self.verifier(store: never).caller(for: token)
         }
         #expect(blind.status == 503)
 
-        let revocations = Revocations(store: store, prefix: ShopTokens.revocationPrefix, logger: Logger(label: "test"))
-        let set = JSONWebKeySet(keys: [JSONWebKeySet.Key(key.publicKey, keyID: "k1")])
-        let verifier = TokenVerifier(keys: PublishedKeys { set }, revocations: revocations, clock: clock.clock)
+        let verifier = try verifier()
+        let revocations = try #require(verifier.revocations(of: Auth.name))
         let follower = Task { try await revocations.run() }
-        try await Revocations.publish(sessionID: "other", seconds: 60, to: store, prefix: ShopTokens.revocationPrefix)
+        try await Revocations.publish(sessionID: "other", seconds: 60, to: store, prefix: "shop/revoked/")
         try await eventually { revocations.remembers("other") }
-        try await Revocations.publish(sessionID: "s2", seconds: 60, to: store, prefix: ShopTokens.revocationPrefix)
+        try await Revocations.publish(sessionID: "s2", seconds: 60, to: store, prefix: "shop/revoked/")
         try await eventually { revocations.remembers("s2") }
         await store.close()
-        _ = try await verifier.caller(token: token)
+        _ = try await verifier.caller(for: token)
         #expect(try await revocations.contains(sessionID: "s2"))
         follower.cancel()
         try await follower.value

@@ -10,7 +10,7 @@ import Testing
 @Suite struct TypedTextTests {
     private func service() async throws -> UserService {
         UserService(
-            database: try await Fixtures.database(UserStore.migrations),
+            store: UserStore(database: try await Fixtures.database(UserStore.migrations)),
             hasher: PasswordHasher { Fixtures.cheapCost }, clock: MovableClock().clock)
     }
 

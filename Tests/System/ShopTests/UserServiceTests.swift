@@ -11,7 +11,8 @@ import Testing
 
     func service(cost: PasswordHash.Cost = Fixtures.cheapCost) async throws -> UserService {
         UserService(
-            database: try await Fixtures.database(UserStore.migrations), hasher: PasswordHasher { cost },
+            store: UserStore(database: try await Fixtures.database(UserStore.migrations)),
+            hasher: PasswordHasher { cost },
             clock: clock.clock)
     }
 
@@ -96,14 +97,14 @@ import Testing
     }
 
     @Test func `a login renews the hash when the cost was changed`() async throws {
-        let database = try await Fixtures.database(UserStore.migrations)
+        let store = UserStore(database: try await Fixtures.database(UserStore.migrations))
         let old = UserService(
-            database: database, hasher: PasswordHasher { Fixtures.cheapCost }, clock: clock.clock)
+            store: store, hasher: PasswordHasher { Fixtures.cheapCost }, clock: clock.clock)
         _ = try await old.create(Self.request())
         let dearer = PasswordHash.Cost(log2N: 5, r: 8, p: 1)
-        let new = UserService(database: database, hasher: PasswordHasher { dearer }, clock: clock.clock)
+        let new = UserService(store: store, hasher: PasswordHasher { dearer }, clock: clock.clock)
         _ = try await new.logIn(.init(email: "ada@example.org", password: "correct horse"))
-        let stored = try await UserStore(database: database).account(email: "ada@example.org")
+        let stored = try await store.account(email: "ada@example.org")
         #expect(stored?.passwordHash?.cost == dearer)
         _ = try await new.logIn(.init(email: "ada@example.org", password: "correct horse"))
     }

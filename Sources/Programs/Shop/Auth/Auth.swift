@@ -2,36 +2,48 @@ import ApusApp
 import ApusCluster
 import ApusSecurity
 
+/// Logins, sessions and OAuth. `Users` has the passwords.
 struct Auth: Component {
     static let migrations: [SQLMigration] = AuthStore.migrations
-    static let storage: ComponentStorage = .shop { $0.dependencies = [Users.name] }
     static let callPolicy: ResiliencePolicy.Configuration = .calls
+    /// The source of all tokens. Partitions do not read the store, so their orders do not wait for its server.
+    static let login: LoginProvider = .sessions(
+        of: Auth.self, issuer: "apus-shop", audience: "shop", revocationPrefix: "shop/revoked/",
+        oauthURL: { try $0.cluster.publicURL }, partitionsReadStore: false)
 
     static func build(_ app: ComponentContext) async throws {
+        let tunables = SettingValues(try app.operatorSettings(AuthTunable.all))
         let shared: (any SharedSessions)? = app.topology?.sessions(in: app)
-        let service = AuthService(
-            database: app.database, revocations: app.store, users: app.optionalPeer(Users.self),
-            cache: try app.dependency(ShopCaches.dependency).revokedSessions,
-            tunables: SettingValues(try app.operatorSettings(AuthTunable.all)), clock: app.clock, shared: shared)
-        let sessions: SessionIssuer = service.sessions
-        app.run(sessions.maintenance(logger: app.logger))
+        let sessions: SessionIssuer = app.sessions { settings in
+            settings.clientID = "shop-app"
+            // A second use of a refresh token always ends its session.
+            settings.refreshGrace = .zero
+            settings.lifetimes = {
+                TokenLifetimes(
+                    accessSeconds: tunables[AuthTunable.accessTokenSeconds],
+                    refreshSeconds: tunables[AuthTunable.refreshTokenSeconds])
+            }
+            settings.keyRotationSeconds = { tunables[AuthTunable.keyRotationSeconds] }
+            guard let shared else { return }
+            settings.furtherKeys = { try await shared.keys() }
+            settings.beforeRevocation = { try await shared.end($0, until: $1) }
+        }
+        let passwords = PasswordLogin(
+            users: app.optionalPeer(Users.self), logins: LoginGuard(time: app.time), tunables: tunables)
 
-        app.serve(AuthRPC.keys) { _ in try await sessions.acceptedKeys() }
+        app.router.post("/auth/login") { request, context -> Response in
+            let login: UserAPI.VerifyRequest = try await request.decodeStrictly(context: context)
+            return try await Response.json(sessions.begin(with: passwords.check(login.email, login.password)))
+        }
+        OAuthRoutes(
+            sessions, publicURL: try app.cluster.publicURL, scopes: ShopScope.allCases.map(\.rawValue),
+            page: LoginPage()
+        ) { try await passwords.check($0, $1) }.add(to: app.router)
         app.serve(AuthRPC.resume) { try await sessions.resume($0) }
         app.serve(AuthRPC.endSessions) { version in
             try await sessions.endSessions(before: version)
             return NoContent()
         }
-        app.router.post("/auth/login") { request, context in
-            try Response.json(try await service.login(try await request.decodeStrictly(context: context)))
-        }
-        sessions.addRoutes(to: app.router, verifier: try app.verifier { try await sessions.acceptedKeys() })
-        OAuthRoutes(
-            sessions, publicURL: try app.cluster.publicURL, scopes: ShopScope.allCases.map(\.rawValue),
-            page: LoginPage()
-        ) {
-            try await service.authenticate(.init(email: $0, password: $1))
-        }.add(to: app.router)
         try await shared?.serve(in: app, keys: sessions.signingKeys)
         app.serveBehindGateway()
     }

@@ -1,8 +1,6 @@
 import ApusApp
-import ApusSecurity
 
 enum AuthRPC {
-    static let keys: RPCMethod<NoContent, JSONWebKeySet> = RPCMethod("shop.Auth.Keys", .safe)
     /// Takes a refresh token, and returns it with a new access token. It fails with 401 `invalid-refresh-token`.
     static let resume: RPCMethod<String, SessionTokens> = RPCMethod("shop.Auth.Resume", .idempotent)
     /// Ends the sessions that began with an earlier password.

@@ -4,14 +4,12 @@ import ApusCoordination
 import ApusRedis
 import ServiceLifecycle
 
-/// The caches of a process. They serve only displayed data and token checks; orders always read the databases.
+/// The caches of a process. They serve only displayed data; orders always read the databases.
 struct ShopCaches: Sendable {
     static let dependency: Dependency<ShopCaches> = Dependency("caches") { app in
         try ShopCaches(at: app.dependency(ShopSettings.dependency).cache, coordination: app.store, logger: app.logger)
     }
 
-    /// Caches whether a session has ended. It is nil if there is no shared cache store.
-    private(set) var revokedSessions: Cache<Bool>?
     private var redis: RedisClient?
     /// Nil if there are no caches, or if other processes would not see what this one invalidates.
     private var shared: (any CacheStore)?
@@ -27,16 +25,19 @@ struct ShopCaches: Sendable {
         shared =
             redis.map { RedisStore($0, prefix: "shop:") }
             ?? (coordination is EmbeddedStore ? EmbeddedCacheStore() : nil)
-        revokedSessions = exact("revoked") {
-            try await Revocations.isPublished($0, in: coordination, prefix: ShopTokens.revocationPrefix)
-        }
     }
 
-    var services: [any Service] { ([redis, revokedSessions] as [(any Service)?]).compactMap { $0 } }
+    var services: [any Service] { redis.map { [$0] } ?? [] }
 
     /// Returns the cache of carts, a `Service` that the caller must run.
+    ///
+    /// It has no in-process tier, so that every instance sees a change once it is acknowledged.
     func carts(in store: CartStore) -> Cache<Cart>? {
-        exact("carts") { try await store.cart(of: $0) }
+        guard let shared else { return nil }
+        var settings = CacheSettings(ttl: .seconds(30), maxWeight: 0)
+        // If Redis is unavailable, every read of a traffic peak becomes a load.
+        settings.concurrentLoads = .init(maxConcurrent: 256, maxWaiting: settings.maxFlights, maxWait: .seconds(5))
+        return Cache("carts", store: shared, settings: settings, logger: logger) { try await store.cart(of: $0) }
     }
 
     /// Keyed by product ID, or "" for the first page. Stock changes with each order, so entries expire instead of being
@@ -51,15 +52,5 @@ struct ShopCaches: Sendable {
                 ? try await inventory.products(ShownCatalogue.cachedQuery) : try await inventory.products(ids: [id])
             return products.isEmpty ? nil : products
         }
-    }
-
-    /// Returns a cache without an in-process tier, so that every instance sees a change once it is acknowledged.
-    private func exact<Value>(_ name: String, load: @escaping @Sendable (String) async throws -> Value?) -> Cache<
-        Value
-    >? {
-        var settings = CacheSettings(ttl: .seconds(30), maxWeight: 0)
-        // If Redis is unavailable, every read of a traffic peak becomes a load.
-        settings.concurrentLoads = .init(maxConcurrent: 256, maxWaiting: settings.maxFlights, maxWait: .seconds(5))
-        return shared.map { Cache(name, store: $0, settings: settings, logger: logger, load: load) }
     }
 }

@@ -35,7 +35,6 @@ struct Carts: Component {
         if let cache = service.cache { app.run([cache]) }
         app.run(replica?.services(listeningAt: replication?.address(of: app.instance), certificate: certificate) ?? [])
 
-        let verifier: TokenVerifier = try app.verifier()
         let partition: Partition? = app.partition
         app.serve(CartRPC.records) { try await service.store.workingRecords.page($0) }
         app.serve(CartRPC.removeRecords) { try await service.store.workingRecords.remove($0) }
@@ -54,35 +53,33 @@ struct Carts: Component {
         app.serve(CartRPC.restore) {
             try await service.restore($0.request, userID: try checked($0.userID, in: partition))
         }
-        addRoutes(of: service, verifier: verifier, to: app)
-        app.serveBehindGateway(buyers: verifier)
+        addRoutes(of: service, to: app)
+        app.serveBehindGateway(byBuyer: true)
     }
 
-    private static func addRoutes(of service: CartService, verifier: TokenVerifier, to app: ComponentContext) {
-        let (router, waitingRoom) = (app.router, WaitingRoom(in: app))
-        router.get("/cart") { request, _ in
-            let caller = try await verifier.caller(of: request, needing: ShopScope.cart.rawValue)
-            return try await tagged(service.cart(of: caller.user, asksTotals: true))
-        }
+    private static func addRoutes(of service: CartService, to app: ComponentContext) {
+        let router: RouterGroup<ServiceContext> = app.router(for: .buyers(.cart))
+        let waitingRoom = WaitingRoom(in: app)
+        router.get("/cart") { _, _ in try await tagged(service.cart(of: Caller.current.user, asksTotals: true)) }
         router.post("/cart") { request, context in
-            let caller = try await verifier.caller(of: request, needing: ShopScope.cart.rawValue)
+            let user: String = try Caller.current.user
             let body = try await request.decodeStrictly(as: CartAPI.AddRequest.self, context: context)
             let key: IdempotencyKey? = try request.idempotencyKey()
-            return try await tagged(waitingRoom.admit { try await service.add(body, to: caller.user, key: key) })
+            return try await tagged(waitingRoom.admit { try await service.add(body, to: user, key: key) })
         }
         router.put("/cart/:product_id") { request, context in
-            let user: String = try await verifier.caller(of: request, needing: ShopScope.cart.rawValue).user
+            let user: String = try Caller.current.user
             let body: CartAPI.SetRequest = try await request.decodeStrictly(
                 as: CartAPI.SetRequest.self, context: context)
             let id: String = try context.productID("product_id")
             return try await tagged(waitingRoom.admit { try await service.set(body.quantity, of: id, for: user) })
         }
-        router.delete("/cart/:product_id") { request, context in
-            let caller = try await verifier.caller(of: request, needing: ShopScope.cart.rawValue)
-            try await service.remove(try context.productID("product_id"), from: caller.user)
+        router.delete("/cart/:product_id") { _, context in
+            let user: String = try Caller.current.user
+            try await service.remove(try context.productID("product_id"), from: user)
             var response = Response.noContent
             // The line is removed even if the rest of the cart cannot be priced now.
-            response.headers[.eTag] = try? await CartTag.of(service.cart(of: caller.user))
+            response.headers[.eTag] = try? await CartTag.of(service.cart(of: user))
             return response
         }
         // The HTTP equivalents of `CartRPC`. The gateway does not route to them.

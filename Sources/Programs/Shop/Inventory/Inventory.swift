@@ -55,10 +55,7 @@ struct Inventory: Component {
         }
         app.internalRoutes { addInternalRoutes(of: service, gate: OrderGate(partition: partition), to: $0) }
         // Only the home partition changes the catalog.
-        if isHome {
-            let merchants = MerchantGuard(verifier: try app.verifier(), users: app.optionalPeer(Users.self))
-            CatalogRoutes(editor: service.editor, merchants: merchants).add(to: app.router)
-        }
+        if isHome { CatalogRoutes(editor: service.editor).add(to: app.router(for: .merchants(in: app))) }
         shares?.serve(in: app)
         app.serveBehindGateway()
     }

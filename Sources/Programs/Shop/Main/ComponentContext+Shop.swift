@@ -9,15 +9,13 @@ extension ComponentContext {
 
     /// Serves `router` on the private port, to which the gateway forwards. Call it last.
     ///
-    /// - Parameter buyers: the verifier by which a request about a buyer finds that buyer's partition.
-    func serveBehindGateway(buyers: TokenVerifier? = nil) {
-        hostSettings.authenticate = nil
+    /// - Parameter byBuyer: whether a request about a buyer runs in that buyer's partition.
+    func serveBehindGateway(byBuyer: Bool = false) {
         hostSettings.errorFormat = StoreLayout.errorFormat
         let detail: String = "A part of the shop is unavailable at the moment. Please try again shortly."
         internalMiddleware(PeerProblems(detail: detail))
-        if let partition, let buyers {
-            internalMiddleware(
-                BuyerMiddleware(component: instance.component, partition: partition, client: client, verifier: buyers))
+        if let partition, byBuyer {
+            internalMiddleware(BuyerMiddleware(component: instance.component, partition: partition, client: client))
         }
         internalRoutes { [router] in $0.addRoutes(router) }
     }

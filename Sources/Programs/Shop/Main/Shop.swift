@@ -12,6 +12,5 @@ struct Shop: App {
         AuditCommand.self, OrdersCommand.self, MerchantsCommand.self, ProductsCommand.self, LoadCommand.self,
     ]
     static let extensions: [any AppExtension] = [Cluster.shop, ShopVariables(), ShopProcess()]
-    /// The routes verify tokens by themselves, with the issuer and the errors of the shop's API.
-    static let login: [LoginProvider] = [.verifier { _ in .anonymous }.sharingUsers()]
+    static let login: [LoginProvider] = [Auth.login]
 }

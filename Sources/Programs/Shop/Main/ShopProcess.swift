@@ -1,6 +1,5 @@
 import ApusApp
 import ApusPostgres
-import ApusSecurity
 
 /// The settings of the shop's databases, and the services that all components of a process share.
 struct ShopProcess: AppExtension {
@@ -9,6 +8,7 @@ struct ShopProcess: AppExtension {
         // The registry has the trust domain, which cannot be used without its keys.
         layout.backupFiles = ["mesh/authority.key", "mesh/root.key", "mesh/policy.yaml"]
         layout.backupFiles.append(ReleasedMails.queue)
+        for index in layout.schemas.indices { Self.complete(&layout.schemas[index]) }
         layout.sqlite.queriesOnCaller = true
         layout.postgres.connections = nil
         layout.postgres.maxSilence = .seconds(20)
@@ -39,10 +39,15 @@ struct ShopProcess: AppExtension {
         try await ReleasedMails.adopt(in: process)
         try await app.dependency(ShopSettings.dependency).site?.attach(to: &process)
         process.services += try app.dependency(ShopCaches.dependency).services
-        guard process.data.isPartitioned else { return }
-        let standby: StandbyVerifier = try app.dependency(StandbyVerifier.dependency)
-        process.services += standby.verifier.services
-        process.services.append(standby.keys.service(issuer: Auth.name, directory: app.directory, logger: app.logger))
+    }
+
+    private static func complete(_ schema: inout DatabaseSchema) {
+        // Stored data may lack the database of mail, but none of the others.
+        guard let part = ShopPart(rawValue: schema.name), part != .mail else { return }
+        schema.isRequired = true
+        schema.optionalMigrations = [part.siteMigrations, [SiteMark.tlsMigration]]
+        // A session must not outlive the loss of its account.
+        if part == .auth { schema.dependencies = [Users.name] }
     }
 }
 
@@ -53,12 +58,6 @@ extension DataLayout {
 extension ComponentStorage {
     /// Returns a database with the shop's own tables instead of the standard ones of a component.
     static func shop(_ complete: @escaping @Sendable (inout DatabaseSchema) -> Void) -> ComponentStorage {
-        .adopted { schema in
-            schema.isRequired = true
-            schema.optionalMigrations = [
-                ShopPart(rawValue: schema.name)?.siteMigrations ?? [], [SiteMark.tlsMigration],
-            ]
-            complete(&schema)
-        }
+        .adopted(complete)
     }
 }

@@ -10,10 +10,9 @@ struct OrderRoutes: Sendable {
     let waitingRoom: WaitingRoom
     /// Nil for a standalone shop.
     let shared: (any SharedOrders)?
-    let verifier: TokenVerifier
 
     func add(to app: ComponentContext) {
-        let router: RouteCollection<ServiceContext> = app.router
+        let router: RouterGroup<ServiceContext> = app.router(for: .buyers(.orders))
         router.post("/orders") { request, context in try await self.place(request, context) }
         router.get("/orders") { request, _ in try await self.list(request) }
         router.get("/orders/:id") { request, context in try await self.show(request, context) }
@@ -26,7 +25,7 @@ struct OrderRoutes: Sendable {
     }
 
     private func place(_ request: Request, _ context: ServiceContext) async throws -> Response {
-        let user = try await verifier.caller(of: request, needing: ShopScope.orders.rawValue).user
+        let user: String = try Caller.current.user
         let key = try request.idempotencyKey()
         let body = try await request.decodeStrictly(as: OrderRequest.self, context: context)
         let card: CardNumber? = try body.cardNumber.map { try CardNumber($0, field: "card_number") }
@@ -49,7 +48,7 @@ struct OrderRoutes: Sendable {
     }
 
     private func list(_ request: Request) async throws -> Response {
-        let user = try await verifier.caller(of: request, needing: ShopScope.orders.rawValue).user
+        let user: String = try Caller.current.user
         let most = service.settings().maxPage
         let limit =
             try request.queryNumber("limit", in: 1...most, ignoresEmpty: true) ?? min(OrderSettings.defaultPage, most)
@@ -65,7 +64,7 @@ struct OrderRoutes: Sendable {
     }
 
     private func show(_ request: Request, _ context: ServiceContext) async throws -> Response {
-        let user = try await verifier.caller(of: request, needing: ShopScope.orders.rawValue).user
+        let user: String = try Caller.current.user
         let wait = try request.queryNumber("wait_ms", in: 0...Self.maxWaitMilliseconds, ignoresEmpty: true) ?? 0
         let id = try context.identifier("id")
         let view =

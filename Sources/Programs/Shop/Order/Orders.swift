@@ -64,7 +64,7 @@ struct Orders: Component {
             app.run([app.repeating("retention", every: passes.interval) { try await passes.pass() }])
         }
 
-        let (verifier, waitingRoom) = (try app.verifier(), WaitingRoom(in: app))
+        let waitingRoom = WaitingRoom(in: app)
         app.serve(OrderRPC.sale) { _ in try await service.sale(audit: auditor.status) }
         app.serve(OrderRPC.recent) { try await service.recent(limit: min(max($0, 1), OrderRoutes.maxRecent)) }
         app.serve(OrderRPC.overdue) { try await service.overdue(limit: min($0, OrderRoutes.maxRecent)) }
@@ -75,12 +75,11 @@ struct Orders: Component {
         app.serve(OrderRPC.contents) { try await service.contents(of: $0) }
         app.serve(OrderRPC.intervene) { try await service.intervene($0) }
         app.serve(OrderRPC.outboxLength) { _ in try await Outbox.count(in: store.database) }
-        OrderRoutes(service: service, waitingRoom: waitingRoom, shared: shared, verifier: verifier).add(to: app)
+        OrderRoutes(service: service, waitingRoom: waitingRoom, shared: shared).add(to: app)
         let admin: OrderAdmin = .serving(service, shared: shared, payments: payments, in: app)
-        let merchants = MerchantGuard(verifier: verifier, users: app.optionalPeer(Users.self))
-        OrderAdminRoutes(admin: admin, merchants: merchants).add(to: app.router)
+        OrderAdminRoutes(admin: admin).add(to: app.router(for: .merchants(in: app)))
         shared?.serve(in: app, waitingRoom: waitingRoom)
-        app.serveBehindGateway(buyers: verifier)
+        app.serveBehindGateway(byBuyer: true)
     }
 
     /// Applies changes of the settings `max_running` and `overdue_seconds`.

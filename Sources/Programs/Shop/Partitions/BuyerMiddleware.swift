@@ -2,15 +2,13 @@ import ApusApp
 
 /// Runs each request about a buyer in that buyer's partition.
 ///
-/// It finds the buyer as the handler does, from the matched route and the verified token, so the two cannot disagree.
+/// It finds the buyer as the handler does, from the matched route and the caller, so the two cannot disagree.
 struct BuyerMiddleware: RouterMiddleware {
     typealias Context = ServiceContext
 
     let component: String
     let partition: Partition
     let client: ServiceClient
-    /// The handlers' verifier, which checks the signature of a token only once.
-    let verifier: TokenVerifier
 
     func handle(
         _ request: Request, context: ServiceContext,
@@ -18,7 +16,9 @@ struct BuyerMiddleware: RouterMiddleware {
     ) async throws -> Response {
         let buyer: String
         if let route = context.endpointPath, route.hasPrefix("/cart") || route.hasPrefix("/orders") {
-            buyer = try await verifier.caller(of: request, needing: nil).user
+            // The route's audience rejects a request without a caller.
+            guard let caller = Caller.current.subject else { return try await next(request, context) }
+            buyer = caller
         } else if context.parameters.get("user") != nil {
             buyer = try context.identifier("user")
         } else {

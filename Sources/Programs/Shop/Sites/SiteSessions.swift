@@ -5,7 +5,6 @@ import ApusPrimitives
 import ApusSecurity
 import ApusSites
 import Foundation
-import ServiceLifecycle
 
 /// Replicates public keys and logouts, so that a token and its revocation apply at every site. Private keys stay local.
 struct SiteSessions: SharedSessions {
@@ -14,6 +13,7 @@ struct SiteSessions: SharedSessions {
     private static let clockMargin: Int64 = 2 * 3_600_000
 
     private let store: SiteRecords
+    private let replica: SiteReplica
     private let site: LocalSite
 
     init(_ app: ComponentContext, at site: LocalSite) {
@@ -25,19 +25,20 @@ struct SiteSessions: SharedSessions {
             else { return }
             try Self.end(String(key.dropFirst(Self.endedPrefix.count)), until: until, change)
         }
+        replica = SiteReplica(store, id: app.part.replicaID, at: site, logger: app.logger)
     }
 
     func serve(in app: ComponentContext, keys: SigningKeys) async throws {
         // The keys are shared before serving starts, so that any site that has caught up knows them.
         try await share(keys)
-        let sharing: any Service = app.repeatingWhileActive("sharing signing keys", every: .seconds(5)) {
-            try await share(keys)
-        }
-        let replica = SiteReplica(store, id: app.part.replicaID, at: site, logger: app.logger)
-        app.serve(replica, running: [sharing])
+        // A new key begins to sign two minutes after its creation.
+        app.every(.seconds(30), "share-signing-keys") { try await share(keys) }
+        app.serve(replica)
     }
 
     func keys() async throws -> [JSONWebKeySet.Key] {
+        // A site that has not caught up may lack keys and logouts, so its token checks must fail with 503.
+        try await replica.admit()
         var keys: [JSONWebKeySet.Key] = []
         for other in site.others {
             keys += try Self.keys(in: await store.value(of: Self.keysPrefix + other, .eventual).value)

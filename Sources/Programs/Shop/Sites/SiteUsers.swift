@@ -4,7 +4,6 @@ import ApusConsistency
 import ApusPrimitives
 import ApusSites
 import Foundation
-import ServiceLifecycle
 
 /// Replicates every account to every site, and records its home: the site at which it was created.
 struct SiteUsers: Sendable {
@@ -29,30 +28,34 @@ struct SiteUsers: Sendable {
     static let migration = SQLMigration(
         "homes", group: "shop-site", statements: ["CREATE TABLE user_homes (id TEXT PRIMARY KEY, site TEXT NOT NULL)"])
 
-    let replica: SiteReplica
-    let database: any SQLDatabase
+    private static let pageRows: Int = 256
+
+    private let replica: SiteReplica
+    private let database: any SQLDatabase
+    private let jobs: AccountJobs
     private let store: SiteRecords
 
     init(_ app: ComponentContext, at site: LocalSite) {
         database = app.database
-        store = app.store(at: site) { [logger = app.logger] id, value, incoming, change in
+        jobs = AccountJobs(app: app)
+        store = app.store(at: site) { [jobs] id, value, incoming, change in
             value.merge(incoming)
             let records: [Record] = try Self.records(in: value)
             guard let first = records.first else { return }
-            try Self.add(first, id, change.connection, logger)
-            let account: Account? = try Self.merge(records, into: id, change)
+            try Self.add(first, id, change.connection, app.logger)
+            let account: Account? = try Self.merge(records, into: id, change.connection, jobs)
             // A write that was concurrent with the deletion still has personal data.
             if account?.state.isDeleted == true, records.contains(where: { $0.state?.isDeleted != true }) {
-                try change.connection.execute(AccountJob.adding(.replicate, for: id, at: change.milliseconds))
+                try app.enqueue(AccountJobs.replicate, id, in: change.connection)
             }
         }
         replica = SiteReplica(store, id: app.part.replicaID, at: site, logger: app.logger)
     }
 
     func serve(in app: ComponentContext) {
-        let copying = app.sweeps("replicating users", at: replica.site) { try await publish(after: $0) }
+        app.every(.seconds(86_400), "reconcile-accounts") { try await reconcile() }
         app.serve(RPCService("shop.SiteUsers") { $0.on(Self.homeMethod) { try await home(of: $0) } })
-        app.serve(replica, running: [applyingIgnoredChanges(in: app)] + copying)
+        app.serve(replica)
     }
 
     private func home(of id: String) async throws -> String {
@@ -65,16 +68,24 @@ struct SiteUsers: Sendable {
         return try rows.first.map { try $0.decode(at: 0, as: String?.self) ?? replica.site.name } ?? ""
     }
 
-    private func publish(after last: String) async throws -> [String] {
-        let rows = try await database.query(
-            """
-            SELECT id, site FROM users LEFT JOIN user_homes USING (id)
-            WHERE id > \(last) ORDER BY id LIMIT \(RowSweep.pageRows)
-            """)
-        try await withThrowingDiscardingTaskGroup { group in
-            for row in rows where row["site"] == .null { group.addTask { try await publish(row.decode("id")) } }
+    /// Publishes the accounts that no job has, such as those from before the shop was a site.
+    private func reconcile() async throws {
+        var last: String? = ""
+        while let after = last {
+            let rows: [SQLRow] = try await database.query(
+                """
+                SELECT id, site FROM users LEFT JOIN user_homes USING (id)
+                WHERE id > \(after) ORDER BY id LIMIT \(Self.pageRows)
+                """)
+            try await withThrowingDiscardingTaskGroup { group in
+                for row in rows {
+                    let id: String = try row.decode("id")
+                    if row["site"] != .null, try await !isBehindRecords(id) { continue }
+                    group.addTask { try await publish(id) }
+                }
+            }
+            last = try rows.last.map { try $0.decode("id", as: String.self) }
         }
-        return try rows.map { try $0.decode("id") }
     }
 
     /// Replaces the replicated records of an account with its current state.
@@ -82,7 +93,7 @@ struct SiteUsers: Sendable {
         let site: String = replica.site.name
         try await store.update(id, .eventual) { value, change in
             let records: [Record] = try Self.records(in: value)
-            guard let account = try Self.merge(records, into: id, change) else { return }
+            guard let account = try Self.merge(records, into: id, change.connection, jobs) else { return }
             let home: String = records.first?.home ?? site
             _ = try Self.isNew(id, home: home, change.connection)
             // Each site resolves conflicts itself, so it needs the address of the sign-up.
@@ -95,7 +106,7 @@ struct SiteUsers: Sendable {
     }
 
     /// Returns whether the replicated records of an account have a change that its row lacks.
-    func isBehindRecords(_ id: String) async throws -> Bool {
+    private func isBehindRecords(_ id: String) async throws -> Bool {
         try await store.view(id, .eventual) { value, connection in
             guard let account = try UserStore.accounts(ids: [id], on: connection).first else { return false }
             return try Self.merging(Self.records(in: value), into: account).state != account.state
@@ -110,10 +121,14 @@ struct SiteUsers: Sendable {
         records.reduce(into: account) { $0.merge($1.account(account.id)) }
     }
 
-    private static func merge(_ records: [Record], into id: String, _ change: SiteRecords.Change) throws -> Account? {
-        guard let old = try UserStore.accounts(ids: [id], on: change.connection).first else { return nil }
+    private static func merge(
+        _ records: [Record], into id: String, _ connection: any SQLConnection, _ jobs: AccountJobs
+    ) throws -> Account? {
+        guard let old = try UserStore.accounts(ids: [id], on: connection).first else { return nil }
         let account: Account = merging(records, into: old)
-        try UserStore.save(account, over: old, now: change.milliseconds, on: change.connection)
+        guard account != old else { return account }
+        try UserStore.save(account, over: old, on: connection)
+        try jobs.enqueueEffects(of: account, after: old, in: connection)
         return account
     }
 

@@ -55,7 +55,7 @@ struct MerchantsCommand: ParsableCommand {
             try await withStore(at: data) { store in
                 let now: Int64 = WallClock.system.milliseconds
                 guard let id = try await store.account(email: address)?.id,
-                    try await store.update(id, now: now, { $0.setMerchant(isMerchant, now: now) }) != nil
+                    try await store.update(id, { $0.setMerchant(isMerchant, now: now) }) != nil
                 else { throw AppError("no account has the address \(address); sign up in the shop first") }
                 print("\(address) is \(isMerchant ? "a" : "not a") merchant now.")
             }
@@ -67,9 +67,13 @@ struct MerchantsCommand: ParsableCommand {
         let stored = try await StoredDatabase(ShopPart.user.schema, of: .shop, at: location)
             .followingMoves()
         defer { stored.close() }
-        guard try await stored.database.read({ try stored.tables($0).contains("account_jobs") }) else {
-            throw AppError("\(stored) has no merchants yet; start this version of the shop on it first")
+        guard try await stored.database.read({ try stored.tables($0).contains("apus_workflows") }) else {
+            throw AppError("\(stored) is from an earlier version; start this version of the shop on it first")
         }
-        try await body(UserStore(database: stored.database))
+        // If the shop is one of several sites, the job sends the change to the others once it runs.
+        let store = UserStore(database: stored.database) { account, _, sql in
+            try AccountJobs.replicate.enqueue(account.id, in: sql)
+        }
+        try await body(store)
     }
 }

@@ -2,7 +2,7 @@ import ApusApp
 import ApusSecurity
 import ApusText
 
-/// Each change returns the new version of the credentials. An `AccountJob` ends the sessions of earlier versions.
+/// Each change returns the new version of the credentials. A job ends the sessions of earlier versions.
 extension UserService {
     static let accountGone: Problem = .notFound("This account no longer exists.")
     private static let invalidResetToken = Problem(
@@ -23,14 +23,6 @@ extension UserService {
     /// - Throws: the errors of `changePassword`.
     func delete(_ id: String, password: String) async throws -> CredentialVersion {
         try await change(confirm(password, of: id, field: "password")) { $0.delete(now: $1) }
-    }
-
-    /// - Throws: `Problem` 422 for a text that is not an address.
-    func requestReset(email typed: String) async throws {
-        let email: EmailAddress = try EmailAddress(typed, field: "email")
-        // An unknown address gets a job too, so that the response takes as long.
-        let id: String = try await store.account(email: email.text)?.id ?? ""
-        try await store.database.execute(AccountJob.adding(.mailReset, for: id, at: clock.milliseconds))
     }
 
     /// Returns the account whose password the token can reset now. The token stays valid.
@@ -78,7 +70,7 @@ extension UserService {
         _ body: @escaping @Sendable (inout Account, _ now: Int64) -> Void
     ) async throws -> CredentialVersion {
         let now: Int64 = clock.milliseconds
-        let changed: Account? = try await store.update(seen.id, now: now) { account in
+        let changed: Account? = try await store.update(seen.id) { account in
             guard account.state.passwordVersion == seen.state.passwordVersion else { throw conflict }
             body(&account, now)
         }

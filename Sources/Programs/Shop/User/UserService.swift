@@ -9,14 +9,12 @@ struct UserService: Sendable {
     /// The maximum UTF-8 size of a name or a password, because a character may have any number of combining marks.
     static let maxBytes = 8192
 
-    let database: any SQLDatabase
+    let store: UserStore
     let hasher: PasswordHasher
     let clock: WallClock
     /// The settings of the auth service, whose login limits apply here too.
     var authTunables = SettingValues.defaults
     private let logins = LoginGuard()
-
-    var store: UserStore { UserStore(database: database) }
 
     /// - Throws: `Problem`: 422 naming the fields, 409 `email-taken`, 503.
     func create(_ request: UserAPI.CreateRequest) async throws -> Account {

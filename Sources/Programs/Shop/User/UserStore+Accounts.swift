@@ -40,34 +40,27 @@ extension UserStore {
     }
 
     /// Changes an account in one transaction and returns it, or returns nil if it is unknown or deleted.
-    func update(_ id: String, now: Int64, _ change: @escaping @Sendable (inout Account) throws -> Void) async throws
+    func update(_ id: String, _ change: @escaping @Sendable (inout Account) throws -> Void) async throws
         -> Account?
     {
         try await database.transaction { connection in
             guard let old = try Self.accounts(ids: [id], on: connection).first, !old.state.isDeleted else { return nil }
             var account: Account = old
             try change(&account)
-            try Self.save(account, over: old, now: now, on: connection)
-            if account != old { try connection.execute(AccountJob.adding(.replicate, for: id, at: now)) }
+            guard account != old else { return account }
+            try Self.save(account, over: old, on: connection)
+            try didChange(account, old, connection)
             return account
         }
     }
 
-    /// Stores a change with the jobs that it needs in the other services.
-    static func save(_ account: Account, over old: Account, now: Int64, on connection: any SQLConnection) throws {
-        guard account != old else { return }
+    static func save(_ account: Account, over old: Account, on connection: any SQLConnection) throws {
         try connection.execute(
             """
             UPDATE users SET name = \(account.name), email = \(account.email), password_hash = \(account.encodedHash),
                 state = \(json: account.state) WHERE id = \(account.id)
             """)
-        if account.state.isDeleted {
-            try connection.execute(
-                AccountJob.adding(.erase, for: account.id, at: now, addressDigest: ShopMail.digest(of: old.email)))
-            try passOn(old.email, on: connection)
-        } else if account.state.passwordVersion != old.state.passwordVersion {
-            try connection.execute(AccountJob.adding(.endSessions, for: account.id, at: now))
-        }
+        if account.state.isDeleted { try passOn(old.email, on: connection) }
     }
 
     /// Gives a freed address to the account that a merge renamed for it: a sign-up can reach a replica before the deletion.

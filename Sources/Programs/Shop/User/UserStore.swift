@@ -3,6 +3,8 @@ import ApusSecurity
 
 struct UserStore: Sendable {
     let database: any SQLDatabase
+    /// Runs in the transaction of each sign-up or change, to enqueue its jobs. A new account has no earlier state.
+    var didChange: @Sendable (_ account: Account, _ old: Account?, any SQLConnection) throws -> Void = { _, _, _ in }
 
     static let migrations = [
         SQLMigration(
@@ -23,12 +25,16 @@ struct UserStore: Sendable {
 
     /// Inserts the account, and returns false if another user has the address.
     func insert(_ user: Account) async throws -> Bool {
-        try await database.execute(
-            """
-            INSERT INTO users (id, name, email, password_hash, created_at)
-            VALUES (\(user.id), \(user.name), \(user.email), \(user.encodedHash), \(user.createdAt))
-            ON CONFLICT (email) DO NOTHING
-            """) == 1
+        try await database.transaction { connection in
+            let count: Int = try connection.execute(
+                """
+                INSERT INTO users (id, name, email, password_hash, created_at)
+                VALUES (\(user.id), \(user.name), \(user.email), \(user.encodedHash), \(user.createdAt))
+                ON CONFLICT (email) DO NOTHING
+                """)
+            if count == 1 { try didChange(user, nil, connection) }
+            return count == 1
+        }
     }
 
     func user(id: String) async throws -> Account? { try await users(ids: [id]).first }

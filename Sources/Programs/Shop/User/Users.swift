@@ -1,12 +1,12 @@
 import ApusApp
-import ApusCluster
 import ApusCoordination
 import ApusSecurity
 
+/// The accounts, with their passwords and roles.
 struct Users: Component {
     static let name: String = "user"
-    static let migrations: [SQLMigration] = UserStore.migrations
-    static let storage: ComponentStorage = .shop { _ in }
+    static let migrations: [SQLMigration] =
+        UserStore.migrations + BackgroundTables.migrations + [AccountJobs.oldRowsMigration]
     static let callPolicy: ResiliencePolicy.Configuration = .calls
 
     static func build(_ app: ComponentContext) throws {
@@ -17,30 +17,31 @@ struct Users: Component {
         }
         let auth = ConfigCenter(
             store: app.store, namespace: Auth.name, defaults: AuthTunable.all.defaults, logger: app.logger)
-        let service = UserService(
-            database: app.database, hasher: hasher, clock: app.clock, authTunables: SettingValues(auth))
+        app.run([auth])
+        let jobs = AccountJobs(app: app)
         let publish: AccountPublisher? = app.topology?.replicateAccounts(in: app)
-        let worker = AccountWorker(
-            store: service.store, clock: app.clock, publicURL: try app.cluster.publicURL,
-            auth: app.optionalPeer(Auth.self), mailer: app.optionalPeer(Mailer.self),
-            orders: app.optionalPeer(Orders.self), carts: app.optionalPeer(Carts.self), replicate: publish)
-        app.run([auth, app.repeating("running account jobs", every: .milliseconds(500), worker.runDueJobs)])
+        let store = UserStore(database: app.database) { account, old, sql in
+            if let old { try jobs.enqueueEffects(of: account, after: old, in: sql) }
+            if publish != nil { try app.enqueue(AccountJobs.replicate, account.id, in: sql) }
+        }
+        try jobs.declare(on: store, publish: publish)
+        let service = UserService(store: store, hasher: hasher, clock: app.clock, authTunables: SettingValues(auth))
 
         app.serve(UserRPC.logIn) { try await service.logIn($0) }
-        app.serve(UserRPC.passwordVersion) { try await service.store.account(email: $0)?.state.passwordVersion ?? 0 }
+        app.serve(UserRPC.passwordVersion) { try await store.account(email: $0)?.state.passwordVersion ?? 0 }
         app.serve(UserRPC.findByEmail) { typed in
             guard let email = EmailAddress(typed) else { return UserRPC.Found(user: nil) }
             return UserRPC.Found(
-                user: try await service.store.account(email: email.text).map(UserAPI.UserResponse.init))
+                user: try await store.account(email: email.text).map(UserAPI.UserResponse.init))
         }
         app.serve(UserRPC.find) {
-            UserRPC.Found(user: try await service.store.user(id: $0).map(UserAPI.UserResponse.init))
+            UserRPC.Found(user: try await store.user(id: $0).map(UserAPI.UserResponse.init))
         }
-        app.serve(UserRPC.findAll) { try await service.store.users(ids: validIDs($0)).map(UserAPI.UserResponse.init) }
+        app.serve(UserRPC.findAll) { try await store.users(ids: validIDs($0)).map(UserAPI.UserResponse.init) }
         app.serve(UserRPC.deleted) {
-            try await service.store.accounts(ids: validIDs($0)).filter(\.state.isDeleted).map(\.id)
+            try await store.accounts(ids: validIDs($0)).filter(\.state.isDeleted).map(\.id)
         }
-        UserRoutes(service: service, verifier: try app.verifier(), auth: worker.auth).add(to: app)
+        UserRoutes(service: service, jobs: jobs, auth: app.optionalPeer(Auth.self)).add(to: app)
         app.serveBehindGateway()
     }
 

@@ -1,130 +1,120 @@
-import ApusApp
-import ApusPrimitives
-import ApusSecurity
-import Foundation
+import ApusTesting
+import HTTPTypes
 import Testing
 
 @testable import shop
 
 struct AccountChangeTests {
-    private static let email: String = "ada@example.org"
-
-    private let clock: MovableClock = MovableClock()
-    private let calls: Locked<[String]> = Locked([])
-    private let tokens: Locked<[String]> = Locked([])
-    private let service: UserService
-    private let id: String
-
-    init() async throws {
-        service = UserService(
-            database: try await Fixtures.database(UserStore.migrations),
-            hasher: PasswordHasher { Fixtures.cheapCost }, clock: clock.clock)
-        id = try await service.create(.init(name: "Ada", email: Self.email, password: "correct horse")).id
-    }
-
-    /// Runs a new worker, as after a restart.
-    private func work(peersAreDown: Bool = false) async throws {
-        let call: @Sendable (String) throws -> NoContent = { name in
-            if peersAreDown { throw Problem.internalError() }
-            calls.withLock { $0.append(name) }
-            return NoContent()
-        }
-        let peer = PeerStub()
-            .on(AuthRPC.endSessions) { try call("end all but \($0.keptSessionID ?? "none")") }
-            .on(OrderRPC.forget) { _ in try call("erase") }
-            .on(CartRPC.forget) { _ in NoContent() }
-            .on(MailRPC.forget) { _ in NoContent() }
-            .on(MailRPC.send) { mail in
-                _ = try call("mail")
-                let link = try #require(mail.text.firstMatch(of: #/https://shop\.example/store/reset\?token=(\S+)/#))
-                let token: String = String(link.1)
-                tokens.withLock { $0.append(token) }
-                return NoContent()
-            }
-            .peer
-        try await AccountWorker(
-            store: service.store, clock: clock.clock, publicURL: PublicURL("https://shop.example"), auth: peer,
-            mailer: peer, orders: peer, carts: peer, replicate: nil
-        ).runDueJobs()
-    }
-
-    private func latestToken() async throws -> String {
-        try await service.requestReset(email: Self.email)
-        try await work()
-        return try #require(tokens.withLock { $0.last })
-    }
-
-    private func status<Value>(_ body: () async throws -> Value) async -> Int {
-        do { _ = try await body() } catch { return (error as? Problem)?.status ?? 500 }
-        return 200
-    }
-
-    private func reset(_ token: String, to password: String = "another horse") async -> Int {
-        await status { try await service.reset(.init(token: token, newPassword: password)) }
-    }
-
-    private func account() async throws -> Account { try #require(await service.store.accounts(ids: [id]).first) }
+    private let mailer: Fake = MailRPC.send.returning(NoContent())
 
     @Test func `reset links are limited, hashed, expire and work once`() async throws {
-        try await service.requestReset(email: "nobody@example.org")
-        for _ in 0..<4 { _ = try await latestToken() }
-        let old: String = try await latestToken()
-        #expect(tokens.withLock { Set($0).count } == Account.maxResets)
-        #expect(try await !String(describing: account()).contains(old))
-        clock.advance(seconds: 3_600)
-        let token: String = try await latestToken()
-        for wrong in [old, "", id, ResetToken(for: id).text, token + "x"] { #expect(await reset(wrong) == 422) }
-        #expect(await reset(token, to: "short") == 422)
-        async let first: Int = reset(token)
-        async let second: Int = reset(token)
-        let statuses: [Int] = await [first, second]
-        #expect(statuses.sorted() == [200, 422])
-    }
-
-    @Test func `retries of a mail do not use up the limit`() async throws {
-        for _ in 0..<5 {
-            try await service.requestReset(email: Self.email)
-            await #expect(throws: Problem.self) { try await work(peersAreDown: true) }
-            clock.advance(seconds: 2)
+        try await Shop.test(faking: [mailer]) { app in
+            let id = try await app.createAccount()
+            #expect(try await app.requestReset(for: "nobody") == 202)
+            for _ in 0..<4 { _ = try await app.latestToken() }
+            let old = try await app.latestToken()
+            #expect(app.calls(to: MailRPC.send).count == Account.maxResets)
+            #expect(try await !String(describing: app.account(id)).contains(old))
+            try await app.advance(by: .seconds(3_600))
+            let token = try await app.latestToken()
+            for wrong in [old, "", id, ResetToken(for: id).text, token + "x"] {
+                #expect(try await app.reset(wrong) == 422)
+            }
+            #expect(try await app.reset(token, to: "short") == 422)
+            async let first = app.reset(token)
+            async let second = app.reset(token)
+            let statuses = try await [first, second]
+            #expect(statuses.sorted() == [204, 422])
         }
-        #expect(try await reset(latestToken()) == 200)
     }
 
-    @Test func `wrong passwords are throttled, and a reset lifts the backoff`() async throws {
-        let token: String = try await latestToken()
-        var statuses: Set<Int> = []
-        for _ in 0..<12 { statuses.insert(await status { try await service.delete(id, password: "wrong horse") }) }
-        #expect(statuses == [403, 429])
-        #expect(await reset(token) == 200)
-        #expect(try await service.logIn(.init(email: Self.email, password: "another horse")).userID == id)
+    @Test func `retries of a mail do not use up the limit, and a reset lifts the backoff of wrong passwords`()
+        async throws
+    {
+        try await Shop.test(faking: [MailRPC.send.failing(.internalError())]) { app in
+            let id = try await app.createAccount()
+            for _ in 0..<5 {
+                #expect(try await app.requestReset() == 202)
+                try await app.advance(by: .seconds(2))
+            }
+            app.fake([mailer])
+            let token = try await app.latestToken()
+
+            var statuses: Set<Int> = []
+            for _ in 0..<12 {
+                let body = #"{"password": "wrong horse"}"#
+                statuses.insert(try await app.request(.delete, "/users/\(id)", body: body, as: id).status)
+            }
+            #expect(statuses == [403, 429])
+            #expect(try await app.reset(token) == 204)
+            _ = try await app.beginSession(password: "another horse")
+        }
     }
 
     @Test func `a change ends links, and other sessions when auth is back`() async throws {
-        let token: String = try await latestToken()
-        _ = try await service.changePassword(
-            of: id, .init(currentPassword: "correct horse", newPassword: "another horse"), keeping: "mine")
-        #expect(await reset(token) == 422)
-        await #expect(throws: Problem.self) { try await work(peersAreDown: true) }
-        clock.advance(seconds: 1)
-        try await work()
-        #expect(calls.withLock { $0 } == ["mail", "end all but mine"])
-    }
+        try await Shop.test(faking: [mailer]) { app in
+            let path = "/users/\(try await app.createAccount())"
+            let mine = try await app.beginSession()
+            let other = try await app.beginSession()
+            let token = try await app.latestToken()
+            #expect(try await app.request(.get, path, headers: other.bearer).status == 200)
+            try app.stop(Auth.self)
+            let body = #"{"current_password": "correct horse", "new_password": "another horse"}"#
+            #expect(try await app.request(.post, path + "/password", headers: mine.bearer, body: body).status == 204)
+            #expect(try await app.reset(token) == 422)
 
-    @Test func `a deletion is completed after its worker was killed`() async throws {
-        _ = try await service.delete(id, password: "correct horse")
-        _ = try await AccountJob.claim(in: service.store.database, now: clock.milliseconds)
-        for _ in 0..<3 {
-            clock.advance(seconds: 30)
-            try await work()
+            try await app.advance(by: .seconds(600))
+            try await app.start(Auth.self)
+            try await app.settled()
+            #expect(try await app.request(.get, path, headers: other.bearer).status == 401)
+            #expect(try await app.request(.get, path, headers: mine.bearer).status == 200)
         }
-        #expect(calls.withLock { $0 } == ["end all but none", "erase", "erase"])
-        let left: Account = try await account()
-        #expect([left.name, left.email, left.encodedHash] == ["", "deleted:\(id)", ""])
-        #expect(try await service.store.user(id: id) == nil)
     }
 
-    @Test func `a merge brings back no password, link, role or account`() async throws {
-        var stale: Account = try await account()
+    @Test func `a deletion outlasts an open order and a crash, and is repeated once`() async throws {
+        let fakes = [MailRPC.forget.returning(NoContent()), OrderRPC.forget.failing(.conflict("An order is open."))]
+        try await Shop.test(faking: fakes) { app in
+            let id = try await app.createAccount()
+            let body = #"{"password": "correct horse"}"#
+            #expect(try await app.request(.delete, "/users/\(id)", body: body, as: id).status == 204)
+            try await app.advance(by: .seconds(400))
+            #expect(app.calls(to: CartRPC.forget).isEmpty)
+
+            try await app.crash(Users.self)
+            app.fake([fakes[0]])
+            try await app.advance(by: .seconds(120))
+            #expect(app.calls(to: CartRPC.forget) == [id, id])
+            let digest = ShopMail.digest(of: "ada@example.org")
+            #expect(app.calls(to: MailRPC.forget).map(\.addressDigest) == [digest, nil])
+            let inputs = try await app.database(of: Users.self).query(
+                "SELECT input FROM apus_workflows", as: String.self)
+            #expect(!inputs.joined().contains(digest))
+            let left = try await app.account(id)
+            #expect([left.name, left.email, left.encodedHash] == ["", "deleted:\(id)", ""])
+            #expect(try await app.peer(Users.self).call(UserRPC.find, id).user == nil)
+        }
+    }
+
+    @Test func `the rows of the earlier queue become one job each`() async throws {
+        let database = try await Fixtures.database(UserStore.migrations)
+        let rows = [
+            ("a", "endSessions"), ("a", "replicate"), ("a", "mailReset"), ("", "mailReset"), ("b", "erase"),
+            ("b", "eraseAgain"), ("c", "eraseAgain"),
+        ]
+        for (user, kind) in rows {
+            try await database.execute("INSERT INTO account_jobs VALUES (\(user), \(kind), 'id', 1, 1, NULL)")
+        }
+        for _ in 0..<2 { try await database.migrate(Users.allMigrations) }
+        let kinds = try await database.query("SELECT name FROM apus_workflows ORDER BY name", as: String.self)
+        #expect(kinds == ["end-sessions", "erase", "erase", "mail-reset", "replicate"])
+        let inputs = try await database.query(
+            "SELECT input FROM apus_workflows WHERE name = 'erase' ORDER BY id", as: String.self)
+        let erasures = try inputs.map { try JSONCoding.decode(AccountJobs.Erasure.self, from: Array($0.utf8)) }
+        #expect(erasures.map(\.isRepetition) == [false, true])
+    }
+
+    @Test func `a merge brings back no password, link, role or account`() {
+        var stale = Account(id: "ada", name: "Ada", email: "ada@example.org", encodedHash: "old", createdAt: 0)
         stale.setMerchant(true, now: 10)
         stale.addReset(token: "token", requestID: "request", now: 10)
         var current: Account = stale
@@ -140,5 +130,28 @@ struct AccountChangeTests {
             own.merge(other)
             #expect(own.state.isDeleted && own.encodedHash.isEmpty && own.state.passwordVersion > 5)
         }
+    }
+}
+
+extension TestApp {
+    fileprivate func requestReset(for name: String = "ada") async throws -> Int {
+        try await request(.post, "/users/password-resets", body: #"{"email": "\#(name)@example.org"}"#).status
+    }
+
+    /// Asks for a reset, and returns the token in the latest mail.
+    fileprivate func latestToken() async throws -> String {
+        _ = try await requestReset()
+        try await settled()
+        let text = try #require(calls(to: MailRPC.send).last).text
+        return String(try #require(text.firstMatch(of: #/http://localhost/store/reset\?token=(\S+)/#)).1)
+    }
+
+    fileprivate func reset(_ token: String, to password: String = "another horse") async throws -> Int {
+        let body = #"{"token": "\#(token)", "new_password": "\#(password)"}"#
+        return try await request(.post, "/users/password-resets/confirm", body: body).status
+    }
+
+    fileprivate func account(_ id: String) async throws -> Account {
+        try #require(try await UserStore(database: database(of: Users.self)).accounts(ids: [id]).first)
     }
 }

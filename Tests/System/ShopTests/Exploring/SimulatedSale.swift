@@ -70,7 +70,7 @@ final class SimulatedSale: Sendable {
         let merchant: SimulatedShop.Account = try await shop.signUp("merchant")
         let now: Int64 = WallClock.system.milliseconds
         _ = try await UserStore(database: shop.app.databases(of: ShopPart.user.rawValue)[0])
-            .update(merchant.id, now: now) { $0.setMerchant(true, now: now) }
+            .update(merchant.id) { $0.setMerchant(true, now: now) }
 
         let map: PartitionMap = try await shop.withSnapshot { $0.map }
         var accounts: [SimulatedShop.Account] = []

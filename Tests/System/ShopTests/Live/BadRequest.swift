@@ -213,9 +213,9 @@ extension BadRequestMaker {
     static func badTokens(like good: String, userID: String) throws -> [String] {
         let parts = good.split(separator: ".").map(String.init)
         let foreign = P256.Signing.PrivateKey()
-        func claims(expiresAt: Int64, issuer: String = ShopTokens.issuer) -> AccessToken {
+        func claims(expiresAt: Int64, issuer: String = "apus-shop") -> AccessToken {
             AccessToken(
-                issuer: issuer, audience: ShopTokens.audience, subject: userID, clientID: "C", sessionID: "S",
+                issuer: issuer, audience: "shop", subject: userID, clientID: "C", sessionID: "S",
                 issuedAt: 1, expiresAt: expiresAt)
         }
         func unsigned(_ header: String) -> String {

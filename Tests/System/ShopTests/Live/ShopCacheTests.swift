@@ -38,7 +38,7 @@ extension LiveTests {
             if let redis {
                 try await eventually {
                     _ = try await units()
-                    return try await redis.cli("KEYS", "shop:cache:[cr][ae][rv]*").split(separator: "\n").count == 2
+                    return try await redis.cli("KEYS", "shop:cache:car*").split(separator: "\n").count == 1
                 }
                 #expect(try await redis.cli("ACL", "LOG") == "")
                 try await redis.cli("SAVE")

@@ -28,7 +28,7 @@ struct GrantStoreTests {
         static let challenge = "E9Melhoa2OwvFrEMTJguCHaoeK1t8URWbuGJSstw-cM"
 
         let clock: MovableClock
-        let services: [AuthService]
+        let issuers: [SessionIssuer]
         let client: OAuthClient
         let earlier: SessionTokens
 
@@ -43,22 +43,22 @@ struct GrantStoreTests {
                         ShopPart.auth.schema, of: .shop, at: DataLocation(location, from: "test"), for: .maintenance,
                         creates: true))
             }
-            let services = sites.map {
-                AuthService(database: $0.database, revocations: store, users: PeerStub().peer, clock: clock.clock)
+            let issuers = sites.map {
+                SessionIssuer(database: $0.database, revocations: store, settings: .shop, clock: clock.clock)
             }
             try await sites[0].database.migrate(Array(AuthStore.migrations.prefix { $0.name != "oauth" }))
-            let earlier = try await services[0].sessions.begin(for: "ada")
+            let earlier = try await issuers[0].begin(for: "ada")
             try await sites[1].database.migrate(AuthStore.migrations)
             let client = try OAuthClient.register(
                 name: "App", redirectURIs: ["a.b:/c"], scopes: ["cart"], isPublic: true
             ).client
-            try await services[0].sessions.store.add(client, now: 0)
-            try await body(Pair(clock: clock, services: services, client: client, earlier: earlier))
+            try await issuers[0].store.add(client, now: 0)
+            try await body(Pair(clock: clock, issuers: issuers, client: client, earlier: earlier))
         }
 
         /// Returns the request body that redeems a new code.
         func code() async throws -> String {
-            let server = services[0].sessions.authorizationServer(issuer: Self.issuer)
+            let server = issuers[0].authorizationServer(issuer: Self.issuer)
             let query =
                 "client_id=\(client.id)&response_type=code&code_challenge_method=S256&code_challenge=\(Self.challenge)"
             let location = try await server.approve(server.authorizationRequest(OAuthForm(query.utf8)), as: "ada")
@@ -74,7 +74,7 @@ struct GrantStoreTests {
             .Tokens?
         {
             do {
-                return try await services[instance].sessions.authorizationServer(issuer: issuer)
+                return try await issuers[instance].authorizationServer(issuer: issuer)
                     .tokens(OAuthForm("\(body)&client_id=\(client.id)".utf8), authorization: [])
             } catch let error as OAuthError where error.code == .invalidGrant {
                 return nil
@@ -82,25 +82,21 @@ struct GrantStoreTests {
         }
 
         func caller(_ token: String, publicURL: String = issuer) async throws -> Caller {
-            try await TokenVerifier(
-                keys: PublishedKeys { try await services[1].sessions.signingKeys.published() },
-                revocations: Revocations(
-                    store: EmbeddedStore(), prefix: ShopTokens.revocationPrefix, logger: Logger(label: "test")),
-                clock: clock.clock,
-                publicURL: PublicURL(PublicURL.origin(publicURL, from: "test"))
-            ).caller(token: token)
+            try await LoginVerifier.ofShop(store: EmbeddedStore(), clock: clock.clock, publicURL: publicURL) {
+                try await issuers[1].acceptedKeys()
+            }.caller(for: token)
         }
     }
 
     @Test(.tags(.engines), arguments: Engine.inTier)
     func `new credentials end grants, codes and logins under way, but no later login`(engine: Engine) async throws {
         try await Pair.run(on: engine) { pair in
-            let sessions: SessionIssuer = pair.services[0].sessions
+            let sessions: SessionIssuer = pair.issuers[0]
             let grant: AuthorizationServer.Tokens? = try await pair.post(pair.code())
             let code: String = try await pair.code()
             let version: CredentialVersion = CredentialVersion(userID: "ada", number: 7)
             let later: SessionTokens = try await sessions.begin(with: version)
-            try await pair.services[1].sessions.endSessions(before: version)
+            try await pair.issuers[1].endSessions(before: version)
             #expect(try await pair.post(code) == nil)
             #expect(try await pair.post(pair.refresh(grant?.refreshToken)) == nil)
             await #expect(throws: Problem.self) { try await sessions.resume(pair.earlier.refreshToken) }
@@ -115,7 +111,7 @@ struct GrantStoreTests {
         try await Pair.run(on: engine) { pair in
             #expect(try await pair.caller(pair.earlier.accessToken).scopes == nil)
             #expect(try await pair.post(pair.refresh(pair.earlier.refreshToken)) == nil)
-            let next = try await pair.services[0].sessions.refresh(pair.earlier.refreshToken)
+            let next = try await pair.issuers[0].refresh(pair.earlier.refreshToken)
             #expect(try await pair.caller(next.accessToken).subject == "ada")
         }
     }
@@ -157,11 +153,11 @@ struct GrantStoreTests {
             pair.clock.advance(seconds: 1)
             #expect(try await pair.post(codes[1]) == nil)
             for _ in 0..<GrantStore.maxCodes { _ = try await pair.code() }
-            let database = pair.services[0].sessions.store.database
+            let database = pair.issuers[0].store.database
             #expect(try await database.query("SELECT digest FROM authorization_codes").count == GrantStore.maxCodes)
             pair.clock.advance(seconds: 30 * 86_400)
             #expect(try await pair.post(refresh) == nil)
-            try await pair.services[0].sessions.purge()
+            try await pair.issuers[0].purge()
             #expect(try await database.query("SELECT digest FROM authorization_codes").isEmpty)
         }
     }

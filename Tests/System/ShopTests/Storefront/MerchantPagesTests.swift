@@ -90,7 +90,7 @@ struct MerchantPagesTests {
             let user: (id: String, tokens: SessionTokens) = try await bench.newUser()
             let now: Int64 = bench.clock.milliseconds
             let users: UserStore = UserStore(database: bench.database(.user))
-            _ = try await users.update(user.id, now: now) { $0.setMerchant(true, now: now) }
+            _ = try await users.update(user.id) { $0.setMerchant(true, now: now) }
             let browser: FormClient = try FormClient(bench)
             try await browser.submit(LoginPages.path, Self.login)
             let path: String = MerchantProductPages.path(of: "tea")

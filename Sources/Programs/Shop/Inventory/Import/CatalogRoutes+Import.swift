@@ -9,9 +9,8 @@ extension CatalogRoutes {
         "dry_run", "decimal", "ignore_currency", "column", "default_stock", "local_share", "encoding",
     ]
 
-    func addImport(to router: RouteCollection<ServiceContext>) {
+    func addImport(to router: RouterGroup<ServiceContext>) {
         router.post("/admin/products/import") { request, context -> Response in
-            _ = try await merchants.authorize(request)
             // Browsers and curl label CSV with many types, so only those that certainly wrap it are rejected.
             if let type = request.headers[.contentType], type.hasPrefix("multipart/") || type.contains("json") {
                 throw Problem.unsupportedMediaType(type, accepted: ["text/csv"])

@@ -4,11 +4,9 @@ import HTTPTypes
 /// The merchant's endpoints for orders. Any instance serves them for every database.
 struct OrderAdminRoutes: Sendable {
     let admin: OrderAdmin
-    let merchants: MerchantGuard
 
-    func add(to router: RouteCollection<ServiceContext>) {
+    func add(to router: RouterGroup<ServiceContext>) {
         router.get("/admin/orders") { request, _ in
-            _ = try await merchants.authorize(request)
             var filter: OrderFilter = try Self.filter(of: request)
             filter.limit =
                 try request.queryNumber("limit", in: OrderFilter.limits, ignoresEmpty: true)
@@ -18,15 +16,13 @@ struct OrderAdminRoutes: Sendable {
                 OrderAPI.ListResponse(orders: page.records.map { .init($0) }, nextCursor: page.next))
         }
         router.get("/admin/orders.csv") { request, _ in
-            _ = try await merchants.authorize(request)
-            return try await OrderCSV(Self.filter(of: request), from: admin).download
+            try await OrderCSV(Self.filter(of: request), from: admin).download
         }
-        router.get("/admin/orders/:id") { request, context in
-            _ = try await merchants.authorize(request)
-            return try await show(context.identifier("id"), status: .ok)
+        router.get("/admin/orders/:id") { _, context in
+            try await show(context.identifier("id"), status: .ok)
         }
         router.post("/admin/orders/:id/refund") { request, context in
-            let merchant: String = try await merchants.authorize(request)
+            let merchant: String = try Caller.current.user
             let id: String = try context.identifier("id")
             let body: Refund.Body? = try await request.decodeIfPresent(as: Refund.Body.self, context: context)
             let isNew: Bool = try await admin.refund(

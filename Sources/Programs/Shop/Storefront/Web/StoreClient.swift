@@ -68,13 +68,18 @@ struct StoreClient: Sendable {
     private func exchange(_ request: ServiceRequest, with part: ShopPart) async throws -> ServiceResponse {
         var request: ServiceRequest = request
         var route: PartitionRoute?
-        if let session {
+        if let session, !Self.isPublic(request.path) {
             request.headers.append(("authorization", "Bearer \(session.accessToken)"))
             if request.path.hasPrefix("/cart") || request.path.hasPrefix("/orders") { route = .key(session.userID) }
         }
         return try await PartitionRoute.$current.withValue(route) { [request] in
             try await client.send(request, to: part.rawValue)
         }
+    }
+
+    /// Returns whether a path needs no token. It gets none, because it would reject that of an ended session.
+    private static func isPublic(_ path: String) -> Bool {
+        path == "/users" || ["/products", "/auth/login", "/users/password-resets"].contains(where: path.hasPrefix)
     }
 
     private static func rejectsToken(_ response: ServiceResponse) -> Bool {
