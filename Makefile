@@ -48,7 +48,7 @@ help:
 	@echo '  test-system         the tests with real servers and clients, which `scripts/prepare test` installs'
 	@echo '  format              format the Swift sources'
 	@echo '  reference           generate the pages of commands, variables and metrics in docs/reference'
-	@echo '  docs                build the API reference of ApusApp and ApusTesting with DocC, in .build/docs'
+	@echo '  docs                build the API reference of ApusApp, ApusStock and ApusTesting with DocC, in .build/docs'
 	@echo '  lint                lint the sources, the scripts and the workflows'
 	@echo '  tidy                check the package layout and the lint rules of the project'
 	@echo '  smoke               place orders with curl, as docs/shop/shop.md does'
@@ -193,6 +193,7 @@ reference:
 docs:
 	@scripts/prepare
 	scripts/build --target ApusTesting
+	scripts/build --target ApusStock
 	scripts/docs
 
 lint:

@@ -37,7 +37,7 @@ let moreSettings: [String: [SwiftSetting]] = [
 
 /// The modules that are library products. docs/reference/public-api.md lists the same ones.
 let publicModules: Set<String> = [
-    "App", "Testing", "Cluster", "Primitives", "Channels", "Resilience", "Placement", "Observability", "JSON", "HTTP",
+    "App", "Testing", "Cluster", "Stock", "Primitives", "Channels", "Resilience", "Placement", "Observability", "JSON", "HTTP",
     "GRPC", "Security", "KV", "Coordination", "Config", "Etcd", "Hosting", "RPC", "OTLP", "SQL", "Postgres",
     "PostgresStore", "Sharding", "Cache", "Redis", "Consistency", "CRDT", "Cassandra", "Transactions", "Participants",
     "Messaging", "RabbitMQ", "PostgresBroker", "ConfigBus", "Sites", "Raft", "Node", "ControlPlane", "Agreement",
@@ -527,6 +527,8 @@ house.adapter(
         "RPC", "Runtime", "SQL",
     ],
     using: [.argumentParser, .httpTypes, .lifecycle, .nioCore, .nioEmbedded, .nioPosix])
+house.adapter(
+    "Stock", on: ["App", "Channels", "Placement", "Primitives", "Runtime"], using: [.lifecycle, .metrics])
 
 house.enter("Sources/Programs")
 house.library(
@@ -538,7 +540,7 @@ house.app(
         "Primitives", "Channels", "Resilience", "KV", "Text", "Observability", "SQL", "Coordination", "RPC", "Hosting",
         "Gateway", "Transactions", "Etcd", "Postgres", "Messaging", "Security", "HTTP", "Cache", "Redis", "Console",
         "Deployment", "Healing", "Healer", "Identity", "Mesh", "Sharding", "CRDT", "Consistency", "SiteHealth", "Sites",
-        "Runtime", "App", "Cluster", "Placement", "CSV", "PromQL", "ShopLoad",
+        "Runtime", "App", "Cluster", "Placement", "CSV", "PromQL", "ShopLoad", "Stock",
     ],
     using: [
         .argumentParser, .asyncHTTPClient, .crypto, .httpTypes, .hummingbird, .lifecycle, .logging, .metrics, .nioCore,
@@ -881,7 +883,7 @@ house.tests(
     on: [
         "App", "Config", "Coordination", "Messaging", "Postgres", "Primitives", "RPC", "Runtime", "SQL", "Security",
         "Testing", "Channels", "KV", "Placement", "Console", "TelemetryStore", "Etcd", "PostgresStore",
-        "PostgresBroker", "Observability", "GRPC", "HTTP", "Text", "Cache", "Mail",
+        "PostgresBroker", "Observability", "GRPC", "HTTP", "Text", "Cache", "Mail", "Stock",
     ], support: ["SQLConformance", "TestSupport", "TestTiers"],
     using: [.argumentParser, .crypto, .cryptoExtras, .httpTypes, .lifecycle, .logging, .nioCore, .nioPosix])
 house.tests(
@@ -911,7 +913,7 @@ house.tests(
     on: [
         "shop", "apus", "Primitives", "Channels", "Resilience", "KV", "Observability", "SQL", "Coordination", "RPC",
         "Hosting", "Gateway", "Transactions", "Messaging", "Security", "Console", "Deployment", "Consistency", "Sites",
-        "Storage", "Postgres", "Runtime", "App", "Cluster", "Etcd", "Placement", "Testing", "ShopLoad", "HTTP",
+        "Storage", "Postgres", "Runtime", "App", "Cluster", "Etcd", "Placement", "Testing", "ShopLoad", "Stock", "HTTP",
         "CSV", "Text",
     ], support: ["TestSupport", "TestTiers"],
     using: [

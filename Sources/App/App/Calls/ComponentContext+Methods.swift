@@ -19,7 +19,7 @@ extension ComponentContext {
         addInternal(ObservedMethods.around(service))
     }
 
-    func addInternal(_ service: RPCService) {
+    package func addInternal(_ service: RPCService) {
         declare { $0.methods.append(service) }
     }
 

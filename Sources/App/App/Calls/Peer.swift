@@ -13,7 +13,7 @@ public struct Peer: Sendable {
     private let key: PartitionKey?
     private let isInPartition: Bool
 
-    init(_ name: String, key: PartitionKey?, from environment: ComponentEnvironment) {
+    package init(_ name: String, key: PartitionKey?, from environment: ComponentEnvironment) {
         self.name = name
         self.key = key
         origin = environment.instance.component

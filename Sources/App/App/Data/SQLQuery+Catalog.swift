@@ -24,7 +24,7 @@ extension SQLQuery {
 }
 
 extension SQLConnection {
-    func strings(_ statement: SQLQuery) throws -> [String] {
+    package func strings(_ statement: SQLQuery) throws -> [String] {
         // These lists of names and IDs are needed whole, such as that of the products of a large catalog.
         try query(statement.withoutResultLimit).map { try $0.decode(at: 0) }
     }

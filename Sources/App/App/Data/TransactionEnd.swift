@@ -3,7 +3,7 @@ import ApusPrimitives
 /// The work that the bodies of a component's transaction leave for its end, whether it commits or not.
 ///
 /// Other transactions can commit between a body and its commit, so a body must not assume that they see its writes.
-final class TransactionEnd: SQLTaskLocals {
+package final class TransactionEnd: SQLTaskLocals {
     static var current: TransactionEnd? { SQLBodyContext.current as? TransactionEnd }
 
     let outbox: OutboxFeed.Transaction
@@ -17,14 +17,14 @@ final class TransactionEnd: SQLTaskLocals {
     init(outbox: OutboxFeed.Transaction) { self.outbox = outbox }
 
     /// Runs a body of this transaction. The bodies that it runs on other threads belong to the transaction too.
-    func enter<T>(_ body: () throws -> T) rethrows -> T {
+    package func enter<T>(_ body: () throws -> T) rethrows -> T {
         try SQLBodyContext.$current.withValue(self) {
             try OutboxFeed.Transaction.$current.withValue(outbox, operation: body)
         }
     }
 
     /// Runs `action` after the current transaction, or immediately if its database is no `ComponentDatabase`.
-    static func perform(_ action: @escaping @Sendable () -> Void) {
+    package static func perform(_ action: @escaping @Sendable () -> Void) {
         let isDeferred: Bool = current?.actions.withLock { $0?.append(Action(run: action)) != nil } ?? false
         if !isDeferred { action() }
     }

@@ -65,6 +65,16 @@ public final class Partition: Sendable {
     /// The numbers of all partitions, ascending, including those that are being removed. It may be a second out of date.
     public var members: [Int] { self.set.catalog.members.map(\.number) }
 
+    /// The numbers of the partitions that were removed or given up.
+    package var departed: [Int] {
+        // The catalog may be out of date, so a number that it has not issued yet belongs to a new partition.
+        let catalog: PartitionCatalog = self.set.catalog
+        return (1..<catalog.nextNumber).filter { number in !catalog.members.contains { $0.number == number } }
+    }
+
+    /// Whether the takeover found stopped or suspended slots, or a loss of slots that has not been accepted.
+    package var isDisputed: Bool { state.withLock { $0.isDisputed } }
+
     /// Whether a resharding is removing this partition.
     public var isBeingRemoved: Bool { !self.set.catalog.goal.contains(number) }
 

@@ -1,5 +1,6 @@
 import ApusApp
 import ApusSecurity
+import ApusStock
 
 final class InventoryService: Sendable {
     /// The maximum number of different products in one reservation or lookup.

@@ -1,5 +1,6 @@
 import ApusApp
 import ApusSecurity
+import ApusStock
 
 /// The outcome of a step on a reservation. Only `done` has moved stock.
 enum ReservationOutcome: GatedOutcome, Hashable, Sendable {

@@ -1,5 +1,6 @@
 import ApusApp
 import ApusPlacement
+import ApusStock
 
 final class InventoryStore: Sendable {
     let database: any SQLDatabase

@@ -1,4 +1,5 @@
 import ApusApp
+import ApusStock
 
 /// Stock and reservations inside one transaction. They are read once and changed in memory, and `save` writes all changes.
 struct ReservationRepository {

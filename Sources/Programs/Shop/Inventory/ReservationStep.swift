@@ -1,4 +1,5 @@
 import ApusApp
+import ApusStock
 
 struct ReservationStep: Sendable {
     enum Action: Sendable {

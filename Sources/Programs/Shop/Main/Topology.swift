@@ -1,5 +1,6 @@
 import ApusApp
 import ApusSecurity
+import ApusStock
 import ServiceLifecycle
 
 typealias PeriodicStep = @Sendable () async throws -> Void

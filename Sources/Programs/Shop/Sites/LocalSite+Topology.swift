@@ -2,6 +2,7 @@ import ApusApp
 import ApusConsistency
 import ApusPlacement
 import ApusSites
+import ApusStock
 import ServiceLifecycle
 
 extension LocalSite: Topology {

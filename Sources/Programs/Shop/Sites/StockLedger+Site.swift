@@ -1,5 +1,6 @@
 import ApusApp
 import ApusPlacement
+import ApusStock
 
 /// The ledger of the sites in the inventory's database. With `isLender`, that is the database of the home partition, and the site's
 /// share covers all its partitions.

@@ -5,6 +5,7 @@ import ApusPlacement
 import ApusPrimitives
 import ApusSiteHealth
 import ApusSites
+import ApusStock
 import ServiceLifecycle
 
 /// Moves stock between sites: periodically to those that run low, and immediately for an order that lacks units.

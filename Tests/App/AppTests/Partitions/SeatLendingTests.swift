@@ -4,6 +4,7 @@ import ServiceLifecycle
 import Testing
 
 @testable import ApusApp
+@testable import ApusStock
 
 struct SeatLendingTests {
     private typealias Concert = SeatPartitions.Concert

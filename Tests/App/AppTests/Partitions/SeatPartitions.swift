@@ -5,6 +5,7 @@ import TestSupport
 import Testing
 
 @testable import ApusApp
+@testable import ApusStock
 
 /// A home and one borrower that sell the seats of concerts. They exchange stock only on demand, and never periodically.
 final class SeatPartitions: Sendable {

@@ -1,4 +1,5 @@
 import ApusApp
+import ApusStock
 import ApusTesting
 import TestTiers
 import Testing
@@ -25,8 +26,9 @@ struct SharedStockTests {
                 """,
                 "CREATE TABLE tickets (buyer TEXT NOT NULL PRIMARY KEY)",
             ])
-        static let migrations: [SQLMigration] =
-            [tables, StockQueue.migration(group: "queue")] + table.partitioning(of: [], group: "loans").migrations
+        static let migrations: [SQLMigration] = [
+            tables, StockQueue.migration(group: "queue"), StockTable.loanMigration(group: "loans"),
+        ]
         static let buy = RPCMethod<NoContent, String>("Seats.Buy")
 
         static func build(_ app: ComponentContext) {

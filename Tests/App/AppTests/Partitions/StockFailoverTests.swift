@@ -6,6 +6,7 @@ import TestTiers
 import Testing
 
 @testable import ApusApp
+@testable import ApusStock
 
 struct StockFailoverTests {
     @Test(.tags(.engines), arguments: Tier.cases(["sqlite"], system: ["postgres"]), [true, false])

@@ -3,6 +3,7 @@ import TestTiers
 import Testing
 
 @testable import ApusApp
+@testable import ApusStock
 
 /// A migration runs in every partition, so the units that it adds appear at the borrower too.
 struct UnlentStockTests {

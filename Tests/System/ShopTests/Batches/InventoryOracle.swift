@@ -2,6 +2,7 @@ import ApusPlacement
 import ApusSQL
 
 @testable import ApusApp
+@testable import ApusStock
 @testable import shop
 
 /// The inventory's operations for one order at a time, in plain statements: the reference for the batched body.

@@ -10,6 +10,7 @@ import TestSupport
 import Testing
 
 @testable import ApusApp
+@testable import ApusStock
 @testable import shop
 
 /// The inventories of three partitions in one process. They exchange stock only on demand, and never periodically.

@@ -7,6 +7,7 @@ import TestTiers
 import Testing
 
 @testable import ApusApp
+@testable import ApusStock
 @testable import shop
 
 struct StockLendingTests {

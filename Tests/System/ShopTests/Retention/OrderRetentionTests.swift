@@ -3,6 +3,7 @@ import ApusSQL
 import TestTiers
 import Testing
 
+@testable import ApusStock
 @testable import shop
 
 @Suite struct OrderRetentionTests {

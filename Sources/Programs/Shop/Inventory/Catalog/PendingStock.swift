@@ -1,4 +1,5 @@
 import ApusApp
+import ApusStock
 
 /// Applies the stock changes that an edit queued in `pending_stock` because its transaction could not make them.
 ///

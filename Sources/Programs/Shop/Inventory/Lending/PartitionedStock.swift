@@ -1,4 +1,5 @@
 import ApusPlacement
+import ApusStock
 
 /// The stock in a consistent cut of all partitions, for the audit.
 struct PartitionedStock: Sendable {

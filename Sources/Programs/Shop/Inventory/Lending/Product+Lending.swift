@@ -1,5 +1,6 @@
 import ApusApp
 import ApusPlacement
+import ApusStock
 
 extension Product: StockProduct {
     private static let source: String = "home partition"

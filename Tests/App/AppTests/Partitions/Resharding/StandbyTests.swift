@@ -4,6 +4,7 @@ import TestTiers
 import Testing
 
 @testable import ApusApp
+@testable import ApusStock
 
 /// Reshardings and failovers of servers that have real asynchronous standbys.
 @Suite(.tags(.system)) struct StandbyTests {

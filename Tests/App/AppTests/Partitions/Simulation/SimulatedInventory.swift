@@ -2,6 +2,7 @@ import ApusPlacement
 import ApusPrimitives
 
 @testable import ApusApp
+@testable import ApusStock
 
 /// Follows `StockBorrower`, `StockLender` and the Shop's `InventoryService` for one product, with the real `StockPool`
 /// and `StockVerification`.

@@ -29,8 +29,8 @@ extension StockRecall {
 
     /// Puts the units that a departed partition had according to its last reports back on the shelf.
     ///
-    /// - Parameter products: those whose supply is about to change. With nil, all return unless the partition has taken
-    ///   orders, because it may then have sold units since its last report.
+    /// - Parameter products: those whose supply is about to change. With nil, all return unless the partition has granted
+    ///   claims, because it may then have sold units since its last report.
     func reclaim(from borrower: Int, among products: Set<String>?) async throws {
         let (units, withheld): (Int64, [String]) = try await gate.transaction(in: database) { [self] connection in
             let lent: [String] = try connection.strings(

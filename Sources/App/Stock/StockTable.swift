@@ -8,7 +8,7 @@ public struct StockTable: Sendable {
     public var afterReturn: (@Sendable (String, any SQLConnection) throws -> Void)?
     let name: SQLQuery
     var isLender: Bool
-    /// Nil except in `StockBorrower.table`, where each batch adds its products to it.
+    /// Nil except in a borrower, where each batch adds its products to it.
     var workingSet: StockWorkingSet?
     /// Nil except in `StockBorrower.table` and `StockRecall.table`.
     var gate: StockGate?
@@ -23,7 +23,7 @@ public struct StockTable: Sendable {
         self.isLender = isLender
     }
 
-    /// Returns a partitioning that has the tables for loans, and starts all partitions but the home without units.
+    /// Returns the partitioning of an adopted database. It has the tables for loans, and starts only the home with units.
     ///
     /// - Parameters:
     ///   - tables: the application's tables that move between partitions.

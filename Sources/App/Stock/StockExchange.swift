@@ -1,7 +1,7 @@
 import ApusPlacement
 
 /// The messages between a borrowing partition and the home. One call covers the products in use, and all claims that lack units.
-public enum StockExchange {
+enum StockExchange {
     /// With no field set, the claim must ask again. As an enum with payloads it would have no protobuf schema.
     struct Verdict: Codable, Sendable {
         /// Whether the grants include the units of all its lines.
@@ -29,7 +29,7 @@ public enum StockExchange {
     }
 
     /// A borrower's reports and claims. Its method must not be retried, because the home would lend the units again.
-    public struct Request: Codable, Sendable {
+    struct Request: Codable, Sendable {
         let borrower: Int
         let reports: [String: StockPool.Report]
         let demands: [StockClaim]
@@ -46,7 +46,7 @@ public enum StockExchange {
     }
 
     /// The home's loans and decisions.
-    public struct Response<Product: StockProduct>: Codable, Sendable {
+    struct Response<Product: StockProduct>: Codable, Sendable {
         let grants: [String: StockPool.Grant]
         /// One for each demand.
         var verdicts: [Verdict]

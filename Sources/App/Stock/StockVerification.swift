@@ -55,5 +55,5 @@ struct StockVerification: Sendable {
 extension Partition {
     /// The timeout of its verifications. A partition that disagrees with another about slots has none, because it has
     /// probably forgotten loans too.
-    var stockTimeout: Duration? { state.withLock { $0.isDisputed } ? nil : StockVerification.timeout }
+    var stockTimeout: Duration? { isDisputed ? nil : StockVerification.timeout }
 }

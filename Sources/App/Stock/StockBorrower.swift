@@ -2,14 +2,14 @@ import ApusChannels
 import ApusPlacement
 import ApusPrimitives
 import Foundation
-public import ServiceLifecycle
+import ServiceLifecycle
 
 /// Borrows stock from the home partition for one of the others, with one exchange at a time.
 ///
 /// Earmarks are only in memory. The units of a claim that does not take them, for whatever reason, return as surplus.
 public final class StockBorrower<Product: StockProduct>: Sendable {
     /// A call to the home's `StockLender.respond`, without retries.
-    public typealias Call = @Sendable (StockExchange.Request) async throws -> StockExchange.Response<Product>
+    typealias Call = @Sendable (StockExchange.Request) async throws -> StockExchange.Response<Product>
 
     private struct Waiter {
         let demand: StockClaim
@@ -80,11 +80,8 @@ public final class StockBorrower<Product: StockProduct>: Sendable {
     /// Further cancellations are not reported. The home drops those claims when they stop asking.
     private static var maxCancelled: Int { 1_000 }
 
-    /// The table for every `StockBatch` of this partition. It notifies the borrower of the products that it must report.
-    ///
-    /// After a takeover or a failover, its batches take no units of a product until the home has responded to its report, or
-    /// 10 seconds have passed without a known loss of slots. Their shortages are unconfirmed meanwhile.
-    public let table: StockTable
+    /// The `SharedStock.table` of this partition. It notifies the borrower of the products that it must report.
+    let table: StockTable
     private let gate: StockGate
     private let workingSet: StockWorkingSet = StockWorkingSet()
     private let number: Int
@@ -119,7 +116,7 @@ public final class StockBorrower<Product: StockProduct>: Sendable {
     ///
     /// - Parameter needsConfirmation: if true, the stored share is not used before the home's first response, however late.
     ///   Set it if the home has a `StockSource`, because a restore may have undone the sale of that share.
-    public convenience init?(
+    convenience init?(
         in partition: Partition?, table: StockTable, database: any SQLDatabase, needsConfirmation: Bool = false,
         call: @escaping Call
     ) {
@@ -131,7 +128,7 @@ public final class StockBorrower<Product: StockProduct>: Sendable {
     }
 
     /// Returns the service that makes the exchanges: one after each `interval`, and more when claims need them.
-    public func exchanges(interval: Duration = .seconds(1), logger: Logger) -> any Service {
+    func exchanges(interval: Duration = .seconds(1), logger: Logger) -> any Service {
         PeriodicWork(name: "exchanging stock with partition 1", pause: { Self.minInterval }, logger: logger) { [self] in
             let due = state.withLock { $0.due }
             try? await Deadline.within(interval) { try await due.value }
@@ -145,7 +142,7 @@ public final class StockBorrower<Product: StockProduct>: Sendable {
     /// - Returns: whether the home has acknowledged all units that had to be returned.
     /// - Throws: the error of an exchange that fails or takes more than 3 seconds.
     @discardableResult
-    public func sync() async throws -> Bool {
+    func sync() async throws -> Bool {
         for _ in 0..<2 {
             let (due, next) = state.withLock { ($0.due, $0.next) }
             due.send()

@@ -4,6 +4,9 @@ import ApusRuntime
 /// One instance's access to a stock from which all partitions sell. `ComponentContext.sharedStock` declares it.
 public struct SharedStock<Product: StockProduct>: Sendable {
     /// The table for every `StockBatch` of this instance.
+    ///
+    /// After a takeover or a failover, its batches take no units of a product until the partitions have compared their loans,
+    /// or 10 seconds have passed without a known loss of slots. Their shortages are unconfirmed meanwhile.
     public let table: StockTable
     /// Nil except in the home partition. Without partitions there is neither a lender nor a borrower.
     public let lender: StockLender<Product>?

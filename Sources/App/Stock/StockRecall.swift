@@ -11,10 +11,8 @@ public final class StockRecall: Sendable {
     let borrowers: @Sendable () -> [Int]
     /// Returns the numbers of the partitions that were removed or given up.
     let departed: @Sendable () -> [Int]
-    /// The table for every `StockBatch` of the home. After a takeover or a failover, its batches take no units of a product
-    /// until each borrower has reported it, or 10 seconds have passed without a known loss of slots. Their shortages
-    /// are unconfirmed meanwhile.
-    public let table: StockTable
+    /// The `SharedStock.table` of the home.
+    let table: StockTable
     let gate: StockGate
     let database: any SQLDatabase
     private let sync: @Sendable (Int) async throws -> Void
@@ -54,18 +52,14 @@ public final class StockRecall: Sendable {
     /// Creates the recall of the home partition. It returns nil in any other partition, and without partitions.
     ///
     /// - Parameter sync: calls `StockBorrower.sync` in the partition with this number.
-    public convenience init?(
+    convenience init?(
         in partition: Partition?, table: StockTable, database: any SQLDatabase,
         sync: @escaping @Sendable (Int) async throws -> Void
     ) {
         guard let partition, partition.number == StockPool.home else { return nil }
         self.init(
             table: table, database: database, borrowers: { partition.members.filter { $0 != StockPool.home } },
-            departed: {
-                // The catalog may be out of date, so a number that it has not issued yet belongs to a new partition.
-                let catalog: PartitionCatalog = partition.set.catalog
-                return (1..<catalog.nextNumber).filter { number in !catalog.members.contains { $0.number == number } }
-            }, verificationTimeout: partition.stockTimeout, sync: sync)
+            departed: { partition.departed }, verificationTimeout: partition.stockTimeout, sync: sync)
     }
 
     /// Returns the home's pools by product, or only that of `product`. Their totals are as old as the latest reports.

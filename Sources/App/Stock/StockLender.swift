@@ -41,7 +41,7 @@ public final class StockLender<Product: StockProduct>: Sendable {
     /// - Parameters:
     ///   - maxQuantity: the maximum number of units in one line of a claim.
     ///   - source: the supply that is asked when all partitions together have too few units.
-    public init(recall: StockRecall, maxQuantity: Int64, source: (any StockSource)? = nil) {
+    init(recall: StockRecall, maxQuantity: Int64, source: (any StockSource)? = nil) {
         self.recall = recall
         self.maxQuantity = maxQuantity
         self.source = source
@@ -50,7 +50,7 @@ public final class StockLender<Product: StockProduct>: Sendable {
     /// Accepts a borrower's reports, and decides its claims.
     ///
     /// - Throws: `Problem` 422 naming the field.
-    public func respond(to request: StockExchange.Request, limits: StockQueue.Settings, now: Int64) async throws
+    func respond(to request: StockExchange.Request, limits: StockQueue.Settings, now: Int64) async throws
         -> StockExchange.Response<Product>
     {
         try validate(request)
@@ -108,7 +108,7 @@ public final class StockLender<Product: StockProduct>: Sendable {
     /// Removes the claims from the queues that have stopped asking. One that asks again gets its position back, by its ID.
     ///
     /// Call it about once a second. It also reclaims the units of partitions that were given up, and exports the deficit.
-    public func dropAbsentClaims(now: Int64) async throws {
+    func dropAbsentClaims(now: Int64) async throws {
         try await recall.settle()
         let queued: [String] = try await database.query("SELECT DISTINCT order_id FROM stock_line", as: String.self)
         let absent: [String] = lastPolls.withLock { polls in
