@@ -37,8 +37,8 @@ let moreSettings: [String: [SwiftSetting]] = [
 
 /// The modules that are library products. docs/reference/public-api.md lists the same ones.
 let publicModules: Set<String> = [
-    "App", "Testing", "Cluster", "Stock", "Primitives", "Channels", "Resilience", "Placement", "Observability", "JSON", "HTTP",
-    "GRPC", "Security", "KV", "Coordination", "Config", "Etcd", "Hosting", "RPC", "OTLP", "SQL", "Postgres",
+    "App", "Testing", "Cluster", "Stock", "Primitives", "Channels", "Resilience", "Placement", "Observability", "JSON",
+    "HTTP", "GRPC", "Security", "KV", "Coordination", "Config", "Etcd", "Hosting", "RPC", "OTLP", "SQL", "Postgres",
     "PostgresStore", "Sharding", "Cache", "Redis", "Consistency", "CRDT", "Cassandra", "Transactions", "Participants",
     "Messaging", "RabbitMQ", "PostgresBroker", "ConfigBus", "Sites", "Raft", "Node", "ControlPlane", "Agreement",
     "Dialects", "Anomaly", "Deployment", "Kubernetes", "Gateway", "Mesh", "Identity", "Fleet", "Device", "Edge",
@@ -531,6 +531,8 @@ house.adapter(
     "Stock", on: ["App", "Channels", "Placement", "Primitives", "Runtime"], using: [.lifecycle, .metrics])
 
 house.enter("Sources/Programs")
+house.library("ShopValues", on: ["Security", "SQL", "Text"])
+house.library("ShopImport", on: ["CSV", "Primitives", "Security", "ShopValues", "Text"])
 house.library(
     "ShopLoad", on: ["Primitives", "Channels", "Resilience", "Text", "HTTP", "Security", "RPC", "Deployment", "App"],
     using: [.argumentParser, .nioCore, .nioPosix])
@@ -540,7 +542,7 @@ house.app(
         "Primitives", "Channels", "Resilience", "KV", "Text", "Observability", "SQL", "Coordination", "RPC", "Hosting",
         "Gateway", "Transactions", "Etcd", "Postgres", "Messaging", "Security", "HTTP", "Cache", "Redis", "Console",
         "Deployment", "Healing", "Healer", "Identity", "Mesh", "Sharding", "CRDT", "Consistency", "SiteHealth", "Sites",
-        "Runtime", "App", "Cluster", "Placement", "CSV", "PromQL", "ShopLoad", "Stock",
+        "Runtime", "App", "Cluster", "Placement", "CSV", "PromQL", "ShopImport", "ShopLoad", "ShopValues", "Stock",
     ],
     using: [
         .argumentParser, .asyncHTTPClient, .crypto, .httpTypes, .hummingbird, .lifecycle, .logging, .metrics, .nioCore,
@@ -913,8 +915,8 @@ house.tests(
     on: [
         "shop", "apus", "Primitives", "Channels", "Resilience", "KV", "Observability", "SQL", "Coordination", "RPC",
         "Hosting", "Gateway", "Transactions", "Messaging", "Security", "Console", "Deployment", "Consistency", "Sites",
-        "Storage", "Postgres", "Runtime", "App", "Cluster", "Etcd", "Placement", "Testing", "ShopLoad", "Stock", "HTTP",
-        "CSV", "Text",
+        "Storage", "Postgres", "Runtime", "App", "Cluster", "Etcd", "Placement", "Testing", "ShopImport",
+        "ShopLoad", "Stock", "HTTP", "CSV", "Text",
     ], support: ["TestSupport", "TestTiers"],
     using: [
         .argumentParser, .asyncHTTPClient, .crypto, .httpTypes, .jwtKit, .lifecycle, .logging, .nioCore, .nioHTTP1,

@@ -81,7 +81,7 @@ public final class StockBorrower<Product: StockProduct>: Sendable {
     private static var maxCancelled: Int { 1_000 }
 
     /// The `SharedStock.table` of this partition. It notifies the borrower of the products that it must report.
-    let table: StockTable
+    public let table: StockTable
     private let gate: StockGate
     private let workingSet: StockWorkingSet = StockWorkingSet()
     private let number: Int

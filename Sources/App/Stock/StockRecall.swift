@@ -12,7 +12,7 @@ public final class StockRecall: Sendable {
     /// Returns the numbers of the partitions that were removed or given up.
     let departed: @Sendable () -> [Int]
     /// The `SharedStock.table` of the home.
-    let table: StockTable
+    public let table: StockTable
     let gate: StockGate
     let database: any SQLDatabase
     private let sync: @Sendable (Int) async throws -> Void

@@ -25,9 +25,9 @@ import Testing
 
 @Suite struct IdentifierTests {
     @Test func `shapes`() {
-        #expect(Identifiers.productID(" Nest\u{2011}Box") == "nest-box")
+        #expect(ProductID.normalized(" Nest\u{2011}Box") == "nest-box")
         for text in ["", "a b", "a/b", "ü", "a\0", "..", String(repeating: "a", count: 256)] {
-            #expect(Identifiers.productID(text) == nil)
+            #expect(ProductID.normalized(text) == nil)
         }
         #expect(Identifiers.isRecordID(Identifiers.next(at: .system)))
         for text in ["", "a.b", "a/b", "a b", "é", String(repeating: "a", count: 65)] {

@@ -50,7 +50,7 @@ import Testing
         let service = try await service()
         let products = try await service.products()
         #expect(products.map(\.id) == Catalogue.entries.map(\.id))
-        #expect(products.allSatisfy { $0.price > .zero && $0.available > 0 && Identifiers.productID($0.id) == $0.id })
+        #expect(products.allSatisfy { $0.price > .zero && $0.available > 0 && ProductID.normalized($0.id) == $0.id })
         #expect(try await service.product("enamel-mug").name == "Enamel mug")
         await #expect(throws: Problem.self) { try await service.product("nothing") }
         #expect(try await service.products(ids: ["enamel-mug", "nothing", "' OR 1=1"]).count == 1)

@@ -69,7 +69,7 @@ final class CartService: Sendable {
         async throws -> CartAPI.CartResponse
     {
         var errors = FieldErrors()
-        let productID = Identifiers.productID(request.productID)
+        let productID = ProductID.normalized(request.productID)
         errors.check(productID != nil, "product_id", "must be a product identifier")
         errors.check((1...Cart.maxQuantity).contains(request.quantity), "quantity", "must be 1 to \(Cart.maxQuantity)")
         guard let productID, errors.isEmpty else { throw errors.problem }
@@ -105,7 +105,7 @@ final class CartService: Sendable {
         guard (0...Cart.maxQuantity).contains(quantity) else {
             throw FieldErrors.fail("quantity", "must be 0 to \(Cart.maxQuantity)")
         }
-        guard quantity == 0, let id = Identifiers.productID(productID) else {
+        guard quantity == 0, let id = ProductID.normalized(productID) else {
             return try await add(.init(productID: productID, quantity: quantity), to: userID, replacing: true)
         }
         _ = try await changing(userID) { try await store.remove(.init(userID: userID, productID: id)) }
@@ -118,7 +118,7 @@ final class CartService: Sendable {
 
     /// - Throws: `Problem` 404 when the cart has no such line.
     func remove(_ productID: String, from userID: String) async throws {
-        guard let id = Identifiers.productID(productID),
+        guard let id = ProductID.normalized(productID),
             try await changing(userID, { try await store.remove(.init(userID: userID, productID: id)) })
         else {
             throw Problem.notFound("This product is not in the cart.")

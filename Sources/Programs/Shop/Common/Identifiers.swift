@@ -4,8 +4,6 @@ import ApusText
 
 enum Identifiers {
     static let maxLength = 64
-    /// The maximum length of a product's ID, which is that of a Shopify handle.
-    static let maxProductIDLength: Int = 255
 
     /// Returns a new identifier that sorts by its creation time.
     static func next(at clock: WallClock) -> String {
@@ -17,33 +15,6 @@ enum Identifiers {
     static func first(at time: Int64) -> String {
         var random = SeededRandom(seed: 0)
         return String(ULID(unixMilliseconds: UInt64(max(0, time)), using: &random).description.prefix(10))
-    }
-
-    /// Returns the normal form of a product's ID, or nil if the text is not one.
-    static func productID(_ typed: String) -> String? {
-        if isProductID(typed) { return typed }
-        let text = typed.plainCode.lowercased()
-        return isProductID(text) ? text : nil
-    }
-
-    /// Derives a product ID deterministically from a SKU, handle or name. Returns nil if the text is blank.
-    static func productID(derivedFrom text: String) -> String? {
-        if let id = productID(text) { return id }
-        let folded = text.folded.trimmed
-        guard !folded.isEmpty else { return nil }
-        // A plus sign often distinguishes two models.
-        let spelled: String = folded.utf8.contains(UInt8(ascii: "+")) ? folded.replacing("+", with: " plus ") : folded
-        let slug = spelled.split { !$0.isASCII || !($0.isLetter || $0.isNumber) }.joined(separator: "-")
-        if isProductID(slug), !folded.contains(where: { !$0.isASCII && ($0.isLetter || $0.isNumber) }) { return slug }
-        // The digest distinguishes texts that differ only in the letters that were left out.
-        let digest = Secrets.digest(text.plainCode.lowercased()).lowercased().filter { $0.isLetter || $0.isNumber }
-        return (slug.isEmpty ? "" : "\(slug.prefix(maxLength))-") + digest.prefix(12)
-    }
-
-    /// Returns whether `text` has 1 to 255 lowercase letters, digits, hyphens, underscores and dots, and no leading dot.
-    static func isProductID(_ text: String) -> Bool {
-        (1...maxProductIDLength).contains(text.utf8.count) && text.utf8.first != UInt8(ascii: ".")
-            && text.utf8.allSatisfy { $0.isLowercaseLetter || $0.isDigit || "-_.".utf8.contains($0) }
     }
 
     /// Returns the normal form of a user, order or session ID, or nil if the text is not one.

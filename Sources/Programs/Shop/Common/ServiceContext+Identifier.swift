@@ -11,7 +11,7 @@ extension ServiceContext {
 
     /// Returns a path parameter as a product's ID in its normal form, or throws `Problem` 404.
     func productID(_ name: String) throws -> String {
-        guard let id = parameters.get(name).flatMap(Identifiers.productID(_:)) else {
+        guard let id = parameters.get(name).flatMap(ProductID.normalized) else {
             throw InventoryService.noSuchProduct
         }
         return id

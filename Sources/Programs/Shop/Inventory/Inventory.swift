@@ -1,5 +1,6 @@
 import ApusApp
 import ApusPlacement
+import ApusShopImport
 import ApusStock
 
 /// The catalog, the stock and its reservations.

@@ -7,7 +7,6 @@ final class InventoryService: Sendable {
     static let maxLines = 100
     /// The maximum number of units of one product in one reservation.
     static let maxQuantity: Int64 = 1000
-    static let maxStock: Int64 = 1_000_000_000
     /// The maximum number of reservations that a sweep expires in one transaction.
     static let sweepBatch = 100
     static let noSuchProduct = Problem.notFound("There is no product with this identifier.")
@@ -66,7 +65,7 @@ final class InventoryService: Sendable {
         guard ids.count <= Self.maxLines else {
             throw FieldErrors.fail("ids", "must have at most \(Self.maxLines) identifiers")
         }
-        var ids = ids.compactMap(Identifiers.productID(_:))
+        var ids = ids.compactMap(ProductID.normalized)
         if ids.count > 1 { ids = Set(ids).sorted() }
         guard !ids.isEmpty else { return [] }
         let local = try await store.products(ids: ids)
@@ -86,8 +85,8 @@ final class InventoryService: Sendable {
 
     /// - Throws: `Problem`: 404, 422 naming the field, 503 while a partition is unavailable.
     func restock(_ request: InventoryAPI.Restock) async throws -> Product {
-        guard (0...Self.maxStock).contains(request.available) else {
-            throw FieldErrors.fail("available", "must be 0 to \(Self.maxStock)")
+        guard (0...CatalogProduct.maxStock).contains(request.available) else {
+            throw FieldErrors.fail("available", "must be 0 to \(CatalogProduct.maxStock)")
         }
         let id = try await product(request.productID).id
         try await editor.apply([ProductChange(id: id, stock: .set(request.available))])
@@ -201,7 +200,7 @@ final class InventoryService: Sendable {
                 (1...Self.maxQuantity).contains(line.quantity), "lines[\(index)].quantity",
                 "must be 1 to \(Self.maxQuantity)")
             errors.check(
-                Identifiers.isProductID(line.productID)
+                ProductID.isValid(line.productID)
                     && (request.lines.count == 1 || seen.insert(line.productID).inserted),
                 "lines[\(index)].product_id", "must be a product identifier, without duplicates")
         }

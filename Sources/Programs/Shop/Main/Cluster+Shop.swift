@@ -2,6 +2,7 @@ import ApusApp
 import ApusCluster
 import ApusGateway
 import ApusSecurity
+import ApusShopImport
 import ApusSites
 
 extension Cluster {

@@ -1,2 +1,4 @@
-// Nearly every part of the shop works with the lines of an order.
+// Nearly every part of the shop works with prices, products and the lines of an order.
+@_exported public import ApusShopValues
+
 @_exported public import struct ApusStock.StockClaim

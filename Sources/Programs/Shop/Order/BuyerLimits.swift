@@ -17,7 +17,7 @@ struct BuyerLimits: Sendable, Equatable {
         for entry in text.plainCode.split(whereSeparator: { $0 == "," || $0 == ";" || $0.isNewline })
         where !entry.trimmed.isEmpty {
             let sides = entry.split(separator: "=", omittingEmptySubsequences: false).map(\.trimmed)
-            if sides.count == 2, let id = Identifiers.productID(sides[0]), let count = Int64(sides[1]), count > 0,
+            if sides.count == 2, let id = ProductID.normalized(sides[0]), let count = Int64(sides[1]), count > 0,
                 limits[id] == nil
             {
                 limits[id] = count

@@ -68,7 +68,7 @@ struct CatalogEditorTests {
         await #expect(throws: Problem.self) { try await editor.changeStock(of: id, .init(add: 3), key: "k") }
         let invalid: [ProductChange] = [
             .init(id: id, stock: .add(.max)), .init(id: id, stock: .add(.min)), .init(id: id, stock: .add(-8)),
-            .init(id: id, stock: .add(InventoryService.maxStock)), .init(id: id, stock: .set(-1)),
+            .init(id: id, stock: .add(CatalogProduct.maxStock)), .init(id: id, stock: .set(-1)),
             .init(id: id, price: .max), .init(id: id, price: -1), .init(id: id, name: " "), .init(id: id, name: "a\nb"),
             .init(id: id, description: "a\0b"),
         ]
@@ -76,10 +76,10 @@ struct CatalogEditorTests {
     }
 
     @Test func `any text gives a valid ID`() {
-        #expect(Identifiers.productID(derivedFrom: "TS_01.XL") == "ts_01.xl")
+        #expect(ProductID.derived(from: "TS_01.XL") == "ts_01.xl")
         let texts: [String] = ["緑茶 1", "紅茶 1", "..", "A/B", String(repeating: "x", count: 300)]
-        let ids: [String] = texts.compactMap { Identifiers.productID(derivedFrom: $0) }
-        #expect(Set(ids.filter(Identifiers.isProductID)).count == texts.count)
+        let ids: [String] = texts.compactMap { ProductID.derived(from: $0) }
+        #expect(Set(ids.filter(ProductID.isValid)).count == texts.count)
     }
 
     @Test(.tags(.engines), arguments: StoreEngine.inTier)

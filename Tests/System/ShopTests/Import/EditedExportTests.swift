@@ -2,6 +2,7 @@ import ApusApp
 import ApusCSV
 import Testing
 
+@testable import ApusShopImport
 @testable import shop
 
 /// Imports an export after the catalog has changed.
@@ -53,8 +54,7 @@ struct EditedExportTests {
         let editor = CatalogEditor(database: database, hasSharedSupply: true)
         func run(_ settings: ImportSettings = ImportSettings()) async throws -> ProductImportReport {
             let file = try CSVFile(Array("id,name,price,stock\nmug,Mug,12,20".utf8))
-            return try await ProductImport(file, settings: settings, editor: editor)
-                .apply(dryRun: false)
+            return try await editor.apply(file: editor.read(file, settings: settings), dryRun: false)
         }
         #expect(try await run().added == 1)
         #expect(try await run().unchanged == 1)

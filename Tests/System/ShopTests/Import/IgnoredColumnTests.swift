@@ -1,6 +1,6 @@
 import Testing
 
-@testable import shop
+@testable import ApusShopImport
 
 /// Reads a product file against `catalog`, with the given `--column` flags.
 func productFile(_ text: String, columns: [String] = [], catalog: [CatalogProduct] = []) throws -> ProductFile {

@@ -1,6 +1,6 @@
 import Testing
 
-@testable import shop
+@testable import ApusShopImport
 
 @Suite struct ProductFileTests {
     private func read(_ text: String, _ settings: ImportSettings = ImportSettings()) throws -> [ProductChange] {

@@ -6,6 +6,7 @@ import TestSupport
 import TestTiers
 import Testing
 
+@testable import ApusShopImport
 @testable import shop
 
 extension LiveTests {

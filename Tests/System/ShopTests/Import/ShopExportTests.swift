@@ -1,6 +1,6 @@
 import Testing
 
-@testable import shop
+@testable import ApusShopImport
 
 @Suite struct ShopExportTests {
     private let bowl = CatalogProduct(id: "bowl", name: "Bowl", description: "<b>", price: Money(500), available: 3)

@@ -24,7 +24,7 @@ struct BenchPlanTests {
     @Test func `the products, the stock and the cards are those of the shop`() throws {
         #expect(try BenchPlan.parse(["boutique"]).products == Catalogue.entries.prefix(9).map(\.id))
         #expect(try BenchPlan.parse(["--product", "Nest-Box, star-map"]).products == ["nest-box", "star-map"])
-        #expect(BenchPlan.maxStock == InventoryService.maxStock)
+        #expect(BenchPlan.maxStock == CatalogProduct.maxStock)
         #expect(BenchBuyer.Card.approves.rawValue == TestCard.approves.rawValue)
         #expect(BenchBuyer.Card.declines.rawValue == TestCard.declines.rawValue)
     }

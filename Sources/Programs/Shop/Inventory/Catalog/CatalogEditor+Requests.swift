@@ -12,8 +12,8 @@ extension CatalogEditor {
     }
 
     func create(_ request: CatalogAPI.ProductRequest) async throws -> CatalogProduct {
-        let given: String? = request.id.map { Identifiers.productID($0) ?? $0 }
-        guard let id = given ?? Identifiers.productID(derivedFrom: request.name ?? "") else {
+        let given: String? = request.id.map { ProductID.normalized($0) ?? $0 }
+        guard let id = given ?? ProductID.derived(from: request.name ?? "") else {
             throw FieldErrors.fail("name", "is required for a new product")
         }
         return try await applyOne(request.change(of: id)) { connection in
@@ -57,7 +57,7 @@ extension CatalogEditor {
             if let difference = try await apply([change], if: condition).first { return difference.after }
             return try await existing(change.id)
         } catch let error as ProductChangeError {
-            throw error.problem
+            throw FieldErrors.fail(error.field, error.detail)
         }
     }
 

@@ -21,7 +21,7 @@ struct CatalogRoutes: Sendable {
         router.patch("/admin/products/:id") { request, context in
             let id = try context.productID("id")
             let body = try await request.decodeStrictly(as: CatalogAPI.ProductRequest.self, context: context)
-            guard Identifiers.productID(body.id ?? id) == id else { throw FieldErrors.fail("id", "cannot be changed") }
+            guard ProductID.normalized(body.id ?? id) == id else { throw FieldErrors.fail("id", "cannot be changed") }
             return try Response.json(try await editor.update(body.change(of: id)))
         }
         router.delete("/admin/products/:id") { _, context in

@@ -1,6 +1,4 @@
 import ApusApp
-import ApusText
-import Foundation
 import HummingbirdCore
 
 /// Selects a page of products, in the order in which they were added.
@@ -19,7 +17,7 @@ struct ProductQuery: Hashable, Sendable {
     func rows(includingWithdrawn: Bool, _ connection: any SQLConnection) throws -> [Product] {
         var condition: SQLQuery = includingWithdrawn ? "1 = 1" : "withdrawn = 0"
         if let cursor {
-            guard Identifiers.isProductID(cursor),
+            guard ProductID.isValid(cursor),
                 let position: Int64 = try connection.queryValue("SELECT position FROM products WHERE id = \(cursor)")
             else { throw Problem.badRequest("\"cursor\" must be the next_cursor of a page.", field: "cursor") }
             condition = "\(condition) AND (position, id) > (\(position), \(cursor))"
@@ -50,13 +48,5 @@ extension ProductQuery {
         cursor = try request.queryCode("cursor", ignoresEmpty: true)
         let words = try request.queryValues("q").joined(separator: " ")
         search = words.isEmpty ? nil : words
-    }
-}
-
-extension String {
-    /// The text in lowercase and without accents. SQL's `LOWER` covers only ASCII here, on both engines.
-    var folded: String {
-        if utf8.allSatisfy({ $0 < 0x80 }) { return lowercased() }
-        return plainCode.folding(options: [.caseInsensitive, .diacriticInsensitive], locale: nil).lowercased()
     }
 }

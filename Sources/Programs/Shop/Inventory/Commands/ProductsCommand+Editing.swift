@@ -1,4 +1,5 @@
 import ApusApp
+import ApusShopImport
 import ArgumentParser
 
 extension ProductsCommand {
@@ -7,7 +8,7 @@ extension ProductsCommand {
         @OptionGroup var source: DataOptions
 
         func apply(isNew: Bool = false, _ edit: (inout ProductChange) -> Void) async throws {
-            guard let id = Identifiers.productID(derivedFrom: id) else { throw ValidationError("The ID is empty.") }
+            guard let id = ProductID.derived(from: id) else { throw ValidationError("The ID is empty.") }
             var change = ProductChange(id: id)
             edit(&change)
             try await source.withCatalog(ifMissing: isNew ? .create : .fail) { editor in
@@ -24,7 +25,7 @@ extension ProductsCommand {
 
     private static func cents(_ text: String) throws -> Int64 {
         do {
-            return try AmountParser().cents(text)
+            return try Money(parsing: text).minorUnits
         } catch {
             throw ValidationError("it \(error); write a price such as 1234.50")
         }

@@ -1,10 +1,11 @@
 import ApusApp
 import ApusCSV
+import ApusShopImport
 import ApusText
-import ArgumentParser
+public import ArgumentParser
 import Foundation
 
-extension AmountParser.DecimalMark: ExpressibleByArgument {}
+extension DecimalMark: @retroactive ExpressibleByArgument {}
 
 extension ProductsCommand {
     struct Import: AsyncParsableCommand {
@@ -25,7 +26,7 @@ extension ProductsCommand {
         @Flag(help: "Only show what would change.") var dryRun: Bool = false
         @Flag(name: .shortAndLong, help: "Apply the changes without asking.") var yes: Bool = false
         @Option(help: "The decimal mark in numbers such as 1,234, if the file does not show it.")
-        var decimal: AmountParser.DecimalMark?
+        var decimal: DecimalMark?
         @Option(help: "The encoding of the file, such as windows-1252.", transform: TextEncoding.named)
         var encoding: TextEncoding = .utf8
         @Flag(help: "Take prices in another currency as EUR, without converting them.") var ignoreCurrency: Bool = false
@@ -48,15 +49,15 @@ extension ProductsCommand {
             let asks = !yes && file != "-" && isatty(STDIN_FILENO) == 1 && isatty(STDERR_FILENO) == 1
             let csv = try CSVFile(path: file, encoding: encoding, maxBytes: ImportSettings.maxFileBytes)
             try await source.withCatalog(ifMissing: dryRun ? .simulate : .create) { editor in
-                let products = try await ProductImport(csv, settings: settings, editor: editor)
-                var report = try await products.apply(dryRun: dryRun || asks)
+                let products = try await editor.read(csv, settings: settings)
+                var report = try await editor.apply(file: products, dryRun: dryRun || asks)
                 StandardStream.output.print(report.text)
                 if asks, !dryRun, report.added + report.changed > 0 {
                     StandardStream.error.print("Apply these changes? [y/N] ", terminator: "")
                     guard ["y", "yes"].contains(readLine()?.trimmed.lowercased()) else {
                         throw AppError("cancelled; nothing was changed")
                     }
-                    report = try await products.apply(dryRun: false)
+                    report = try await editor.apply(file: products, dryRun: false)
                 }
                 let hasChanged = report.applied && report.added + report.changed > 0
                 StandardStream.output.print(hasChanged ? "The changes were applied." : "Nothing was changed.")

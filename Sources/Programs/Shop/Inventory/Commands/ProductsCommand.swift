@@ -1,3 +1,4 @@
+import ApusShopImport
 import ApusText
 import ArgumentParser
 import Foundation

@@ -1,16 +1,16 @@
 import ApusCSV
 
 extension CatalogProduct {
-    static let csvHeader: String = CSV.line([
+    public static let csvHeader: String = CSV.line([
         "id", "name", "description", "price", "stock", "status", "exported_stock", "exported",
     ])
 
-    var statusText: String { isWithdrawn ? "withdrawn" : "active" }
+    public var statusText: String { isWithdrawn ? "withdrawn" : "active" }
 
     /// The product as a row that the import reads back unchanged.
     ///
     /// The last two cells let the import tell an edited cell from one that sales or other changes have outdated.
-    var csvLine: String {
+    public var csvLine: String {
         let cells = [
             id, name, description, price.decimalText, "\(available)", statusText, "\(available)",
             ExportedValues(self).text,
@@ -22,7 +22,7 @@ extension CatalogProduct {
 
 extension ProductDifference {
     /// One line with the values of a new product, or with the old and new values of the fields that differ.
-    var summary: String {
+    public var summary: String {
         let price = after.price.text(in: after.currency)
         guard let before else {
             return "+ \(after.id): \(after.name.excerpt), \(price), stock \(after.available), \(after.statusText)"

@@ -3,8 +3,6 @@ import ApusText
 
 /// Parses prices and quantities as people and spreadsheets write them.
 struct AmountParser {
-    enum DecimalMark: String, CaseIterable, Sendable { case point, comma }
-
     enum ParseError: Error, Equatable, CustomStringConvertible {
         case ambiguous
         case currency(String)

@@ -61,7 +61,7 @@ extension ProductFile {
     /// Gives other IDs to products that would share one. SKUs need not be unique, and two handles with their options
     /// may differ only in what our IDs leave out, as "cap" in size S and "cap-s" do.
     private mutating func distinguished(_ products: [ImportRecord]) -> [ImportRecord] {
-        let ids: [String?] = products.map { Identifiers.productID(derivedFrom: $0.code.isEmpty ? $0[.name] : $0.code) }
+        let ids: [String?] = products.map { ProductID.derived(from: $0.code.isEmpty ? $0[.name] : $0.code) }
         let counts: [String?: Int] = Dictionary(ids.map { ($0, 1) }, uniquingKeysWith: +)
         return zip(products, ids).map { product, id in
             var product: ImportRecord = product

@@ -7,7 +7,7 @@ extension ProductFile {
             reject(record.line, "a spreadsheet has rounded the ID to \(code.excerpt); format the column as text")
             return nil
         }
-        if let id = Identifiers.productID(derivedFrom: code) {
+        if let id = ProductID.derived(from: code) {
             guard catalog[id] == nil, let number = Double(id),
                 let old = catalogByName[record[.name].oneLine.lowercased()]?.first(where: { Double($0.id) == number })
             else { return id }
@@ -17,7 +17,7 @@ extension ProductFile {
         let name = record[.name].oneLine
         let namesakes = catalogByName[name.lowercased()] ?? []
         if namesakes.count == 1 { return namesakes[0].id }
-        guard let id = Identifiers.productID(derivedFrom: name) else {
+        guard let id = ProductID.derived(from: name) else {
             reject(record.line, "the row has neither an ID nor a name")
             return nil
         }

@@ -1,5 +1,6 @@
 import ApusApp
 import ApusCSV
+import ApusShopImport
 import ApusText
 import HTTPTypes
 import NIOCore
@@ -21,10 +22,10 @@ extension CatalogRoutes {
             let bytes = Array(buffer: try await request.body.collect(upTo: context.maxUploadSize))
             do {
                 let csv = try CSVFile(bytes, encoding: encoding, option: "the parameter encoding")
-                let file = try await ProductImport(csv, settings: settings, editor: editor)
-                return try Response.json(try await file.apply(dryRun: dryRun))
+                let file = try await editor.read(csv, settings: settings)
+                return try Response.json(try await editor.apply(file: file, dryRun: dryRun))
             } catch let error as CSVError {
-                throw Problem.unprocessable(ImportError(mistakes: [error.description]).description)
+                throw Problem.unprocessable(ImportError(error).description)
             } catch let error as ImportError {
                 throw Problem.unprocessable(error.description)
             }
@@ -37,11 +38,11 @@ extension CatalogRoutes {
             throw Problem.badRequest("The parameters are \(parameters.joined(separator: ", ")).", field: String(name))
         }
         let decimal = try request.queryCode("decimal", ignoresEmpty: true)
-        let mark = decimal.flatMap(AmountParser.DecimalMark.init)
+        let mark = decimal.flatMap(DecimalMark.init)
         guard decimal == nil || mark != nil else {
             throw Problem.badRequest("\"decimal\" must be point or comma.", field: "decimal")
         }
-        let stock = try request.queryNumber("default_stock", in: 0...Int(InventoryService.maxStock), ignoresEmpty: true)
+        let stock = try request.queryNumber("default_stock", in: 0...Int(CatalogProduct.maxStock), ignoresEmpty: true)
         return ImportSettings(
             decimalMark: mark, ignoresCurrency: try flag("ignore_currency", of: request),
             columns: try request.queryValues("column"), defaultStock: stock.map { Int64($0) },

@@ -1,11 +1,12 @@
 import ApusCSV
 
-struct ProductImportReport: Codable, Sendable {
+/// The result of an import or of its dry run, for a response or a terminal.
+public struct ProductImportReport: Codable, Sendable {
     private static let maxChanges: Int = 50
     private static let maxNoteLines: Int = 5
 
     /// False after a dry run.
-    let applied: Bool
+    public let applied: Bool
     let format: String
     let encoding: String
     /// The heading of each field's column.
@@ -13,8 +14,8 @@ struct ProductImportReport: Codable, Sendable {
     /// The headings of the other columns that have values.
     let ignored: [String]
     let notes: [String]
-    let added: Int
-    let changed: Int
+    public let added: Int
+    public let changed: Int
     let unchanged: Int
     /// All differences of a dry run, and otherwise the first 50. Existing products come first, because they lose values.
     let changes: [String]
@@ -40,7 +41,7 @@ struct ProductImportReport: Codable, Sendable {
         changes = (modified + new).prefix(applied ? Self.maxChanges : differences.count).map(\.summary)
     }
 
-    var text: String {
+    public var text: String {
         let used = ImportField.allCases.compactMap { field in
             columns[field.rawValue].map { "\(field.rawValue) = \($0.excerpt)" }
         }

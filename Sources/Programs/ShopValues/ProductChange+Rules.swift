@@ -2,7 +2,7 @@ import ApusText
 
 extension ProductChange {
     /// Returns the changes with normalized text, after the checks that need no database.
-    static func validated(_ changes: [ProductChange]) throws -> [ProductChange] {
+    public static func validated(_ changes: [ProductChange]) throws -> [ProductChange] {
         var seen: Set<String> = []
         return try changes.enumerated().map { index, given in
             func check(_ isValid: Bool, _ field: String, _ detail: @autoclosure () -> String) throws {
@@ -17,10 +17,10 @@ extension ProductChange {
                 ($0.utf8.contains(0x0D) ? String($0.map { $0.isNewline ? "\n" : $0 }) : $0).trimmed
             }
             try check(!change.id.isEmpty, "id", "must not be empty")
-            try checkLength(of: change.id, "id", upTo: Identifiers.maxProductIDLength)
+            try checkLength(of: change.id, "id", upTo: ProductID.maxLength)
             try check(!change.id.hasPrefix("."), "id", "must not begin with a dot")
             try check(
-                Identifiers.isProductID(change.id), "id",
+                ProductID.isValid(change.id), "id",
                 "must have only letters (a to z), digits, hyphens, underscores and dots")
             try check(change.id != "import", "id", "must not be “import”, which is the name of a route")
             try check(seen.insert(change.id).inserted, "id", "must not occur twice")
@@ -35,7 +35,7 @@ extension ProductChange {
             try check(
                 (0...CatalogProduct.maxPrice).contains(change.price ?? 0), "price",
                 "must be 0 to \(Money(CatalogProduct.maxPrice).text(in: Money.currency))")
-            let limit = InventoryService.maxStock
+            let limit = CatalogProduct.maxStock
             switch change.stock {
             case .set(let units): try check((0...limit).contains(units), "stock", "must be 0 to \(limit)")
             case .add(let units): try check(units.magnitude <= limit, "stock", "must change by at most \(limit)")
@@ -46,7 +46,7 @@ extension ProductChange {
     }
 
     /// Returns the product after this validated change, which is at `index` in its list.
-    func applied(to before: CatalogProduct?, index: Int) throws -> CatalogProduct {
+    public func applied(to before: CatalogProduct?, index: Int) throws -> CatalogProduct {
         if before == nil, name == nil || price == nil {
             throw ProductChangeError(
                 index: index, field: name == nil ? "name" : "price", detail: "is required for a new product")
@@ -58,10 +58,10 @@ extension ProductChange {
         if let isWithdrawn { product.isWithdrawn = isWithdrawn }
         if let units = stock?.applied(to: product.available) {
             // Returned units can take the stock above the limit, and it must still be possible to lower it.
-            guard units >= 0, units <= max(InventoryService.maxStock, product.available) else {
+            guard units >= 0, units <= max(CatalogProduct.maxStock, product.available) else {
                 throw ProductChangeError(
                     index: index, field: "stock",
-                    detail: "would become \(units), but must be 0 to \(InventoryService.maxStock)")
+                    detail: "would become \(units), but must be 0 to \(CatalogProduct.maxStock)")
             }
             product.available = units
         }
@@ -76,9 +76,9 @@ extension ProductChange {
 
 extension ProductChange.Stock {
     /// Whether the change is exact only while no other partition has available units.
-    var needsAllUnits: Bool { if case .add(0...) = self { false } else { true } }
+    public var needsAllUnits: Bool { if case .add(0...) = self { false } else { true } }
 
-    func applied(to available: Int64) -> Int64 {
+    public func applied(to available: Int64) -> Int64 {
         switch self {
         case .set(let units): units
         case .add(let units): available + units
@@ -86,7 +86,7 @@ extension ProductChange.Stock {
     }
 
     /// Returns the one change that has the effect of `earlier` followed by this one.
-    func following(_ earlier: Self?) -> Self {
+    public func following(_ earlier: Self?) -> Self {
         switch (earlier, self) {
         case (.set(let first)?, .add(let second)): .set(first + second)
         case (.add(let first)?, .add(let second)): .add(first + second)

@@ -1,0 +1,2 @@
+// The importer turns a file into these values.
+@_exported public import ApusShopValues
