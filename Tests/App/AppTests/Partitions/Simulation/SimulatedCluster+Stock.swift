@@ -1,4 +1,5 @@
 import ApusPlacement
+import ApusStock
 
 @testable import ApusApp
 
