@@ -1,18 +1,21 @@
 import ApusApp
 
-/// The RPC methods of the inventory. `commit` and `release` take an order's ID, and are the confirm and cancel of a
-/// TCC.
 enum InventoryRPC {
+    struct Goods: Codable, Hashable, Sendable, UserKeyed {
+        let orderID: String
+        let userID: String
+        let lines: [Reservation.Line]
+
+        var userKey: String { userID }
+    }
+
     static let products = RPCMethod<[String], InventoryAPI.ProductList>("shop.Inventory.Products", .safe)
     /// Like `products`, with the units of the whole shop. Only the home partition knows those.
     static let totals: RPCMethod<[String], InventoryAPI.ProductList> = RPCMethod("shop.Inventory.Totals", .safe)
-    /// The try of a TCC: a reservation without a lease.
-    static let reserve = RPCMethod<Fenced<InventoryAPI.ReserveRequest>, Reservation.State>(
-        "shop.Inventory.Hold", .idempotent)
-    static let commit = RPCMethod<Fenced<String>, Reservation.State>("shop.Inventory.Commit", .idempotent)
-    static let release = RPCMethod<Fenced<String>, Reservation.State>("shop.Inventory.Release", .idempotent)
-    static let takeBack: RPCMethod<Fenced<InventoryAPI.ReserveRequest>, Reservation.State> = RPCMethod(
-        "shop.Inventory.TakeBack", .idempotent)
+    /// Reserves the goods of an order, and then sells or releases them. The try waits while the order is queued for units.
+    static let reserve: TCCMethod<Goods> = TCCMethod("shop.Inventory.Reserve")
+    /// Puts the goods of a refunded order on sale again, once.
+    static let takeBack: RPCMethod<Goods, NoContent> = RPCMethod("shop.Inventory.TakeBack", .idempotent)
     static let stock = RPCMethod<NoContent, [InventoryAPI.Stock]>("shop.Inventory.Stock", .safe)
     static let restock = RPCMethod<InventoryAPI.Restock, Product>("shop.Inventory.Restock")
     /// Takes an ID before which all orders have ended.

@@ -1,9 +1,11 @@
 import ApusApp
 
 enum OrderRPC {
-    struct OrderKey: Codable, Hashable, Sendable {
+    struct OrderKey: Codable, Hashable, Sendable, UserKeyed {
         let orderID: String
         let userID: String
+
+        var userKey: String { userID }
     }
 
     /// Takes the number of orders: 1 to `OrderRoutes.maxRecent`.
@@ -23,6 +25,6 @@ enum OrderRPC {
     /// Returns false if the order already has a refund.
     static let refund: RPCMethod<Refund.Request, Bool> = RPCMethod("shop.Orders.Refund", .idempotent)
     static let contents: RPCMethod<[OrderKey], [OrderContents]> = RPCMethod("shop.Orders.Contents", .safe)
-    /// Takes the ID of a deleted user, at that user's partition. It fails with 409 while the user has an open order.
-    static let forget: RPCMethod<String, NoContent> = RPCMethod("shop.Orders.Forget", .idempotent)
+    /// Erases the personal data of a deleted user. It fails with 409 while the user has an open order.
+    static let forget: RPCMethod<Buyer, NoContent> = RPCMethod("shop.Orders.Forget", .idempotent)
 }
