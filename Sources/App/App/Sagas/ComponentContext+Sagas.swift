@@ -42,6 +42,7 @@ extension ComponentContext {
         // The state is then not decoded and encoded for each step.
         if saga.steps.allSatisfy(\.onlyReadsState) { saga.hasFixedState = true }
         let coordinator: SagaCoordinator = parts.coordinator ?? makeCoordinator()
+        if coordinator.outlines.isEmpty, let limits = parts.sagaLimits { follow(limits, in: coordinator) }
         declare("the saga '\(saga.name)'") { parts in
             if parts.coordinator == nil {
                 parts.services.append(coordinator)
@@ -64,7 +65,7 @@ extension ComponentContext {
         maxConcurrent: LiveSetting<Int>? = nil, overdueSeconds: LiveSetting<Int>? = nil,
         retention: Duration = .seconds(7 * 86_400)
     ) {
-        guard parts.coordinator == nil else {
+        guard parts.coordinator?.outlines.isEmpty ?? true else {
             return reject("`configureSagas`", because: AppError("call it before the first `saga`"))
         }
         declare("`configureSagas`") {
@@ -79,9 +80,12 @@ extension ComponentContext {
         settings.maxConcurrent = HostSettings.applicationConcurrency
         settings.maxStateBytes = SizeLimits.current.sagaStateBytes
         settings.maxRunningBytes = SizeLimits.current.runningBytes
-        guard let limits = parts.sagaLimits else { return SagaCoordinator(on: runner, settings: settings) }
-        settings.retention = limits.retention
-        let coordinator = SagaCoordinator(on: runner, settings: settings)
+        if let limits = parts.sagaLimits { settings.retention = limits.retention }
+        return SagaCoordinator(on: runner, settings: settings)
+    }
+
+    /// Applies the settings among `limits` now, and after each change.
+    private func follow(_ limits: SagaLimits, in coordinator: SagaCoordinator) {
         limits.apply(to: coordinator)
         let follower = ClosureService { [self] in
             await cancelWhenGracefulShutdown {
@@ -92,7 +96,6 @@ extension ComponentContext {
             try? await gracefulShutdown()
         }
         run([follower])
-        return coordinator
     }
 
     private static func writes<State>(
