@@ -1,9 +1,26 @@
 enum CartAPI {
-    typealias AddRequest = Cart.Line
+    struct AddRequest: Codable, Hashable, Sendable {
+        let productID: String
+        let quantity: Int64
+        /// A repetition with the same key adds nothing.
+        var idempotencyKey: String?
+
+        enum CodingKeys: String, CodingKey {
+            case productID = "product_id"
+            case quantity
+            case idempotencyKey = "idempotency_key"
+        }
+    }
 
     struct SetRequest: Codable, Hashable, Sendable {
+        let productID: String
         /// 0 removes the line.
         let quantity: Int64
+
+        enum CodingKeys: String, CodingKey {
+            case productID = "product_id"
+            case quantity
+        }
     }
 
     /// A line with the current price.
@@ -61,42 +78,6 @@ enum CartAPI {
                     productID: $0.productID, name: $0.name, unitPrice: $0.unitPrice.minorUnits, quantity: $0.quantity,
                     total: $0.total.minorUnits)
             }
-        }
-    }
-
-    struct CheckoutRequest: Codable, Hashable, Sendable {
-        let orderID: String
-        let version: Int64
-
-        enum CodingKeys: String, CodingKey {
-            case orderID = "order_id"
-            case version
-        }
-    }
-
-    struct CheckoutResponse: Codable, Hashable, Sendable {
-        let orderID: String
-        let lines: [Cart.Line]
-
-        enum CodingKeys: String, CodingKey {
-            case orderID = "order_id"
-            case lines
-        }
-    }
-
-    struct RestoreRequest: Codable, Hashable, Sendable {
-        let orderID: String
-
-        enum CodingKeys: String, CodingKey { case orderID = "order_id" }
-    }
-
-    struct RestoreResponse: Codable, Hashable, Sendable {
-        let orderID: String
-        let version: Int64
-
-        enum CodingKeys: String, CodingKey {
-            case orderID = "order_id"
-            case version
         }
     }
 }

@@ -66,7 +66,9 @@ final class CartPrices: Sendable {
     }
 
     private func fetch(_ ids: [String]) async throws -> Found {
-        let found = Found(products: try await lookUp(ids), asOf: clock.milliseconds)
+        // Other buyers share the call, so it must not follow the first one to another partition, or fail with that one's token.
+        let products: [Product] = try await Caller.$current.withValue(.anonymous) { try await lookUp(ids) }
+        let found = Found(products: products, asOf: clock.milliseconds)
         for product in found.products { known.set((product, found.asOf), for: product.id) }
         return found
     }

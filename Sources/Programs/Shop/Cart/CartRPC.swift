@@ -1,10 +1,8 @@
 import ApusApp
 
 enum CartRPC {
-    struct OfUser<Request: Codable & Sendable>: Codable, Sendable {
-        let userID: String
-        let request: Request
-    }
+    /// A cart with its `ETag`.
+    typealias TaggedCart = Reply<CartAPI.CartResponse>
 
     struct Checkout: Codable, Hashable, Sendable, UserKeyed {
         let orderID: String
@@ -14,6 +12,17 @@ enum CartRPC {
 
         var userKey: String { userID }
     }
+
+    static let show: RPCMethod<NoContent, TaggedCart> = RPCMethod(
+        "shop.Carts.Show", .safe, rest: "GET /cart", responseHeaders: ["ETag", "Cache-Control"])
+    /// The handler checks the key itself, because a repetition returns the current cart and not the first response.
+    static let add: RPCMethod<CartAPI.AddRequest, TaggedCart> = RPCMethod(
+        "shop.Carts.Add", rest: "POST /cart", headers: [IdempotencyKey.headerName: "idempotency_key"],
+        responseHeaders: ["ETag"])
+    static let set: RPCMethod<CartAPI.SetRequest, TaggedCart> = RPCMethod(
+        "shop.Carts.Set", .idempotent, rest: "PUT /cart/{product_id}", responseHeaders: ["ETag"])
+    static let remove: RPCMethod<String, Reply<NoContent>> = RPCMethod(
+        "shop.Carts.Remove", .idempotent, rest: "DELETE /cart/{product_id}", responseHeaders: ["ETag"])
 
     /// Returns the cart with the current prices, for an order.
     static let get: RPCMethod<Buyer, CartAPI.CartResponse> = RPCMethod("shop.Carts.Get", .safe)

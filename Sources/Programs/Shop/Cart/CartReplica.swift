@@ -1,208 +1,183 @@
 import ApusApp
 import ApusCRDT
 import ApusConsistency
-import ApusHTTP
 import ApusPrimitives
 import ApusSecurity
-import ServiceLifecycle
 
 /// The carts as CRDTs, which merge with those of other replicas.
 ///
-/// Each cart is a map from product to a counter of units. Its rows in `cart_lines` mirror that value in the same
-/// transaction, so CRDTs can be turned off at any time; when they are turned on again, the changes to the rows are
-/// adopted. With partitions, the rows are in another database; see `PartitionedCarts`.
+/// Each cart is a map from product to a counter of units. Its rows in `cart_lines` mirror that value, so CRDTs can be turned
+/// off at any time; when they are turned on again, the changes to the rows are adopted.
+///
+/// The rows are in their buyer's partition, but all CRDTs are in the first one, and no transaction spans both. A change
+/// therefore commits the rows together with their value (`cart_states`), which is then merged into the store; merging is
+/// idempotent. `shared_carts` has the last merged version. Changes from other replicas reach the rows when the cart is next used.
 struct CartReplica: Sendable {
     typealias Counters = ORMap<String, ORCounter>
 
-    static let migrations =
+    /// A committed change of the rows, which the store may still lack.
+    private struct Commit<Outcome: Sendable>: Sendable {
+        let outcome: Outcome
+        let counters: Counters
+        /// Whether `counters` differs from the value in the store.
+        let isNew: Bool
+        /// The version of the rows; nil if `shared_carts` already has it.
+        let version: Int64?
+    }
+
+    static let migrations: [SQLMigration] =
         CRDTStore<Counters>.migrations + [
             SQLMigration(
                 "shared", group: "cart-crdt",
-                statements: ["CREATE TABLE shared_carts (user_id TEXT PRIMARY KEY, version BIGINT NOT NULL)"])
+                statements: ["CREATE TABLE shared_carts (user_id TEXT PRIMARY KEY, version BIGINT NOT NULL)"]),
+            SQLMigration(
+                "states", group: "cart-partition",
+                statements: ["CREATE TABLE cart_states (user_id TEXT PRIMARY KEY, state BLOB NOT NULL)"]),
+            firstStatesMigration,
         ]
 
     static let storeName: String = "carts"
     /// After this long without contact to a peer, responses report that the cart may be stale.
-    static let maxStaleness = Duration.seconds(5)
-    private static let adoptedAtOnce = 64
-    /// The periodic adoption picks up the changes of instances that still run without CRDTs.
-    private static let adoptionInterval = Duration.seconds(600)
+    static let maxStaleness: Duration = .seconds(5)
+    private static let maxConcurrentAdoptions: Int = 64
+    /// Takes a user's ID.
+    private static let shareJob: JobKind<String> = JobKind("share-cart")
 
     let store: CRDTStore<Counters>
-    private let database: any SQLDatabase
-    private let logger: Logger
-    private let partitioned: PartitionedCarts?
-    private let sweep: PartitionSweep?
-    /// Converts the age of the local copy to its replication lag. It is nil unless a `Topology` runs the store.
-    private let lag: (@Sendable (Duration) -> Duration)?
+    /// The database of the rows.
+    let database: any SQLDatabase
+    /// Converts the age of the local copy to its replication lag, if the two differ.
+    var lag: (@Sendable (Duration) -> Duration)?
+    /// Arranges a later call of `counters(of:)` for a user whose committed change has not reached the store.
+    var shareLater: @Sendable (_ userID: String) async throws -> Void = { _ in }
 
-    /// - Parameter storeDatabase: the database of the CRDTs if the shop has partitions.
-    init(
-        database: any SQLDatabase, partition: Partition? = nil, storeDatabase: (any SQLDatabase)? = nil,
-        peers: [CRDTPeer], lag: (@Sendable (Duration) -> Duration)? = nil,
-        settings: CRDTStoreSettings = CRDTStoreSettings(),
-        clock: WallClock, time: TimeSource = .continuous, logger: Logger
-    ) {
-        var merging: CRDTStore<Counters>.Merge?
-        if storeDatabase == nil { merging = Self.merge }
-        let store = CRDTStore<Counters>(
-            Self.storeName, database: storeDatabase ?? database, peers: peers, settings: settings, time: time,
-            milliseconds: { clock.milliseconds }, logger: logger, merging: merging)
-        let sweep = partition.map { PartitionSweep(of: $0) }
-        self.database = database
-        self.logger = logger
-        self.store = store
-        self.sweep = sweep
-        self.lag = lag
-        partitioned = storeDatabase.map { _ in PartitionedCarts(store: store, database: database) { sweep?.request() } }
+    func cart(of userID: String) async throws -> Answer<Cart> {
+        var consistency: Consistency = .boundedStaleness(Self.maxStaleness)
+        // An idle topology does not fetch, so the store's own staleness overstates the lag.
+        if let lag, let age = store.staleness, lag(age) <= Self.maxStaleness { consistency = .eventual }
+        let cart: Cart? = try await sharedCart(of: userID)
+        let stored: Answer<Counters> = try await store.value(of: userID, consistency, otherwise: .degrade)
+        if let cart, stored.value.isShown(by: cart) { return Answer(cart, stored.receipt) }
+        return Answer(try await change(of: userID) { try CartRepository.cart(of: userID, $0) }, stored.receipt)
     }
 
-    /// Returns the value of a cart, with all changes that were made here.
+    /// Runs a transaction on the current rows of a cart, and applies its changes to the CRDT.
+    func change<Outcome: Sendable>(
+        of userID: String, _ body: @escaping @Sendable (any SQLConnection) throws -> Outcome
+    ) async throws -> Outcome {
+        let commit: Commit<Outcome> = try await commit(to: userID, body)
+        do {
+            try await share(commit, of: userID)
+        } catch {
+            // The change is committed, so its caller must not repeat it. If this fails too, the periodic adoption finds it.
+            try? await shareLater(userID)
+        }
+        return commit.outcome
+    }
+
+    /// Returns the value of a cart, after all changes that were made here have reached the store.
+    @discardableResult
     func counters(of userID: String) async throws -> Counters {
-        if let partitioned { return try await partitioned.change(of: userID) { _ in }.counters }
-        return try await store.value(of: userID, .eventual).value
+        let commit: Commit<Void> = try await commit(to: userID) { _ in }
+        try await share(commit, of: userID)
+        return commit.counters
     }
 
-    /// Merges a cart that was forwarded with an order instead of being replicated.
+    /// Merges a value into the store, such as a cart that was forwarded with an order.
     func merge(_ incoming: Counters, of userID: String) async throws {
-        try await store.update(userID, .eventual) { counters, change in
-            guard partitioned == nil else { return counters.merge(incoming) }
-            try Self.merge(userID, &counters, incoming, change)
+        try await store.update(userID, .eventual) { counters, _ in counters.merge(incoming) }
+    }
+
+    /// Adopts the carts that were changed while CRDTs were off, or whose last change has not reached the store.
+    func adoptAll() async throws {
+        var last: String = ""
+        while true {
+            let users: [String] = try await database.query(
+                """
+                SELECT user_id FROM carts LEFT JOIN shared_carts USING (user_id)
+                WHERE user_id > \(last) AND carts.version <> COALESCE(shared_carts.version, 0)
+                ORDER BY user_id LIMIT \(Self.maxConcurrentAdoptions)
+                """, as: String.self)
+            guard let end = users.last else { return }
+            try await withThrowingDiscardingTaskGroup { group in
+                for user in users { group.addTask { try await counters(of: user) } }
+            }
+            last = end
         }
     }
 
-    /// Records that the store has this version of a cart. Version 0 is that of a cart without rows.
-    static func markShared(_ version: Int64, of userID: String, _ connection: any SQLConnection) throws {
-        guard version > 0 else { return }
-        try connection.execute(
+    private func commit<Outcome: Sendable>(
+        to userID: String, _ body: @escaping @Sendable (any SQLConnection) throws -> Outcome
+    ) async throws -> Commit<Outcome> {
+        // The version is read before the store, so that `stored` includes it.
+        let sharedVersion: Int64? = try await sharedCart(of: userID)?.version
+        let (stored, replica): (Counters, ReplicaID) =
+            try await store.update(userID, .eventual) { ($0, $1.replica) }.value
+        return try await database.transaction { connection in
+            let cart: Cart = try CartRepository.cart(of: userID, connection)
+            var counters = Counters()
+            // A state that the store already has is skipped, because it could resurrect garbage-collected entries.
+            if cart.version != sharedVersion {
+                counters = try Self.state(of: userID, connection)
+                counters.adopt(cart, at: replica)
+            }
+            counters.merge(stored)
+            try counters.show(asCartOf: userID, connection)
+            let outcome: Outcome = try body(connection)
+            try counters.adopt(CartRepository.cart(of: userID, connection), at: replica)
+            let version: Int64 = try counters.show(asCartOf: userID, connection)
+            try connection.execute(
+                """
+                INSERT INTO cart_states (user_id, state) VALUES (\(userID), \(counters.encoded()))
+                ON CONFLICT (user_id) DO UPDATE SET state = excluded.state
+                """)
+            return Commit(
+                outcome: outcome, counters: counters, isNew: counters != stored,
+                version: version == sharedVersion ? nil : version)
+        }
+    }
+
+    private func share<Outcome>(_ commit: Commit<Outcome>, of userID: String) async throws {
+        if commit.isNew { try await merge(commit.counters, of: userID) }
+        guard let version = commit.version else { return }
+        try await database.execute(
             """
             INSERT INTO shared_carts (user_id, version) VALUES (\(userID), \(version))
             ON CONFLICT (user_id) DO UPDATE SET version = excluded.version WHERE excluded.version > shared_carts.version
             """)
     }
 
-    @Sendable private static func merge(
-        _ userID: String, _ counters: inout Counters, _ incoming: Counters, _ change: CRDTStore<Counters>.Change
-    ) throws {
-        try counters.adopt(CartRepository.cart(of: userID, change.connection), at: change.replica)
-        counters.merge(incoming)
-        try Self.markShared(counters.show(asCartOf: userID, change.connection), of: userID, change.connection)
-    }
-
-    func cart(of userID: String) async throws -> Answer<Cart> {
-        var consistency: Consistency = .boundedStaleness(Self.maxStaleness)
-        // An idle topology does not fetch, so the store's own staleness overstates the lag.
-        if let lag, let age = store.staleness, lag(age) <= Self.maxStaleness { consistency = .eventual }
-        if let partitioned { return try await partitioned.cart(of: userID, consistency) }
-        return try await store.view(userID, consistency, otherwise: .degrade) {
-            try CartRepository.cart(of: userID, $1)
+    /// Returns nil if the cart has changes that the store may lack. Version 0 is that of a cart without rows.
+    private func sharedCart(of userID: String) async throws -> Cart? {
+        try await database.read { connection in
+            let cart: Cart = try CartRepository.cart(of: userID, connection)
+            let version: Int64? = try connection.queryValue(
+                "SELECT version FROM shared_carts WHERE user_id = \(userID)")
+            return cart.version == version ?? 0 ? cart : nil
         }
     }
 
-    /// Runs a transaction on the rows of a cart, and applies its changes to the CRDT.
-    func change<Outcome: Sendable>(
-        of userID: String, _ body: @escaping @Sendable (any SQLConnection) throws -> Outcome
-    ) async throws -> Outcome {
-        if let partitioned { return try await partitioned.change(of: userID, body).outcome }
-        return try await store.update(userID, .eventual) { counters, change in
-            try counters.adopt(CartRepository.cart(of: userID, change.connection), at: change.replica)
-            let outcome = try body(change.connection)
-            try counters.adopt(CartRepository.cart(of: userID, change.connection), at: change.replica)
-            try Self.markShared(counters.show(asCartOf: userID, change.connection), of: userID, change.connection)
-            return outcome
-        }.value
-    }
-
-    /// Adopts the carts that were changed while CRDTs were off, or whose last change has not reached the store.
-    func adoptAll() async throws {
-        var last = ""
-        while true {
-            let users: [String] = try await database.query(
-                """
-                SELECT user_id FROM carts LEFT JOIN shared_carts USING (user_id)
-                WHERE user_id > \(last) AND carts.version <> COALESCE(shared_carts.version, 0)
-                ORDER BY user_id LIMIT \(Self.adoptedAtOnce)
-                """, as: String.self)
-            guard let end = users.last else { return }
-            try await withThrowingDiscardingTaskGroup { group in
-                for user in users { group.addTask { try await adopt(cartOf: user) } }
-            }
-            last = end
-        }
-    }
-
-    private func adopt(cartOf userID: String) async throws {
-        do {
-            let pass = try await sweep?.partition.enter(userID)
-            defer { pass?.end() }
-            try await change(of: userID) { _ in }
-        } catch is WrongPartition {
-            // The partition that serves the user adopts the cart.
-        }
-    }
-
-    func services(listeningAt address: HostPort?, certificate: SharedCertificate? = nil) -> [any Service] {
-        let name = "taking over carts"
-        let adoption: any Service =
-            sweep?.service(name, every: Self.adoptionInterval, logger: logger) { try await adoptAll() }
-            ?? PeriodicWork(name: name, pause: { Self.adoptionInterval }, logger: logger) { try await adoptAll() }
-        guard lag == nil else { return [adoption] }
-        // A process has one address, but may own several partitions.
-        guard let address, sweep?.partition.number ?? 1 == 1 else { return [store, adoption] }
-        var settings = FrameSettings()
-        settings.certificate = certificate
-        let server = FrameServer([store.service], settings: settings, logger: logger)
-        let listener = ClosureService {
-            do {
-                try await cancelWhenGracefulShutdown { try await server.run(host: address.host, port: address.port) }
-            } catch  where !(error is CancellationError) {
-                throw AppError("--cart-listen: cannot listen on \(address): \(ErrorText.describe(error))")
-            }
-        }
-        return [store, adoption, listener]
+    private static func state(of userID: String, _ connection: any SQLConnection) throws -> Counters {
+        let bytes: Bytes? = try connection.queryValue("SELECT state FROM cart_states WHERE user_id = \(userID)")
+        return try bytes.map { try Counters(decoding: $0) } ?? Counters()
     }
 }
 
-extension ORMap<String, ORCounter> {
-    /// The visible quantities by product. What a merge adds beyond a cart's limits is hidden until there is room.
-    fileprivate var shown: [String: Int64] {
-        let lines = values.mapValues { Swift.min($0.value, Cart.maxQuantity) }.filter { $0.value > 0 }
-        return Dictionary(
-            uniqueKeysWithValues: lines.sorted { $0.key < $1.key }.prefix(Cart.maxLines).map { ($0.key, $0.value) })
-    }
-
-    func isShown(by cart: Cart) -> Bool {
-        shown == Dictionary(uniqueKeysWithValues: cart.lines.map { ($0.productID, $0.quantity) })
-    }
-
-    /// Applies the difference between `shown` and `cart`.
-    mutating func adopt(_ cart: Cart, at replica: ReplicaID) {
-        var before = shown
-        for line in cart.lines {
-            let had = before.removeValue(forKey: line.productID) ?? 0
-            guard line.quantity != had else { continue }
-            update(line.productID) { counter in
-                if line.quantity < had { counter.clear() }
-                counter.add(line.quantity < had ? line.quantity : line.quantity - had, at: replica)
-            }
+extension CartReplica {
+    /// Creates the replica of a component, and declares its jobs. The caller must run `store`.
+    init(
+        in app: ComponentContext, peers: [CRDTPeer], lag: (@Sendable (Duration) -> Duration)? = nil,
+        settings: CRDTStoreSettings = CRDTStoreSettings()
+    ) {
+        // All partitions write to the first one's database without its fence, which is safe because CRDTs merge.
+        let first: (any SQLDatabase)? = app.storedDatabases.first
+        let store = CRDTStore<Counters>(
+            Self.storeName, database: first ?? app.database, peers: peers, settings: settings, time: app.time,
+            milliseconds: { [clock = app.clock] in clock.milliseconds }, logger: app.logger)
+        self.init(store: store, database: app.database, lag: lag) { user in
+            try await app.database.transaction { try app.enqueue(Self.shareJob, user, in: $0) }
         }
-        for product in before.keys { remove(product) }
-    }
-
-    /// Writes this value to the rows of a cart, and returns the cart's version. Remaining lines keep their order.
-    @discardableResult
-    func show(asCartOf userID: String, _ connection: any SQLConnection) throws -> Int64 {
-        var repository = try CartRepository(of: [userID], connection)
-        let wanted = shown
-        let present = Dictionary(uniqueKeysWithValues: repository.entries[0].rows.map { ($0.productID, $0.quantity) })
-        if present != wanted {
-            for product in present.keys where wanted[product] == nil { repository.remove(product, from: 0) }
-            for (product, quantity) in wanted.sorted(by: <) where present[product] != quantity {
-                repository.put(product, quantity: quantity, in: 0)
-            }
-            repository.advance(0)
-            try repository.save()
-        }
-        return repository.entries[0].version
+        app.job(Self.shareJob) { [self] user, _ in try await counters(of: user) }
+        app.every(.seconds(600), "adopt-carts") { [self] in try await adoptAll() }
     }
 }

@@ -1,9 +1,13 @@
 import ApusApp
+import ApusCluster
 import ApusConsistency
 import ApusHTTP
+import ApusMesh
 import ApusPrimitives
 import Foundation
+import ServiceLifecycle
 
+/// The settings of shops that share only their carts.
 struct CartReplication: Sendable, Equatable {
     struct Peer: Sendable, Equatable, CustomStringConvertible {
         let addresses: [HostPort]
@@ -53,8 +57,26 @@ struct CartReplication: Sendable, Equatable {
         }
     }
 
-    func address(of instance: ComponentInstance) -> HostPort? {
-        listen.map { HostPort(host: $0.host, port: $0.port + instance.number - 1) }
+    /// Returns the component's replica, and runs the services that exchange its changes with the peers.
+    func replica(in app: ComponentContext) throws -> CartReplica {
+        let certificate: SharedCertificate? = try app.cluster.credentials?.certificate
+        let replica = CartReplica(in: app, peers: peers.map { $0.connection(certificate: certificate) })
+        app.run([replica.store])
+        // A process has one address, but may own several partitions.
+        guard let listen, app.partition?.number == 1 else { return replica }
+        let address = HostPort(host: listen.host, port: listen.port + app.instance.number - 1)
+        var settings = FrameSettings()
+        settings.certificate = certificate
+        let server = FrameServer([replica.store.service], settings: settings, logger: app.logger)
+        let listener = ClosureService {
+            do {
+                try await cancelWhenGracefulShutdown { try await server.run(host: address.host, port: address.port) }
+            } catch  where !(error is CancellationError) {
+                throw AppError("--cart-listen: cannot listen on \(address): \(ErrorText.describe(error))")
+            }
+        }
+        app.run([listener])
+        return replica
     }
 
     private static func address(_ text: Substring, from name: String) throws -> HostPort {

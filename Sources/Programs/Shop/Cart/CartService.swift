@@ -6,6 +6,13 @@ import ApusSecurity
 final class CartService: Sendable {
     typealias ProductLookup = @Sendable (_ ids: [String]) async throws -> [Product]
 
+    /// The units of the whole shop, of which a partition or a site has only a share.
+    struct Totals: Sendable {
+        /// Returns false while there is only one partition and one site, which then has all units.
+        let areElsewhere: @Sendable () -> Bool
+        let lookUp: ProductLookup
+    }
+
     /// The timeout for fetching the stock of the whole shop. After it, the cart is shown without its shortages.
     private static let totalsTimeout: Duration = .milliseconds(500)
 
@@ -15,17 +22,15 @@ final class CartService: Sendable {
     /// Caches the carts for display only.
     let cache: Cache<Cart>?
     private let gate: RetentionGate
-    private let totals: ProductLookup?
+    private let totals: Totals?
 
-    /// - Parameters:
-    ///   - lookUp: asks the inventory for those of up to `Cart.maxLines` products that exist.
-    ///   - totals: does the same with the units of the whole shop; nil if `lookUp` already has all units.
+    /// - Parameter lookUp: asks the inventory for those of up to `Cart.maxLines` products that exist.
     init(
         database: any SQLDatabase, clock: WallClock = .system,
         display: ResiliencePolicy = ResiliencePolicy("cart-prices", .display),
         caches: ShopCaches = ShopCaches(), replica: CartReplica? = nil, partition: Partition? = nil,
         gate: RetentionGate = RetentionGate(),
-        lookUp: @escaping ProductLookup, totals: ProductLookup? = nil
+        lookUp: @escaping ProductLookup, totals: Totals? = nil
     ) {
         store = CartStore(database: database, replica: replica, partition: partition)
         cache = caches.carts(in: store)
@@ -64,10 +69,12 @@ final class CartService: Sendable {
     }
 
     /// - Parameter replacing: whether the quantity replaces the present one.
-    /// - Throws: `Problem` 422 for an invalid field, `unknown-product` or `cart-full`; or the inventory's error.
-    func add(_ request: CartAPI.AddRequest, to userID: String, key: IdempotencyKey? = nil, replacing: Bool = false)
-        async throws -> CartAPI.CartResponse
+    /// - Throws: `Problem` 400 for an invalid key; 422 for an invalid field, `unknown-product`, `cart-full` or
+    ///   `idempotency-key-reuse`; or the inventory's error.
+    func add(_ request: CartAPI.AddRequest, to userID: String, replacing: Bool = false) async throws
+        -> CartAPI.CartResponse
     {
+        let key: IdempotencyKey? = try request.idempotencyKey.map { try IdempotencyKey(header: $0) }
         var errors = FieldErrors()
         let productID = ProductID.normalized(request.productID)
         errors.check(productID != nil, "product_id", "must be a product identifier")
@@ -100,13 +107,14 @@ final class CartService: Sendable {
 
     /// Sets the quantity of a line, which keeps its position. 0 removes it.
     ///
-    /// - Throws: as `add`.
-    func set(_ quantity: Int64, of productID: String, for userID: String) async throws -> CartAPI.CartResponse {
-        guard (0...Cart.maxQuantity).contains(quantity) else {
+    /// - Throws: `Problem` 404 for text that is no product's ID, and otherwise as `add`.
+    func set(_ request: CartAPI.SetRequest, for userID: String) async throws -> CartAPI.CartResponse {
+        guard let id = ProductID.normalized(request.productID) else { throw InventoryService.noSuchProduct }
+        guard (0...Cart.maxQuantity).contains(request.quantity) else {
             throw FieldErrors.fail("quantity", "must be 0 to \(Cart.maxQuantity)")
         }
-        guard quantity == 0, let id = ProductID.normalized(productID) else {
-            return try await add(.init(productID: productID, quantity: quantity), to: userID, replacing: true)
+        guard request.quantity == 0 else {
+            return try await add(.init(productID: id, quantity: request.quantity), to: userID, replacing: true)
         }
         _ = try await changing(userID) { try await store.remove(.init(userID: userID, productID: id)) }
         return try await cart(of: userID)
@@ -125,51 +133,42 @@ final class CartService: Sendable {
         }
     }
 
-    /// - Throws: `Problem`: 422 naming the field or `cart-empty`, 409 `cart-changed`, `cart-restored` or
-    ///   `order-of-another-user`.
-    func checkOut(_ request: CartAPI.CheckoutRequest, userID: String) async throws -> CartAPI.CheckoutResponse {
-        var errors = FieldErrors()
-        errors.check(Identifiers.isRecordID(request.orderID), "order_id", "must be an identifier")
-        errors.check(request.version >= 0, "version", "must not be negative")
-        try errors.throwIfAny()
-        let outcome = try await changing(userID) {
-            try await gate.run(for: request.orderID) {
+    /// Moves the lines of a cart to an order, once.
+    ///
+    /// - Throws: `Problem` 409, whose detail becomes the reason of the order's cancellation.
+    func checkOut(_ order: CartRPC.Checkout) async throws {
+        let outcome: CartStore.CheckoutOutcome = try await changing(order.userID) {
+            try await gate.run(for: order.orderID) {
                 try await store.checkOut(
                     .init(
-                        orderID: request.orderID, userID: userID, version: request.version, now: clock.milliseconds,
+                        orderID: order.orderID, userID: order.userID, version: order.version, now: clock.milliseconds,
                         generation: $0))
             }
         }
         switch outcome {
-        case .taken(let lines): return CartAPI.CheckoutResponse(orderID: request.orderID, lines: lines)
-        case .changed(let version):
+        case .taken: return
+        case .changed:
             throw Problem(
                 "cart-changed", status: 409, title: "Cart Changed",
-                detail: "The cart has changed: its version is \(version), not \(request.version).",
-                extensions: ["version": .integer(version)])
-        case .empty: throw Problem("cart-empty", status: 422, title: "Cart Empty", detail: "The cart is empty.")
-        case .restored:
-            throw Problem(
-                "cart-restored", status: 409, title: "Cart Restored",
-                detail: "The order was cancelled and cannot take the cart.")
+                detail: "Your cart has changed since you placed the order. Please check it and order again.")
+        case .restored: throw Problem("cart-restored", status: 409, title: "Cart Restored", detail: Self.orderAgain)
         case .retired: throw RetentionGate.orderEnded
         case .foreign: throw Self.foreignOrder
         }
     }
 
-    /// - Throws: `Problem`: 422 naming the field, 409 `order-of-another-user`.
-    func restore(_ request: CartAPI.RestoreRequest, userID: String) async throws -> CartAPI.RestoreResponse {
-        guard Identifiers.isRecordID(request.orderID) else {
-            throw FieldErrors.fail("order_id", "must be an identifier")
-        }
-        let outcome = try await changing(userID) {
-            try await gate.run(for: request.orderID) {
+    /// Gives the lines of an order back, once, and rejects its checkout from now on.
+    ///
+    /// - Throws: `Problem` 409 `order-ended` or `order-of-another-user`.
+    func restore(_ order: CartRPC.Checkout) async throws {
+        let outcome: CartStore.RestoreOutcome = try await changing(order.userID) {
+            try await gate.run(for: order.orderID) {
                 try await store.restore(
-                    .init(orderID: request.orderID, userID: userID, now: clock.milliseconds, generation: $0))
+                    .init(orderID: order.orderID, userID: order.userID, now: clock.milliseconds, generation: $0))
             }
         }
         switch outcome {
-        case .done(let cart): return CartAPI.RestoreResponse(orderID: request.orderID, version: cart.version)
+        case .done: return
         case .retired: throw RetentionGate.orderEnded
         case .foreign: throw Self.foreignOrder
         }
@@ -200,11 +199,11 @@ final class CartService: Sendable {
             return response
         }
         var short: [Product] = Self.lacking(found.value.products, for: cart)
-        if let totals, !short.isEmpty {
+        if let totals, !short.isEmpty, totals.areElsewhere() {
             // Adding to a cart must not wait for the home partition, which every buyer of a sale would then call.
             guard asksTotals else { return response }
             let ids: [String] = short.map(\.id)
-            let all: [Product]? = try? await Deadline.within(Self.totalsTimeout) { try await totals(ids) }
+            let all: [Product]? = try? await Deadline.within(Self.totalsTimeout) { try await totals.lookUp(ids) }
             short = Self.lacking(all ?? [], for: cart)
         }
         for product in short {
@@ -239,7 +238,7 @@ final class CartService: Sendable {
             version: cart.version)
     }
 
+    private static let orderAgain: String = "We could not complete your order. Please order again."
     private static let foreignOrder = Problem(
-        "order-of-another-user", status: 409, title: "Order of Another User",
-        detail: "The order with this identifier belongs to another user.")
+        "order-of-another-user", status: 409, title: "Order of Another User", detail: orderAgain)
 }

@@ -14,10 +14,9 @@ extension CartStore {
 
     enum CheckoutOutcome: GatedOutcome, Hashable, Sendable {
         /// The lines now belong to the order.
-        case taken([Cart.Line])
-        /// The cart has changed since the order read it, and now has this version.
-        case changed(version: Int64)
-        case empty
+        case taken
+        /// The cart has changed since the order read it, or is empty.
+        case changed
         /// The order was compensated before its checkout arrived.
         case restored
         /// Another user's order has this identifier.
@@ -38,16 +37,15 @@ extension CartStore {
             }
             if let found = records[checkout.orderID] {
                 guard found.userID == checkout.userID else { return .foreign }
-                return found.state == .restored ? .restored : .taken(found.rows.map(\.line))
+                return found.state == .restored ? .restored : .taken
             }
             let entry = repository.entries[cart]
-            guard entry.version == checkout.version else { return .changed(version: entry.version) }
-            guard !entry.rows.isEmpty else { return .empty }
+            guard entry.version == checkout.version, !entry.rows.isEmpty else { return .changed }
             records.insert(
                 checkout.orderID, .init(userID: entry.userID, state: .taken, rows: entry.rows), now: checkout.now)
             repository.clear(cart)
             repository.advance(cart)
-            return .taken(entry.rows.map(\.line))
+            return .taken
         }
         try records.save()
         try repository.save()
@@ -65,7 +63,7 @@ extension CartStore {
 
     enum RestoreOutcome: GatedOutcome, Hashable, Sendable {
         /// The lines are in the cart again, or there was nothing to put back.
-        case done(Cart)
+        case done
         /// Another user's order has this identifier.
         case foreign
         /// Retention may have removed the order's checkout.
@@ -83,7 +81,7 @@ extension CartStore {
             }
             guard let found = records[order.orderID] else {
                 records.insert(order.orderID, .init(userID: order.userID, state: .restored), now: order.now)
-                return .done(repository.entries[cart].cart)
+                return .done
             }
             guard found.userID == order.userID else { return .foreign }
             if found.state == .taken {
@@ -96,7 +94,7 @@ extension CartStore {
                 }
                 repository.advance(cart)
             }
-            return .done(repository.entries[cart].cart)
+            return .done
         }
         try records.save()
         try repository.save()

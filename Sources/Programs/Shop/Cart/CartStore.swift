@@ -24,7 +24,8 @@ final class CartStore: Sendable {
     init(database: any SQLDatabase, replica: CartReplica? = nil, partition: Partition? = nil) {
         self.partition = partition
         self.replica = replica
-        // Changes of different users share a batch. A CRDT is changed for one cart at a time.
+        // Changes of different users share a batch, and each handler keeps its buyer in this partition until the commit.
+        // A CRDT is changed for one cart at a time.
         func writer<Input: Sendable, Outcome: Sendable>(
             user: @escaping @Sendable (Input) -> String,
             body: @escaping @Sendable ([Input], any SQLConnection) throws -> [Outcome]
@@ -83,24 +84,8 @@ final class CartStore: Sendable {
                 ])
         ] + CartReplica.migrations + [RetentionMarks.migration(group: "cart-retention"), CartKeys.migration]
 
-    static var partitioning: DatabaseSchema.Partitioning {
-        var partitioning = DatabaseSchema.Partitioning(tables: [
-            PartitionedTables(
-                "carts", id: "user_id", key: .column("user_id"),
-                children: [
-                    "cart_lines": "user_id", "shared_carts": "user_id", "cart_states": "user_id",
-                    "cart_keys": "user_id",
-                ]),
-            PartitionedTables(
-                "checkouts", id: "order_id", key: .column("user_id"), children: ["checkout_lines": "order_id"]),
-            RetentionMarks.partitioning,
-        ])
-        partitioning.migrations = [PartitionedCarts.migration]
-        partitioning.afterCreation = { try PartitionedCarts.recordStates($1) }
-        return partitioning
-    }
-
-    /// Loads a cart for the cache. The load can outlive its `PartitionPass`, and must not cache a moved cart as empty.
+    /// Loads a cart for the cache. The load can outlive the request that keeps its buyer here, and must not cache a moved cart
+    /// as empty.
     func cart(of userID: String) async throws -> Cart {
         let cart = try await read(userID)
         guard partition?.serves(userID) ?? true else { throw Problem.keyIsElsewhere }

@@ -4,44 +4,36 @@ import ApusSQL
 ///
 /// No two operations of a batch may concern the same order. Times are milliseconds since 1970.
 struct ChargeRepository {
-    struct Record {
-        let charge: Charge
-        let token: Int64
-    }
-
     private let connection: any SQLConnection
-    private var inserted: [(record: Record, now: Int64)] = []
-    private var updated: [(record: Record, now: Int64)] = []
+    private var inserted: [(charge: Charge, now: Int64)] = []
+    private var updated: [(charge: Charge, now: Int64)] = []
     private var entries: [SQLQuery] = []
     /// The token digests of the cards that `write` deletes.
     var usedCards: [String] = []
 
     init(_ connection: any SQLConnection) { self.connection = connection }
 
-    func find(_ orderIDs: [String]) throws -> [Record?] {
+    func find(_ orderIDs: [String]) throws -> [Charge?] {
         let rows = try connection.query(each: orderIDs) {
-            """
-            SELECT state, amount, currency, last_four, card_fingerprint, silences, fencing_token
-            FROM charges WHERE order_id = \($0)
-            """
+            "SELECT state, amount, currency, last_four, card_fingerprint, silences FROM charges WHERE order_id = \($0)"
         }
-        return try zip(orderIDs, rows).map { orderID, rows in try Self.record(orderID, in: rows.first) }
+        return try zip(orderIDs, rows).map { orderID, rows in try Self.charge(orderID, in: rows.first) }
     }
 
     /// Returns the charge and the card of each request, in one round trip. A card may have expired.
     func findWithCards(
         _ requests: [PaymentStore.ChargeRequest]
-    ) throws -> [(record: Record?, card: PaymentStore.StoredCard?)] {
+    ) throws -> [(charge: Charge?, card: PaymentStore.StoredCard?)] {
         let rows = try connection.query(each: requests) {
             """
-            SELECT state, amount, currency, charges.last_four, card_fingerprint, silences, fencing_token,
+            SELECT state, amount, currency, charges.last_four, card_fingerprint, silences,
                 sealed_number, cards.last_four AS card_last_four, fingerprint, expires_at
             FROM (SELECT 1) AS request
             LEFT JOIN charges ON order_id = \($0.orderID) LEFT JOIN cards ON token_digest = \($0.cardTokenDigest)
             """
         }
         return try zip(requests, rows).map { request, rows in
-            (try Self.record(request.orderID, in: rows.first), try Self.card(request.cardTokenDigest, in: rows.first))
+            (try Self.charge(request.orderID, in: rows.first), try Self.card(request.cardTokenDigest, in: rows.first))
         }
     }
 
@@ -56,9 +48,8 @@ struct ChargeRepository {
         return charged
     }
 
-    mutating func save(_ charge: Charge, token: Int64, isNew: Bool, now: Int64) {
-        let change = (Record(charge: charge, token: token), now)
-        if isNew { inserted.append(change) } else { updated.append(change) }
+    mutating func save(_ charge: Charge, isNew: Bool, now: Int64) {
+        if isNew { inserted.append((charge, now)) } else { updated.append((charge, now)) }
     }
 
     /// Adds a charge, or with a negative amount a refund, to the ledger, unless the order already has one.
@@ -73,49 +64,36 @@ struct ChargeRepository {
     }
 
     func write() throws {
-        try connection.execute(each: inserted) { record, now in
-            let charge = record.charge
-            return """
-                INSERT INTO charges (order_id, state, amount, currency, last_four, card_fingerprint, silences,
-                    fencing_token, created_at, updated_at)
-                VALUES (\(charge.orderID), \(charge.state), \(charge.amount), \(charge.currency), \(charge.lastFour),
-                    \(charge.cardFingerprint), \(charge.silences), \(record.token), \(now), \(now))
-                """
-        }
-        try connection.execute(each: updated) { record, now in
+        // Nothing reads `fencing_token`, but the column has no default.
+        try connection.execute(each: inserted) { charge, now in
             """
-            UPDATE charges SET state = \(record.charge.state), silences = \(record.charge.silences),
-                fencing_token = \(record.token), updated_at = \(now) WHERE order_id = \(record.charge.orderID)
+            INSERT INTO charges (order_id, state, amount, currency, last_four, card_fingerprint, silences,
+                fencing_token, created_at, updated_at)
+            VALUES (\(charge.orderID), \(charge.state), \(charge.amount), \(charge.currency), \(charge.lastFour),
+                \(charge.cardFingerprint), \(charge.silences), 0, \(now), \(now))
+            """
+        }
+        try connection.execute(each: updated) { charge, now in
+            """
+            UPDATE charges SET state = \(charge.state), silences = \(charge.silences), updated_at = \(now)
+            WHERE order_id = \(charge.orderID)
             """
         }
         try connection.execute(each: entries)
         try connection.execute(each: usedCards) { "DELETE FROM cards WHERE token_digest = \($0)" }
     }
 
-    private static func record(_ orderID: String, in row: SQLRow?) throws -> Record? {
+    private static func charge(_ orderID: String, in row: SQLRow?) throws -> Charge? {
         guard let row, let state = try row.decode(at: 0, as: Charge.State?.self) else { return nil }
-        let charge = Charge(
+        return Charge(
             orderID: orderID, state: state, amount: try row.decode(at: 1), currency: try row.decode(at: 2),
             lastFour: try row.decode(at: 3), cardFingerprint: try row.decode(at: 4), silences: try row.decode(at: 5))
-        return Record(charge: charge, token: try row.decode(at: 6))
     }
 
     private static func card(_ tokenDigest: String, in row: SQLRow?) throws -> PaymentStore.StoredCard? {
-        guard let row, let expiresAt = try row.decode(at: 10, as: Int64?.self) else { return nil }
+        guard let row, let expiresAt = try row.decode(at: 9, as: Int64?.self) else { return nil }
         return PaymentStore.StoredCard(
-            tokenDigest: tokenDigest, sealedNumber: try row.decode(at: 7), lastFour: try row.decode(at: 8),
-            fingerprint: try row.decode(at: 9), expiresAt: expiresAt)
-    }
-}
-
-extension ChargeRepository.Record {
-    /// Returns why `request` may not continue this charge; nil if it may.
-    func rejection(of request: PaymentStore.ChargeRequest) -> ChargeOutcome? {
-        if token > request.fencingToken { return .superseded(by: token) }
-        switch charge.state {
-        case .refunded, .cancelled: return .cancelled
-        case .pending, .approved, .declined: break
-        }
-        return charge.amount == request.amount && charge.currency == request.currency ? nil : .differs
+            tokenDigest: tokenDigest, sealedNumber: try row.decode(at: 6), lastFour: try row.decode(at: 7),
+            fingerprint: try row.decode(at: 8), expiresAt: expiresAt)
     }
 }

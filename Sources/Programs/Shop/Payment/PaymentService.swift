@@ -6,9 +6,8 @@ import ApusSecurity
 final class PaymentService: Sendable {
     /// The largest charge, in minor units.
     static let maxAmount = Money(1_000_000_000_000)
-    static let maxCardTokenLength = 64
-    /// The maximum number of cards that a sweep deletes in one transaction.
-    static let sweepBatch = 500
+    /// The maximum number of expired cards that one transaction deletes.
+    static let maxDeletedCards: Int = 500
     /// A bank call that takes longer is logged.
     static let slowBank = Duration.seconds(1)
 
@@ -35,8 +34,8 @@ final class PaymentService: Sendable {
     /// Exchanges a card number for a short-lived token.
     ///
     /// - Throws: `Problem` 422 for an invalid card number.
-    func tokenize(_ request: PaymentAPI.CardRequest) async throws -> PaymentAPI.CardResponse {
-        let number = try CardNumber(request.cardNumber, field: "card_number")
+    func tokenize(_ text: String) async throws -> String {
+        let number = try CardNumber(text, field: "card_number")
         let token = Secrets.newToken()
         let digest = Secrets.digest(token)
         try await store.keep(
@@ -44,18 +43,25 @@ final class PaymentService: Sendable {
                 tokenDigest: digest, sealedNumber: try vault.seal(number, for: digest), lastFour: number.lastFour,
                 fingerprint: vault.fingerprint(number),
                 expiresAt: clock.milliseconds + tunables[PaymentTunable.cardTokenSeconds] * 1000))
-        return PaymentAPI.CardResponse(cardToken: token, lastFour: number.lastFour)
+        return token
     }
 
-    /// - Throws: `Problem`: 422 naming the field or `unknown-card-token`, 402 `card-declined`, 409 `charge-called-off`,
-    ///   `charge-differs` or `stale-fencing-token`, 502 `bank-silent`, 503; `CancellationError`.
-    func charge(_ request: PaymentAPI.ChargeRequest, token: ClaimToken) async throws -> Charge {
-        try Self.check(request)
+    /// Returns once the order is paid.
+    ///
+    /// - Throws: a 4xx `Problem`, whose detail becomes the reason of the order's cancellation; 502 `bank-silent` or 503, after
+    ///   which the call can be repeated; `CancellationError`.
+    func charge(_ payment: PaymentRPC.Payment) async throws {
+        guard payment.amount > .zero, payment.amount <= Self.maxAmount else {
+            throw Problem.unprocessable("This total cannot be charged to a card.", field: "amount")
+        }
+        guard payment.currency == Money.currency else {
+            throw Problem.unprocessable("We cannot charge a card in this currency.", field: "currency")
+        }
         let order = PaymentStore.ChargeRequest(
-            orderID: request.orderID, amount: request.amount, currency: request.currency,
-            cardTokenDigest: Secrets.digest(request.cardToken), fencingToken: token.value)
+            orderID: payment.orderID, amount: payment.amount, currency: payment.currency,
+            cardTokenDigest: Secrets.digest(payment.cardToken))
         let begun = try await store.begin(.init(request: order, now: clock.milliseconds))
-        guard case .ask(let card) = begun else { return try Self.charge(order, begun) }
+        guard case .ask(let card) = begun else { return try Self.requireApproval(begun) }
         try admitToBank()
         defer { inFlight.withLock { $0 -= 1 } }
         let start = time.now()
@@ -66,30 +72,24 @@ final class PaymentService: Sendable {
         }
         let settlement = PaymentStore.Settlement(
             request: order, verdict: verdict, ledgerID: Identifiers.next(at: clock), now: clock.milliseconds)
-        return try Self.charge(order, try await store.settle(settlement))
+        try Self.requireApproval(await store.settle(settlement))
     }
 
-    /// - Throws: `Problem`: 422, 409 `stale-fencing-token`.
-    func refund(orderID: String, token: ClaimToken) async throws -> Charge {
-        guard Identifiers.isRecordID(orderID) else { throw FieldErrors.fail("order_id", "must be an identifier") }
-        let outcome = try await store.refund(
-            .init(orderID: orderID, token: token.value, ledgerID: Identifiers.next(at: clock), now: clock.milliseconds))
-        switch outcome {
-        case .settled(let charge): return charge
-        case .superseded(let highest): throw Problem.staleFencingToken(given: token.value, highest: highest)
-        default: throw Problem.internalError()
-        }
+    /// Returns the order's money if any was taken, and rejects its charge from now on.
+    @discardableResult
+    func refund(orderID: String) async throws -> Charge {
+        try await store.refund(.init(orderID: orderID, ledgerID: Identifiers.next(at: clock), now: clock.milliseconds))
     }
 
     /// Deletes the expired cards, and returns their number.
     @discardableResult
-    func sweep() async throws -> Int {
+    func deleteExpiredCards() async throws -> Int {
         try await store.boundCards(to: clock.milliseconds + tunables[PaymentTunable.cardTokenSeconds] * 1000)
         var total = 0
         while true {
-            let count = try await store.forgetExpiredCards(now: clock.milliseconds, limit: Self.sweepBatch)
+            let count = try await store.deleteExpiredCards(now: clock.milliseconds, limit: Self.maxDeletedCards)
             total += count
-            if count < Self.sweepBatch { return total }
+            if count < Self.maxDeletedCards { return total }
         }
     }
 
@@ -120,46 +120,25 @@ final class PaymentService: Sendable {
         }
     }
 
-    private static func check(_ request: PaymentAPI.ChargeRequest) throws {
-        var errors = FieldErrors()
-        errors.check(Identifiers.isRecordID(request.orderID), "order_id", "must be an identifier")
-        errors.check(
-            request.amount > .zero && request.amount <= maxAmount, "amount",
-            "must be 1 to \(maxAmount.minorUnits) minor units")
-        errors.check(request.currency == Money.currency, "currency", "must be \(Money.currency)")
-        errors.check(
-            (1...maxCardTokenLength).contains(request.cardToken.utf8.count), "card_token",
-            "must be a token from /internal/cards")
-        try errors.throwIfAny()
-    }
-
-    private static func charge(_ request: PaymentStore.ChargeRequest, _ outcome: ChargeOutcome) throws -> Charge {
-        var order: [String: JSONValue] { ["order_id": .string(request.orderID)] }
+    /// The saga stores the detail of a rejection, so that must have no digits of the card.
+    private static func requireApproval(_ outcome: ChargeOutcome) throws {
+        let orderAgain: String = "We could not complete your order. Please order again."
         switch outcome {
-        case .settled(let charge) where charge.state == .approved: return charge
-        case .settled(let charge):
-            throw Problem(
-                "card-declined", status: 402, title: "Card Declined",
-                detail: "The card ending in \(charge.lastFour) was declined.", extensions: order)
+        case .settled(let charge) where charge.state == .approved: return
+        case .settled:
+            throw Problem("card-declined", status: 402, title: "Card Declined", detail: "Your card was declined.")
         case .ask, .silent:
             throw Problem(
                 "bank-silent", status: 502, title: "Bank Silent",
                 detail: "The bank did not respond, so it is unknown whether the card was charged; retry.",
-                extensions: order.merging(["service": "bank"]) { $1 })
+                extensions: ["service": "bank"])
         case .unknownCard:
             throw Problem(
                 "unknown-card-token", status: 422, title: "Unknown Card Token",
-                detail: "The card token is unknown, already used or expired.", extensions: ["field": "card_token"])
-        case .cancelled:
-            throw Problem(
-                "charge-called-off", status: 409, title: "Charge Called Off",
-                detail: "The order was cancelled and cannot be charged.", extensions: order)
-        case .differs:
-            throw Problem(
-                "charge-differs", status: 409, title: "Charge Differs",
-                detail: "The order was already charged with another amount or currency.", extensions: order)
-        case .superseded(let highest):
-            throw Problem.staleFencingToken(given: request.fencingToken, highest: highest)
+                detail: "We could not process your order in time, and we keep card details only briefly. "
+                    + "The items are back in your cart. Please order again.")
+        case .cancelled: throw Problem("charge-called-off", status: 409, title: "Charge Called Off", detail: orderAgain)
+        case .differs: throw Problem("charge-differs", status: 409, title: "Charge Differs", detail: orderAgain)
         }
     }
 }

@@ -12,8 +12,6 @@ enum ChargeOutcome: Hashable, Sendable {
     case cancelled
     /// The order was charged with another amount or currency.
     case differs
-    /// A coordinator with this higher fencing token has taken the order over.
-    case superseded(by: Int64)
 }
 
 extension PaymentStore {
@@ -22,7 +20,6 @@ extension PaymentStore {
         let amount: Money
         let currency: String
         let cardTokenDigest: String
-        let fencingToken: Int64
     }
 
     enum Verdict: Hashable, Sendable {
@@ -47,7 +44,6 @@ extension PaymentStore {
 
     struct Refund: Sendable {
         let orderID: String
-        let token: Int64
         let ledgerID: String
         let now: Int64
     }
@@ -56,22 +52,22 @@ extension PaymentStore {
         var repository = ChargeRepository(connection)
         let found = try repository.findWithCards(inputs.map(\.request))
         let outcomes = try zip(inputs, found).map { input, found -> ChargeOutcome in
-            let (request, record) = (input.request, found.record)
-            if let rejection = record?.rejection(of: request) { return rejection }
-            if let charge = record?.charge, charge.state != .pending { return .settled(charge) }
+            let request: ChargeRequest = input.request
+            if let rejection = found.charge?.rejection(of: request) { return rejection }
+            if let charge = found.charge, charge.state != .pending { return .settled(charge) }
             guard let card = found.card, card.expiresAt > input.now else {
                 // The bank may have taken the money before the card expired, with only its response lost.
-                guard var charge = record?.charge, try !repository.charged([request.orderID]).isEmpty else {
+                guard var charge = found.charge, try !repository.charged([request.orderID]).isEmpty else {
                     return .unknownCard
                 }
                 charge.state = .approved
-                repository.save(charge, token: request.fencingToken, isNew: false, now: input.now)
+                repository.save(charge, isNew: false, now: input.now)
                 return .settled(charge)
             }
             let pending = Charge(
                 orderID: request.orderID, state: .pending, amount: request.amount, currency: request.currency,
-                lastFour: card.lastFour, cardFingerprint: card.fingerprint, silences: record?.charge.silences ?? 0)
-            repository.save(pending, token: request.fencingToken, isNew: record == nil, now: input.now)
+                lastFour: card.lastFour, cardFingerprint: card.fingerprint, silences: found.charge?.silences ?? 0)
+            repository.save(pending, isNew: found.charge == nil, now: input.now)
             return .ask(card)
         }
         try repository.write()
@@ -81,12 +77,11 @@ extension PaymentStore {
     @Sendable static func settle(each inputs: [Settlement], in connection: any SQLConnection) throws -> [ChargeOutcome]
     {
         var repository = ChargeRepository(connection)
-        let records = try repository.find(inputs.map(\.request.orderID))
-        let outcomes = zip(inputs, records).map { input, record -> ChargeOutcome in
-            guard let record else { return .cancelled }
+        let charges: [Charge?] = try repository.find(inputs.map(\.request.orderID))
+        let outcomes = zip(inputs, charges).map { input, found -> ChargeOutcome in
+            guard var charge = found else { return .cancelled }
             let request: ChargeRequest = input.request
-            var charge: Charge = record.charge
-            if let rejection = record.rejection(of: request) { return rejection }
+            if let rejection = charge.rejection(of: request) { return rejection }
             guard charge.state == .pending else { return .settled(charge) }
             if input.verdict != .decline {
                 repository.enter(
@@ -94,11 +89,11 @@ extension PaymentStore {
             }
             if case .loseResponse(let times) = input.verdict, charge.silences < times {
                 charge.silences += 1
-                repository.save(charge, token: request.fencingToken, isNew: false, now: input.now)
+                repository.save(charge, isNew: false, now: input.now)
                 return .silent
             }
             charge.state = input.verdict == .decline ? .declined : .approved
-            repository.save(charge, token: request.fencingToken, isNew: false, now: input.now)
+            repository.save(charge, isNew: false, now: input.now)
             repository.usedCards.append(request.cardTokenDigest)
             return .settled(charge)
         }
@@ -106,21 +101,18 @@ extension PaymentStore {
         return outcomes
     }
 
-    @Sendable static func refund(each inputs: [Refund], in connection: any SQLConnection) throws -> [ChargeOutcome] {
+    @Sendable static func refund(each inputs: [Refund], in connection: any SQLConnection) throws -> [Charge] {
         var repository = ChargeRepository(connection)
-        let records = try repository.find(inputs.map(\.orderID))
-        let charged = try repository.charged(
-            records.compactMap { $0?.charge.mayHoldMoney == true ? $0?.charge.orderID : nil })
-        let outcomes = zip(inputs, records).map { input, record -> ChargeOutcome in
-            guard let record else {
+        let charges: [Charge?] = try repository.find(inputs.map(\.orderID))
+        let charged = try repository.charged(charges.compactMap { $0?.mayHoldMoney == true ? $0?.orderID : nil })
+        let outcomes = zip(inputs, charges).map { input, found -> Charge in
+            guard var charge = found else {
                 let tombstone = Charge(
                     orderID: input.orderID, state: .cancelled, amount: .zero, currency: Money.currency, lastFour: "",
                     cardFingerprint: "", silences: 0)
-                repository.save(tombstone, token: input.token, isNew: true, now: input.now)
-                return .settled(tombstone)
+                repository.save(tombstone, isNew: true, now: input.now)
+                return tombstone
             }
-            if record.token > input.token { return .superseded(by: record.token) }
-            var charge = record.charge
             if let taken = charged[input.orderID] {
                 let amount = Money(-taken.amount.minorUnits)
                 repository.enter(amount, taken.currency, of: input.orderID, ledgerID: input.ledgerID, now: input.now)
@@ -128,8 +120,8 @@ extension PaymentStore {
             } else if charge.mayHoldMoney {
                 charge.state = .cancelled
             }
-            repository.save(charge, token: input.token, isNew: false, now: input.now)
-            return .settled(charge)
+            repository.save(charge, isNew: false, now: input.now)
+            return charge
         }
         try repository.write()
         return outcomes
@@ -138,4 +130,10 @@ extension PaymentStore {
 
 extension Charge {
     fileprivate var mayHoldMoney: Bool { state == .pending || state == .approved }
+
+    /// Returns why `request` may not continue this charge; nil if it may.
+    fileprivate func rejection(of request: PaymentStore.ChargeRequest) -> ChargeOutcome? {
+        if state == .refunded || state == .cancelled { return .cancelled }
+        return amount == request.amount && currency == request.currency ? nil : .differs
+    }
 }

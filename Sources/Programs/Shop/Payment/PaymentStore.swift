@@ -10,10 +10,10 @@ struct PaymentStore: Sendable {
     let keep: SQLBatch<StoredCard, Void>
     /// Records a pending charge before the bank is called.
     let begin: SQLBatch<Beginning, ChargeOutcome>
-    /// Carries out the bank's verdict, unless the charge has been cancelled or taken over in the meantime.
+    /// Carries out the bank's verdict, unless the charge has been cancelled in the meantime.
     let settle: SQLBatch<Settlement, ChargeOutcome>
     /// Gives back what was taken, and rejects any charge that still arrives for the order.
-    let refund: SQLBatch<Refund, ChargeOutcome>
+    let refund: SQLBatch<Refund, Charge>
 
     init(database: any SQLDatabase) {
         self.database = database
@@ -22,14 +22,6 @@ struct PaymentStore: Sendable {
         settle = database.batched(key: { $0.request.orderID }, Self.settle(each:in:))
         refund = database.batched(key: { $0.orderID }, Self.refund(each:in:))
     }
-
-    /// Cards name no buyer, so they are copied to every partition. That is cheap, because they expire quickly.
-    static let partitioning: DatabaseSchema.Partitioning = .init(tables: [
-        PartitionedTables("cards", id: "token_digest", key: .everywhere),
-        PartitionedTables(
-            "charges", id: "order_id", key: .parent(component: Orders.name, table: "orders"),
-            children: ["ledger": "order_id"]),
-    ])
 
     static let migrations = [
         SQLMigration(
@@ -106,7 +98,7 @@ extension PaymentStore {
     }
 
     /// Deletes at most `limit` expired cards, and returns their number.
-    func forgetExpiredCards(now: Int64, limit: Int) async throws -> Int {
+    func deleteExpiredCards(now: Int64, limit: Int) async throws -> Int {
         try await database.execute(
             """
             DELETE FROM cards WHERE token_digest IN

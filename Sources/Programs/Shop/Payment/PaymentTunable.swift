@@ -8,9 +8,8 @@ enum PaymentTunable {
     static let bankMaxInFlight: Setting<Int64> = Setting("bank_max_in_flight", default: 1024, in: 1...10_000)
     /// How long a card number is kept for the order it was given for.
     static let cardTokenSeconds: Setting<Int64> = Setting("card_token_seconds", default: 3600, in: 10...86_400)
-    static let sweepMilliseconds: Setting<Int64> = Setting("sweep_milliseconds", default: 1000, in: 10...60_000)
 
     static let all: [any AnySetting] = [
-        bankSlowMilliseconds, bankFailuresAfterCharge, bankMaxInFlight, cardTokenSeconds, sweepMilliseconds,
+        bankSlowMilliseconds, bankFailuresAfterCharge, bankMaxInFlight, cardTokenSeconds,
     ]
 }

@@ -1,55 +1,56 @@
 import ApusApp
 import Crypto
 
+/// Keeps cards for a short time, and charges and refunds them at a simulated bank.
 struct Payments: Component {
     static let name: String = "payment"
     static let migrations: [SQLMigration] = PaymentStore.migrations
-    static let storage: ComponentStorage = .shop { schema in
-        schema.hasKey = true
-        schema.partitioning = PaymentStore.partitioning
-        schema.witnessTable = "ledger"
-    }
+    static let partitionKey: PartitionKey? = .user(
+        groups: [
+            // Cards name no buyer, so a resharding copies them all. That is cheap, because they expire quickly.
+            PartitionedTables("cards", id: "token_digest", key: .everywhere),
+            PartitionedTables(
+                "charges", id: "order_id", key: .parent(component: Orders.name, table: "orders"),
+                children: ["ledger": "order_id"]),
+        ])
+    /// The key encrypts the card numbers.
+    static let hasKey: Bool = true
     static let callPolicy: ResiliencePolicy.Configuration = .callsOfOrders
 
-    static func build(_ app: ComponentContext) throws {
-        let tunables = SettingValues(try app.operatorSettings(PaymentTunable.all))
-        let service = PaymentService(
-            database: app.database, vault: CardVault(key: SymmetricKey(data: app.key)), tunables: tunables,
-            clock: app.clock, logger: app.logger)
-        app.run([
-            app.repeating("deleting expired cards", every: .milliseconds(tunables[PaymentTunable.sweepMilliseconds])) {
-                try await service.sweep()
-            }
-        ])
+    static func build(_ app: ComponentContext) {
+        let payments = PaymentService(
+            database: app.database, vault: CardVault(key: SymmetricKey(data: app.key)),
+            tunables: SettingValues(app.settings(PaymentTunable.all)), clock: app.clock, time: app.time,
+            logger: app.logger)
 
-        app.hostSettings.admitOrders()
-        app.serve(PaymentRPC.ledger) { try await AuditExcerpt.ledger(of: $0, in: service.store.database) }
-        app.serve(PaymentRPC.forget) { ids in
-            try await service.store.forgetCards(ofOrders: ids)
+        app.serve(PaymentRPC.tokenize) { try await payments.tokenize($0.number) }
+        // The row of an order's charge makes both directions idempotent, so the key of the step is not needed.
+        app.serveExternal(PaymentRPC.charge) { payment, _ in
+            if payment.amount != .zero { try await payments.charge(payment) }
+        } undo: { payment, _ in
+            if payment.amount != .zero { try await payments.refund(orderID: payment.orderID) }
+        }
+        app.serve(PaymentRPC.refund) { order in
+            try await payments.refund(orderID: order.orderID)
             return NoContent()
         }
-        app.serve(PaymentRPC.tokenize) { try await service.tokenize($0) }
-        app.serve(PaymentRPC.charge) { try await service.charge($0.request, token: $0.token).state }
-        app.serve(PaymentRPC.refund) { try await service.refund(orderID: $0.request, token: $0.token).state }
-        // The HTTP equivalents of those methods. The gateway does not route to them.
-        let gate = OrderGate(partition: app.partition)
+        app.serve(PaymentRPC.forget) { orders in
+            try await payments.store.forgetCards(ofOrders: orders.orderIDs)
+            return NoContent()
+        }
+        app.inEachPartition {
+            app.serve(PaymentRPC.ledger) { try await AuditExcerpt.ledger(of: $0, in: app.database) }
+        }
+        app.every(.seconds(600), "delete-expired-cards") { try await payments.deleteExpiredCards() }
+
+        // An operator refunds an order by hand before resolving its overdue step.
+        let orders: Peer = app.optionalPeer(Orders.self)
         app.internalRoutes { router in
-            router.post("/internal/cards") { request, context in
-                let body = try await request.decodeStrictly(as: PaymentAPI.CardRequest.self, context: context)
-                return try Response.json(try await service.tokenize(body), status: .created)
-            }
-            router.post("/internal/charges") { request, context in
-                let token = try request.fencingToken()
-                let body = try await request.decodeStrictly(as: PaymentAPI.ChargeRequest.self, context: context)
-                return try await gate.respond(for: body.orderID) { try await service.charge(body, token: token) }
-            }
-            router.post("/internal/charges/:order_id/refund") { request, context in
-                let orderID = try context.identifier("order_id")
-                return try await gate.respond(for: orderID) {
-                    try await service.refund(orderID: orderID, token: try request.fencingToken())
-                }
+            router.post("/internal/charges/:order_id/refund") { _, context in
+                let orderID: String = try context.identifier("order_id")
+                let buyer: String = try await orders.call(OrderRPC.buyer, orderID)
+                return try await Response.json(app.withKey(buyer) { try await payments.refund(orderID: orderID) })
             }
         }
-        app.serveBehindGateway()
     }
 }
