@@ -1,11 +1,11 @@
 import ApusApp
+import ApusCRDT
 import ApusConsistency
 import ApusDeployment
 import ApusPrimitives
 import ApusRPC
 import ApusSQL
 import ApusSecurity
-import Logging
 import TestSupport
 import Testing
 
@@ -20,8 +20,8 @@ struct CartReplicaTests {
         private var replicas: [CartReplica] = []
         private var links: [CRDTPeer] = []
 
-        /// - Parameter isPartitioned: whether the first replica has its rows and its CRDTs in different databases.
-        init(isPartitioned: Bool = false) async throws {
+        /// The first replica has its rows and its CRDTs in different databases, as a partition after the first has.
+        init() async throws {
             let known = Locked<[CartReplica]>([])
             let lookUp: @Sendable ([String]) -> [Product] = { ids in
                 #expect(ids.count <= Cart.maxLines)
@@ -30,13 +30,14 @@ struct CartReplicaTests {
                 }
             }
             for index in 0..<2 {
-                let database = try await Fixtures.database(CartStore.migrations + [PartitionedCarts.migration])
-                let first = isPartitioned && index == 0 ? try await Fixtures.database(CartStore.migrations) : nil
+                let database = try await Fixtures.database(CartStore.migrations)
+                let first = index == 0 ? try await Fixtures.database(CartStore.migrations) : database
                 let link = CRDTPeer("other") { try await known.withLock { $0[1 - index] }.store.changes(after: $1) }
                 let clock = MovableClock(milliseconds: 1_700_000_000_000 + Int64(index) * 3_600_000).clock
-                let replica = CartReplica(
-                    database: database, storeDatabase: first, peers: [link], clock: clock, time: time.source,
-                    logger: Logger(label: "test"))
+                let store = CRDTStore<CartReplica.Counters>(
+                    CartReplica.storeName, database: first, peers: [link], time: time.source,
+                    milliseconds: { clock.milliseconds })
+                let replica = CartReplica(store: store, database: database)
                 known.withLock { $0.append(replica) }
                 replicas.append(replica)
                 links.append(link)
@@ -56,9 +57,8 @@ struct CartReplicaTests {
         }
     }
 
-    @Test(arguments: [false, true])
-    func `two partitioned replicas change a cart, and nothing is lost`(isPartitioned: Bool) async throws {
-        let pair = try await Pair(isPartitioned: isPartitioned)
+    @Test func `two partitioned replicas change a cart, and nothing is lost`() async throws {
+        let pair = try await Pair()
         let (here, there) = (pair.services[0], pair.services[1])
         try await here.put(["mug": 2, "pen": 1, "ink": 1])
         try await pair.meet()
@@ -73,13 +73,10 @@ struct CartReplicaTests {
         #expect(try await there.cart(of: "u").cutOff == nil)
     }
 
-    @Test(arguments: [false, true])
-    func `a checkout takes what it saw, an addition elsewhere stays, and a cancelled order gives it back`(
-        isPartitioned: Bool
-    )
+    @Test func `a checkout takes what it saw, an addition elsewhere stays, and a cancelled order gives it back`()
         async throws
     {
-        let pair = try await Pair(isPartitioned: isPartitioned)
+        let pair = try await Pair()
         let (here, there) = (pair.services[0], pair.services[1])
         try await here.put(["mug": 3, "pen": 1])
         try await pair.meet()
@@ -87,10 +84,10 @@ struct CartReplicaTests {
         #expect(try await here.order("o1") == ["mug": 3, "pen": 1])
         try await pair.meet()
         let late = try await CartServiceTests.problem {
-            _ = try await there.checkOut(.init(orderID: "o2", version: seenThere), userID: "u")
+            try await there.checkOut(.init(orderID: "o2", userID: "u", version: seenThere))
         }
         #expect(late.slug == "cart-changed")
-        _ = try await here.restore(.init(orderID: "o1"), userID: "u")
+        try await here.restore(.init(orderID: "o1", userID: "u", version: 0))
         try await pair.expectBoth(["mug": 3, "pen": 1])
 
         try await there.put(["mug": 2])
@@ -106,9 +103,8 @@ struct CartReplicaTests {
         try await pair.expectBoth([:])
     }
 
-    @Test(arguments: [false, true])
-    func `carts are kept when the setting is turned on, off and on again`(isPartitioned: Bool) async throws {
-        let pair = try await Pair(isPartitioned: isPartitioned)
+    @Test func `carts are kept when the setting is turned on, off and on again`() async throws {
+        let pair = try await Pair()
         try await pair.plain[0].put(["mug": 5, "pen": 1])
         let before = try await pair.plain[0].cart(of: "u")
         try await pair.expectBoth(["mug": 5, "pen": 1])
@@ -120,7 +116,7 @@ struct CartReplicaTests {
     }
 
     @Test func `concurrent additions to a cart in a partition all count once`() async throws {
-        let pair = try await Pair(isPartitioned: true)
+        let pair = try await Pair()
         try await withThrowingDiscardingTaskGroup { [service = pair.services[0]] group in
             for _ in 0..<20 { group.addTask { try await service.put(["mug": 1]) } }
         }
@@ -138,6 +134,41 @@ struct CartReplicaTests {
         let ordered = try await pair.services[1].order("o1")
         #expect(ordered.count == Cart.maxLines && ordered["a"] == Cart.maxQuantity)
         try await pair.expectBoth(["y9": 1])
+    }
+
+    @Test func `a change that the store has missed succeeds, and is shared later`() async throws {
+        let first = try await Fixtures.database(CartStore.migrations)
+        let missed = Locked<[String]>([])
+        let replica = CartReplica(
+            store: CRDTStore(CartReplica.storeName, database: first),
+            database: try await Fixtures.database(CartStore.migrations),
+            shareLater: { user in missed.withLock { $0.append(user) } })
+        try await first.execute(
+            "CREATE TRIGGER outage BEFORE INSERT ON apus_crdt_values BEGIN SELECT RAISE(ABORT, 'down'); END")
+        _ = try await replica.change(of: "u") {
+            try CartStore.add([.init(userID: "u", productID: "mug", quantity: 2)], $0)
+        }
+        #expect(missed.withLock { $0 } == ["u"])
+        try await first.execute("DROP TRIGGER outage")
+        try await replica.counters(of: "u")
+        #expect(try await replica.store.value(of: "u", .eventual).value["mug"].value == 2)
+    }
+
+    @Test(arguments: [false, true])
+    func `only a database without states gets those of its shared carts`(hasStates: Bool) async throws {
+        let database = try await Fixtures.database(
+            CartStore.migrations.filter { $0.name != CartReplica.firstStatesMigration.name })
+        let store = CRDTStore<CartReplica.Counters>(CartReplica.storeName, database: database)
+        for user in ["shared", "remote"] {
+            try await store.update(user, .eventual) { cart, change in
+                cart.update("mug") { $0.add(1, at: change.replica) }
+            }
+        }
+        try await database.execute("INSERT INTO shared_carts VALUES ('shared', 1)")
+        if hasStates { try await database.execute("INSERT INTO cart_states VALUES ('other', x'00')") }
+        try await database.migrate(CartStore.migrations)
+        let users = try await database.query("SELECT user_id FROM cart_states", as: String.self)
+        #expect(users == [hasStates ? "other" : "shared"])
     }
 
     @Test(arguments: [
@@ -171,7 +202,9 @@ extension CartService {
     }
 
     fileprivate func order(_ id: String) async throws -> [String: Int64] {
-        let taken = try await checkOut(.init(orderID: id, version: try await cartToOrder(of: "u").version), userID: "u")
-        return Dictionary(uniqueKeysWithValues: taken.lines.map { ($0.productID, $0.quantity) })
+        let cart = try await cartToOrder(of: "u")
+        try await checkOut(.init(orderID: id, userID: "u", version: cart.version))
+        let taken = try await store.workingRecords.page(.init(after: "", before: "z")).records
+        return taken.first { $0.orderID == id }?.quantities ?? [:]
     }
 }

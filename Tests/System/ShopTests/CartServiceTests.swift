@@ -67,14 +67,15 @@ import Testing
     @Test func `a checkout takes the lines once`() async throws {
         let service = try await service()
         let cart = try await service.add(.init(productID: "mug", quantity: 2), to: "u")
-        let request = CartAPI.CheckoutRequest(orderID: "o1", version: cart.version)
-        let taken = try await service.checkOut(request, userID: "u")
-        #expect(taken.lines == [Cart.Line(productID: "mug", quantity: 2)])
+        let order = CartRPC.Checkout(orderID: "o1", userID: "u", version: cart.version)
+        try await service.checkOut(order)
         #expect(try await service.cart(of: "u").lines.isEmpty)
         _ = try await service.add(.init(productID: "pen", quantity: 1), to: "u")
-        #expect(try await service.checkOut(request, userID: "u") == taken)
+        try await service.checkOut(order)
         #expect(try await service.cart(of: "u").lines.map(\.productID) == ["pen"])
-        let foreign = try await Self.problem { _ = try await service.checkOut(request, userID: "v") }
+        let foreign = try await Self.problem {
+            try await service.checkOut(.init(orderID: "o1", userID: "v", version: cart.version))
+        }
         #expect(foreign.slug == "order-of-another-user")
     }
 
@@ -83,42 +84,51 @@ import Testing
         let seen = try await service.add(.init(productID: "mug", quantity: 2), to: "u")
         _ = try await service.add(.init(productID: "pen", quantity: 1), to: "u")
         let changed = try await Self.problem {
-            _ = try await service.checkOut(.init(orderID: "o1", version: seen.version), userID: "u")
+            try await service.checkOut(.init(orderID: "o1", userID: "u", version: seen.version))
         }
         #expect(changed.slug == "cart-changed")
-        #expect(changed.extensions["version"] == 2)
+        #expect(try await service.cart(of: "u").lines.count == 2)
         let empty = try await Self.problem {
-            _ = try await service.checkOut(.init(orderID: "o2", version: 0), userID: "nobody")
+            try await service.checkOut(.init(orderID: "o2", userID: "nobody", version: 0))
         }
-        #expect(empty.slug == "cart-empty")
+        #expect(empty.slug == "cart-changed")
     }
 
     @Test func `a restore puts the lines back once, beside what is there`() async throws {
         let service = try await service()
         _ = try await service.add(.init(productID: "mug", quantity: 999), to: "u")
         let cart = try await service.add(.init(productID: "pen", quantity: 1), to: "u")
-        let request = CartAPI.CheckoutRequest(orderID: "o1", version: cart.version)
-        _ = try await service.checkOut(request, userID: "u")
+        let order = CartRPC.Checkout(orderID: "o1", userID: "u", version: cart.version)
+        try await service.checkOut(order)
         _ = try await service.add(.init(productID: "mug", quantity: 3), to: "u")
-        for _ in 0..<2 { _ = try await service.restore(.init(orderID: "o1"), userID: "u") }
+        for _ in 0..<2 { try await service.restore(order) }
         let restored = try await service.cart(of: "u")
         #expect(
             Dictionary(uniqueKeysWithValues: restored.lines.map { ($0.productID, $0.quantity) }) == [
                 "mug": 1000, "pen": 1,
             ])
-        let late = try await Self.problem { _ = try await service.checkOut(request, userID: "u") }
-        #expect(late.slug == "cart-restored")
+        #expect(try await Self.problem { try await service.checkOut(order) }.slug == "cart-restored")
     }
 
     @Test func `a restore before its checkout rejects the checkout`() async throws {
         let service = try await service()
         let cart = try await service.add(.init(productID: "mug", quantity: 2), to: "u")
-        _ = try await service.restore(.init(orderID: "o1"), userID: "u")
-        let late = try await Self.problem {
-            _ = try await service.checkOut(.init(orderID: "o1", version: cart.version), userID: "u")
-        }
-        #expect(late.slug == "cart-restored")
+        let order = CartRPC.Checkout(orderID: "o1", userID: "u", version: cart.version)
+        try await service.restore(order)
+        #expect(try await Self.problem { try await service.checkOut(order) }.slug == "cart-restored")
         #expect(try await service.cart(of: "u").lines.count == 1)
+    }
+
+    @Test func `with only a share of the stock, a shortage is shown on request and by the totals`() async throws {
+        let isShare = Locked(false)
+        let total = Product(id: "mug", name: "mug", description: "", price: Money(250), currency: "EUR", available: 7)
+        let service = CartService(
+            database: try await Fixtures.database(CartStore.migrations), lookUp: { _ in Self.products },
+            totals: .init(areElsewhere: { isShare.withLock { $0 } }, lookUp: { _ in [total] }))
+        #expect(try await service.add(.init(productID: "mug", quantity: 8), to: "u").lines[0].available == 5)
+        isShare.withLock { $0 = true }
+        #expect(try await service.add(.init(productID: "mug", quantity: 1), to: "u").lines[0].available == nil)
+        #expect(try await service.cart(of: "u", asksTotals: true).lines[0].available == 7)
     }
 
     @Test func `the inventory's problem reaches the caller`() async throws {

@@ -4,6 +4,7 @@ import ApusPrimitives
 import ApusRPC
 import ApusResilience
 import ApusSQL
+import ApusTesting
 import Crypto
 import Foundation
 import TestSupport
@@ -23,10 +24,10 @@ import Testing
 
     static func request(
         _ service: PaymentService, _ card: TestCard, order: String = "o1", amount: Int64 = 1000
-    ) async throws -> PaymentAPI.ChargeRequest {
-        let token = try await service.tokenize(.init(cardNumber: card.rawValue)).cardToken
-        return PaymentAPI.ChargeRequest(
-            orderID: order, amount: Money(amount), currency: Money.currency, cardToken: token)
+    ) async throws -> PaymentRPC.Payment {
+        PaymentRPC.Payment(
+            orderID: order, userID: "u", amount: Money(amount), currency: Money.currency,
+            cardToken: try await service.tokenize(card.rawValue))
     }
 
     static func slug(_ body: () async throws -> Void) async throws -> String? {
@@ -36,15 +37,12 @@ import Testing
     @Test func `charges once, refunds once`() async throws {
         let service = try await service()
         let request = try await Self.request(service, .approves)
-        for _ in 0..<3 {
-            let charge = try await service.charge(request, token: .init(1))
-            #expect(charge.state == .approved)
-            #expect(charge.lastFour == "4242")
-        }
+        for _ in 0..<3 { try await service.charge(request) }
+        #expect(try await service.store.charge(orderID: "o1")?.lastFour == "4242")
         #expect(try await service.store.balance() == Money(1000))
-        for _ in 0..<3 { #expect(try await service.refund(orderID: "o1", token: .init(1)).state == .refunded) }
+        for _ in 0..<3 { #expect(try await service.refund(orderID: "o1").state == .refunded) }
         #expect(try await service.store.balance() == .zero)
-        let late = try await Self.slug { _ = try await service.charge(request, token: .init(1)) }
+        let late = try await Self.slug { try await service.charge(request) }
         #expect(late == "charge-called-off")
     }
 
@@ -53,30 +51,31 @@ import Testing
         let request = try await Self.request(service, .declines)
         for _ in 0..<2 {
             let problem = try await #require(throws: Problem.self) {
-                try await service.charge(request, token: .init(1))
+                try await service.charge(request)
             }
             #expect(problem.status == 402)
             #expect(problem.slug == "card-declined")
+            #expect(!problem.description.contains("0002"))
         }
-        #expect(try await service.refund(orderID: "o1", token: .init(1)).state == .declined)
+        #expect(try await service.refund(orderID: "o1").state == .declined)
         #expect(try await service.store.balance() == .zero)
     }
 
     @Test func `a card that no bank knows is declined`() async throws {
         let service = try await service()
-        let token = try await service.tokenize(.init(cardNumber: "4111 1111-1111 1111")).cardToken
-        let request = PaymentAPI.ChargeRequest(
-            orderID: "o1", amount: Money(1), currency: "EUR", cardToken: token)
-        #expect(try await Self.slug { _ = try await service.charge(request, token: .init(1)) } == "card-declined")
+        let token = try await service.tokenize("4111 1111-1111 1111")
+        let request = PaymentRPC.Payment(
+            orderID: "o1", userID: "u", amount: Money(1), currency: "EUR", cardToken: token)
+        #expect(try await Self.slug { try await service.charge(request) } == "card-declined")
     }
 
     @Test func `a retry after the bank's response was lost does not charge twice`() async throws {
         let service = try await service()
         let request = try await Self.request(service, .failsAfterCharging)
-        #expect(try await Self.slug { _ = try await service.charge(request, token: .init(1)) } == "bank-silent")
+        #expect(try await Self.slug { try await service.charge(request) } == "bank-silent")
         #expect(try await service.store.balance() == Money(1000))
         #expect(try await service.store.charge(orderID: "o1")?.state == .pending)
-        #expect(try await service.charge(request, token: .init(1)).state == .approved)
+        try await service.charge(request)
         #expect(try await service.store.balance() == Money(1000))
     }
 
@@ -84,18 +83,18 @@ import Testing
         let service = try await service()
         let request = try await Self.request(service, .alwaysFailsAfterCharging)
         for _ in 0..<5 {
-            #expect(try await Self.slug { _ = try await service.charge(request, token: .init(1)) } == "bank-silent")
+            #expect(try await Self.slug { try await service.charge(request) } == "bank-silent")
         }
         #expect(try await service.store.balance() == Money(1000))
-        #expect(try await service.refund(orderID: "o1", token: .init(1)).state == .refunded)
+        #expect(try await service.refund(orderID: "o1").state == .refunded)
         #expect(try await service.store.balance() == .zero)
     }
 
     @Test func `a refund before its charge rejects the charge`() async throws {
         let service = try await service()
-        #expect(try await service.refund(orderID: "o1", token: .init(1)).state == .cancelled)
+        #expect(try await service.refund(orderID: "o1").state == .cancelled)
         let request = try await Self.request(service, .approves)
-        let late = try await Self.slug { _ = try await service.charge(request, token: .init(1)) }
+        let late = try await Self.slug { try await service.charge(request) }
         #expect(late == "charge-called-off")
         #expect(try await service.store.balance() == .zero)
     }
@@ -103,9 +102,9 @@ import Testing
     @Test func `a refund overtakes a slow charge`() async throws {
         let service = try await service(time: time.source)
         let request = try await Self.request(service, .isSlow)
-        async let charge = Self.slug { _ = try await service.charge(request, token: .init(1)) }
+        async let charge = Self.slug { try await service.charge(request) }
         try await time.waitForSleepers()
-        #expect(try await service.refund(orderID: "o1", token: .init(1)).state == .cancelled)
+        #expect(try await service.refund(orderID: "o1").state == .cancelled)
         time.advance(by: .seconds(3))
         #expect(try await charge == "charge-called-off")
         #expect(try await service.store.balance() == .zero)
@@ -114,29 +113,26 @@ import Testing
     @Test func `a slow charge that is cancelled takes no money, and can be retried`() async throws {
         let service = try await service(time: time.source)
         let request = try await Self.request(service, .isSlow)
-        let task = Task { try await service.charge(request, token: .init(1)) }
+        let task = Task { try await service.charge(request) }
         try await time.waitForSleepers()
         task.cancel()
         await #expect(throws: CancellationError.self) { try await task.value }
         #expect(try await service.store.balance() == .zero)
-        async let again = service.charge(request, token: .init(2))
+        async let again: Void = service.charge(request)
         try await time.waitForSleepers()
         time.advance(by: .seconds(3))
-        #expect(try await again.state == .approved)
+        try await again
+        #expect(try await service.store.balance() == Money(1000))
     }
 
-    @Test func `a stale fencing token is rejected, even if it became stale during the bank call`() async throws {
+    @Test func `two coordinators that wait for the bank charge once`() async throws {
         let service = try await service(time: time.source)
         let request = try await Self.request(service, .isSlow)
-        async let paused = Self.slug { _ = try await service.charge(request, token: .init(1)) }
-        try await time.waitForSleepers()
-        async let successor = service.charge(request, token: .init(2))
+        async let paused: Void = service.charge(request)
+        async let successor: Void = service.charge(request)
         try await time.waitForSleepers(2)
         time.advance(by: .seconds(3))
-        #expect(try await paused == "stale-fencing-token")
-        #expect(try await successor.state == .approved)
-        let stale = try await Self.slug { _ = try await service.refund(orderID: "o1", token: .init(1)) }
-        #expect(stale == "stale-fencing-token")
+        _ = try await (paused, successor)
         #expect(try await service.store.balance() == Money(1000))
     }
 
@@ -145,29 +141,29 @@ import Testing
         let service = try await service(tunables: tunables, time: time.source)
         let slow = try await Self.request(service, .isSlow)
         let other = try await Self.request(service, .approves, order: "o2")
-        async let first = service.charge(slow, token: .init(1))
+        async let first: Void = service.charge(slow)
         try await time.waitForSleepers()
-        let problem = try await #require(throws: Problem.self) { try await service.charge(other, token: .init(1)) }
+        let problem = try await #require(throws: Problem.self) { try await service.charge(other) }
         #expect(problem.status == 503)
         #expect(problem.retryAfter == .seconds(1))
         time.advance(by: .seconds(3))
-        _ = try await first
-        #expect(try await service.charge(other, token: .init(1)).state == .approved)
+        try await first
+        try await service.charge(other)
     }
 
     @Test func `the amount is part of the order's charge`() async throws {
         let service = try await service()
         let request = try await Self.request(service, .approves)
-        _ = try await service.charge(request, token: .init(1))
+        try await service.charge(request)
         let other = try await Self.request(service, .approves, amount: 999)
-        #expect(try await Self.slug { _ = try await service.charge(other, token: .init(1)) } == "charge-differs")
+        #expect(try await Self.slug { try await service.charge(other) } == "charge-differs")
     }
 
     @Test(arguments: ["", "4242", "4242424242424241", "abcd", "4242-4242-4242-424x", "４２４２４２４２４２４２４２４１"])
     func `an invalid card number is rejected with the field's name`(number: String) async throws {
         let service = try await service()
         let problem = try await #require(throws: Problem.self) {
-            try await service.tokenize(.init(cardNumber: number))
+            try await service.tokenize(number)
         }
         #expect(problem.status == 422)
         #expect(problem.extensions["field"] == "card_number")
@@ -177,9 +173,9 @@ import Testing
     @Test func `a charge whose response was lost is approved after its card has expired`() async throws {
         let service = try await service()
         let request = try await Self.request(service, .failsAfterCharging)
-        #expect(try await Self.slug { _ = try await service.charge(request, token: .init(1)) } == "bank-silent")
+        #expect(try await Self.slug { try await service.charge(request) } == "bank-silent")
         clock.advance(seconds: 3600)
-        #expect(try await service.charge(request, token: .init(2)).state == .approved)
+        try await service.charge(request)
         #expect(try await service.store.balance() == request.amount)
     }
 
@@ -187,18 +183,30 @@ import Testing
         let service = try await service()
         _ = try await Self.request(service, .approves)
         clock.advance(seconds: -7_200)
-        #expect(try await service.sweep() == 0)
+        #expect(try await service.deleteExpiredCards() == 0)
         clock.advance(seconds: 3600)
-        #expect(try await service.sweep() == 1)
+        #expect(try await service.deleteExpiredCards() == 1)
     }
 
     @Test func `a card token expires`() async throws {
         let service = try await service()
         let request = try await Self.request(service, .approves)
         clock.advance(seconds: 3600)
-        #expect(try await Self.slug { _ = try await service.charge(request, token: .init(1)) } == "unknown-card-token")
-        #expect(try await service.sweep() == 1)
-        #expect(try await service.sweep() == 0)
+        #expect(try await Self.slug { try await service.charge(request) } == "unknown-card-token")
+        #expect(try await service.deleteExpiredCards() == 1)
+        #expect(try await service.deleteExpiredCards() == 0)
+    }
+
+    @Test func `a job deletes an unused card after it has expired`() async throws {
+        try await Shop.test { app in
+            try await app.set(PaymentTunable.cardTokenSeconds, to: 10)
+            let card = PaymentRPC.Card(userID: "u", number: TestCard.approves.rawValue)
+            _ = try await app.peer(Payments.self).call(PaymentRPC.tokenize, card)
+            let database = try app.database(of: Payments.self)
+            #expect(try await database.query("SELECT 1 FROM cards").count == 1)
+            try await app.advance(by: .seconds(610))
+            #expect(try await database.query("SELECT 1 FROM cards").isEmpty)
+        }
     }
 
     @Test(
@@ -208,7 +216,7 @@ import Testing
         let service = try await service()
         let problem = try await #require(throws: Problem.self) {
             try await service.charge(
-                .init(orderID: "o1", amount: Money(amount), currency: currency, cardToken: "x"), token: .init(1))
+                .init(orderID: "o1", userID: "u", amount: Money(amount), currency: currency, cardToken: "x"))
         }
         #expect(problem.extensions["field"] == .string(field))
     }
@@ -219,18 +227,17 @@ import Testing
     func `random histories keep the ledger consistent`(seed: UInt64) async throws {
         let service = try await service()
         var random = SeededRandom(seed: seed)
-        var requests: [PaymentAPI.ChargeRequest] = []
+        var requests: [PaymentRPC.Payment] = []
         let cards: [TestCard] = [.approves, .declines, .failsAfterCharging, .alwaysFailsAfterCharging]
         for order in 0..<10 {
             requests.append(try await Self.request(service, cards.randomElement(using: &random)!, order: "o\(order)"))
         }
         for _ in 0..<300 {
             let request = requests.randomElement(using: &random)!
-            let token = ClaimToken(Int64.random(in: 0..<3, using: &random))
             if Int.random(in: 0..<3, using: &random) > 0 {
-                _ = try? await service.charge(request, token: token)
+                try? await service.charge(request)
             } else if Int.random(in: 0..<4, using: &random) == 0 {
-                _ = try? await service.refund(orderID: request.orderID, token: token)
+                _ = try? await service.refund(orderID: request.orderID)
             }
             let balance = try await service.store.balance(of: request.orderID)
             let state = try await service.store.charge(orderID: request.orderID)?.state
@@ -240,7 +247,7 @@ import Testing
             case .pending: #expect(balance == Money(1000))
             }
         }
-        for request in requests { _ = try await service.refund(orderID: request.orderID, token: .init(9)) }
+        for request in requests { try await service.refund(orderID: request.orderID) }
         #expect(try await service.store.balance() == .zero)
     }
 }

@@ -118,7 +118,7 @@ import Testing
             }
         }
         #expect(
-            seen == ["changed", "tooMany", "full", "true", "false", "taken", "empty", "restored", "foreign", "done"])
+            seen == ["changed", "tooMany", "full", "true", "false", "taken", "restored", "foreign", "done"])
     }
 
     @Test(.tags(.engines), arguments: StoreEngine.inTier, [nil, "a"] as [String?])

@@ -36,12 +36,11 @@ struct CartOracle {
     ) throws -> CartStore.CheckoutOutcome {
         if let found = try Self.find(orderID, connection) {
             guard found.userID == userID else { return .foreign }
-            return found.isRestored ? .restored : .taken(try Self.lines(of: orderID, connection))
+            return found.isRestored ? .restored : .taken
         }
         let stored = OracleCart(connection: connection, userID: userID)
         let cart = try stored.load()
-        guard cart.version == version else { return .changed(version: cart.version) }
-        guard !cart.lines.isEmpty else { return .empty }
+        guard cart.version == version, !cart.lines.isEmpty else { return .changed }
         try Self.insert(orderID, userID: userID, state: "taken", now: now, connection)
         try connection.execute(
             """
@@ -50,21 +49,21 @@ struct CartOracle {
             """)
         try stored.clear()
         try stored.advance()
-        return .taken(cart.lines)
+        return .taken
     }
 
     func restore(orderID: String, userID: String, now: Int64) throws -> CartStore.RestoreOutcome {
         let stored = OracleCart(connection: connection, userID: userID)
         guard let found = try Self.find(orderID, connection) else {
             try Self.insert(orderID, userID: userID, state: "restored", now: now, connection)
-            return .done(try stored.load())
+            return .done
         }
         guard found.userID == userID else { return .foreign }
-        guard !found.isRestored else { return .done(try stored.load()) }
+        guard !found.isRestored else { return .done }
         try connection.execute("UPDATE checkouts SET state = 'restored' WHERE order_id = \(orderID)")
         try Self.merge(try Self.lines(of: orderID, connection), into: stored)
         try stored.advance()
-        return .done(try stored.load())
+        return .done
     }
 
     private static func merge(_ lines: [Cart.Line], into stored: OracleCart) throws {

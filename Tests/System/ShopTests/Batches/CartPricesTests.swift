@@ -1,5 +1,6 @@
 import ApusChannels
 import ApusPrimitives
+import ApusRPC
 import ApusResilience
 import ApusSecurity
 import TestSupport
@@ -9,17 +10,17 @@ import Testing
 
 @Suite struct CartPricesTests {
     private struct Inventory {
-        let calls: Locked<[(ids: [String], deadline: Deadline?)]>
+        let calls: Locked<[(ids: [String], deadline: Deadline?, caller: Caller)]>
         let isOpen: Signal<Void>
         let prices: CartPrices
 
         init() {
-            let calls = Locked<[(ids: [String], deadline: Deadline?)]>([])
+            let calls = Locked<[(ids: [String], deadline: Deadline?, caller: Caller)]>([])
             let isOpen = Signal<Void>()
             self.calls = calls
             self.isOpen = isOpen
             prices = CartPrices(display: ResiliencePolicy("prices", .init()), clock: .system) { ids in
-                calls.withLock { $0.append((ids, Deadline.current)) }
+                calls.withLock { $0.append((ids, Deadline.current, Caller.current)) }
                 try await isOpen.value
                 return CartServiceTests.products.filter { ids.contains($0.id) }
             }
@@ -61,13 +62,14 @@ import Testing
     }
 
     @Test(arguments: [false, true])
-    func `a shared call has neither the deadline nor the cancellation of its first request`(isShown: Bool) async throws
-    {
+    func `a shared call has no deadline, caller or cancellation of its first request`(isShown: Bool) async throws {
         let inventory = Inventory()
         // The expired deadline is set but not enforced, so only a call that inherits it fails.
         let passed = Deadline(after: .zero, from: TimeSource.continuous.now())
         let first = Task {
-            try await Deadline.$current.withValue(passed) { try await inventory.ids(of: "mug", isShown: isShown) }
+            try await Caller.$current.withValue(Caller(user: "ada")) {
+                try await Deadline.$current.withValue(passed) { try await inventory.ids(of: "mug", isShown: isShown) }
+            }
         }
         try await eventually { inventory.prices.waiting == 1 }
         let second = Task { try await inventory.ids(of: "mug", isShown: isShown) }
@@ -77,5 +79,6 @@ import Testing
         inventory.isOpen.send()
         #expect(try await second.value == ["mug"])
         #expect(inventory.calls.withLock { $0.allSatisfy { $0.deadline != passed } })
+        #expect(inventory.calls.withLock { $0.allSatisfy { $0.caller == .anonymous } })
     }
 }

@@ -8,7 +8,7 @@ import Testing
 @testable import shop
 
 struct PaymentBatchTests {
-    /// Random inputs on few orders, cards and tokens, so that every outcome occurs.
+    /// Random inputs on few orders and cards, so that every outcome occurs.
     private struct Inputs {
         var random: SeededRandom
         let seed: UInt64
@@ -43,7 +43,7 @@ struct PaymentBatchTests {
             PaymentStore.ChargeRequest(
                 orderID: order, amount: Money(number(0..<10) == 0 ? 7 : 1000),
                 currency: number(0..<20) == 0 ? "USD" : "EUR",
-                cardTokenDigest: "\(seed)-\(number(0..<45))", fencingToken: number(0..<8) == 0 ? number(0..<3) : 1)
+                cardTokenDigest: "\(seed)-\(number(0..<45))")
         }
 
         mutating func beginnings() -> [PaymentStore.Beginning] {
@@ -63,7 +63,7 @@ struct PaymentBatchTests {
 
         mutating func refunds() -> [PaymentStore.Refund] {
             orders().prefix(5).map {
-                PaymentStore.Refund(orderID: $0, token: number(0..<3), ledgerID: ledgerID(), now: number(0..<100))
+                PaymentStore.Refund(orderID: $0, ledgerID: ledgerID(), now: number(0..<100))
             }
         }
     }
@@ -119,28 +119,29 @@ struct PaymentBatchTests {
             let expected = try await oracle.transaction { connection in
                 try batch.map {
                     try SerialPayments(connection: connection, now: $0.now)
-                        .refund(orderID: $0.orderID, token: $0.token, ledgerID: $0.ledgerID)
+                        .refund(orderID: $0.orderID, ledgerID: $0.ledgerID)
                 }
             }
-            return (try await database.transaction { try PaymentStore.refund(each: batch, in: $0) }, expected)
+            let charges = try await database.transaction { try PaymentStore.refund(each: batch, in: $0) }
+            return (charges.map(ChargeOutcome.settled), expected.map(ChargeOutcome.settled))
         }
     }
 
     @Test func `concurrent charges and refunds of one order move its money at most once`() async throws {
         let service = try await PaymentServiceTests().service()
-        var requests: [PaymentAPI.ChargeRequest] = []
+        var requests: [PaymentRPC.Payment] = []
         for order in 0..<20 {
             requests.append(try await PaymentServiceTests.request(service, .approves, order: "o\(order)"))
         }
         try await withThrowingDiscardingTaskGroup { group in
             for request in requests.flatMap({ [$0, $0, $0] }) {
-                group.addTask { _ = try await service.charge(request, token: .init(1)) }
+                group.addTask { try await service.charge(request) }
             }
         }
         #expect(try await service.store.balance() == Money(20 * 1000))
         try await withThrowingDiscardingTaskGroup { group in
             for request in requests.flatMap({ [$0, $0, $0] }) {
-                group.addTask { _ = try await service.refund(orderID: request.orderID, token: .init(1)) }
+                group.addTask { try await service.refund(orderID: request.orderID) }
             }
         }
         #expect(try await service.store.balance() == .zero)
@@ -151,10 +152,11 @@ struct PaymentBatchTests {
         let service = try await PaymentServiceTests().service(time: time.source)
         let slow = try await PaymentServiceTests.request(service, .isSlow)
         let quick = try await PaymentServiceTests.request(service, .approves, order: "o2")
-        async let first = service.charge(slow, token: .init(1))
-        #expect(try await service.charge(quick, token: .init(1)).state == .approved)
+        async let first: Void = service.charge(slow)
+        try await service.charge(quick)
         try await time.waitForSleepers()
         time.advance(by: .seconds(3))
-        #expect(try await first.state == .approved)
+        try await first
+        #expect(try await service.store.balance() == Money(2000))
     }
 }

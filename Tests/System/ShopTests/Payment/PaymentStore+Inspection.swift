@@ -10,6 +10,6 @@ extension PaymentStore {
     }
 
     func charge(orderID: String) async throws -> Charge? {
-        try await database.read { try ChargeRepository($0).find([orderID])[0]?.charge }
+        try await database.read { try ChargeRepository($0).find([orderID])[0] }
     }
 }

@@ -4,11 +4,6 @@ import ApusSQL
 
 /// The payment operations for one input at a time, a statement for each step: the oracle of the batched bodies.
 struct SerialPayments {
-    struct Found {
-        let charge: Charge
-        let token: Int64
-    }
-
     let connection: any SQLConnection
     /// Milliseconds since 1970.
     let now: Int64
@@ -24,20 +19,20 @@ struct SerialPayments {
     func begin(_ request: PaymentStore.ChargeRequest) throws -> ChargeOutcome {
         let found = try find(request.orderID)
         if let found, let rejection = self.rejection(of: request, against: found) { return rejection }
-        if let charge = found?.charge, charge.state != .pending { return .settled(charge) }
+        if let charge = found, charge.state != .pending { return .settled(charge) }
         guard let card = try self.card(request.cardTokenDigest) else {
             // The bank may have taken the money before the card expired, with only its response lost.
             guard let found, try hasCharged(request.orderID) else { return .unknownCard }
-            var approved = found.charge
+            var approved = found
             approved.state = .approved
-            try save(approved, token: request.fencingToken, isNew: false)
+            try save(approved, isNew: false)
             return .settled(approved)
         }
         try save(
             Charge(
                 orderID: request.orderID, state: .pending, amount: request.amount, currency: request.currency,
-                lastFour: card.lastFour, cardFingerprint: card.fingerprint, silences: found?.charge.silences ?? 0),
-            token: request.fencingToken, isNew: found == nil)
+                lastFour: card.lastFour, cardFingerprint: card.fingerprint, silences: found?.silences ?? 0),
+            isNew: found == nil)
         return .ask(card)
     }
 
@@ -46,63 +41,60 @@ struct SerialPayments {
     {
         guard let found = try find(request.orderID) else { return .cancelled }
         if let rejection = self.rejection(of: request, against: found) { return rejection }
-        guard found.charge.state == .pending else { return .settled(found.charge) }
-        if verdict != .decline { try enterCharge(found.charge, ledgerID: ledgerID) }
-        if case .loseResponse(let times) = verdict, found.charge.silences < times {
-            var silent = found.charge
+        guard found.state == .pending else { return .settled(found) }
+        if verdict != .decline { try enterCharge(found, ledgerID: ledgerID) }
+        if case .loseResponse(let times) = verdict, found.silences < times {
+            var silent = found
             silent.silences += 1
-            try save(silent, token: request.fencingToken, isNew: false)
+            try save(silent, isNew: false)
             return .silent
         }
-        var settled = found.charge
+        var settled = found
         settled.state = verdict == .decline ? .declined : .approved
-        try save(settled, token: request.fencingToken, isNew: false)
+        try save(settled, isNew: false)
         try forgetCard(request.cardTokenDigest)
         return .settled(settled)
     }
 
-    func refund(orderID: String, token: Int64, ledgerID: String) throws -> ChargeOutcome {
+    func refund(orderID: String, ledgerID: String) throws -> Charge {
         guard let found = try find(orderID) else {
             let tombstone = Charge(
                 orderID: orderID, state: .cancelled, amount: .zero, currency: Money.currency, lastFour: "",
                 cardFingerprint: "", silences: 0)
-            try save(tombstone, token: token, isNew: true)
-            return .settled(tombstone)
+            try save(tombstone, isNew: true)
+            return tombstone
         }
-        if found.token > token { return .superseded(by: found.token) }
-        var charge = found.charge
+        var charge = found
         switch charge.state {
         case .pending, .approved:
             let given = try enterRefund(orderID: orderID, ledgerID: ledgerID)
             charge.state = given ? .refunded : .cancelled
         case .declined, .refunded, .cancelled: break
         }
-        try save(charge, token: token, isNew: false)
-        return .settled(charge)
+        try save(charge, isNew: false)
+        return charge
     }
 
-    private func find(_ orderID: String) throws -> Found? {
+    private func find(_ orderID: String) throws -> Charge? {
         let row = try connection.queryOne(
             """
-            SELECT state, amount, currency, last_four, card_fingerprint, silences, fencing_token
+            SELECT state, amount, currency, last_four, card_fingerprint, silences
             FROM charges WHERE order_id = \(orderID)
             """)
         guard let row else { return nil }
-        let charge = Charge(
+        return Charge(
             orderID: orderID, state: try row.decode("state"), amount: try row.decode("amount"),
             currency: try row.decode("currency"), lastFour: try row.decode("last_four"),
             cardFingerprint: try row.decode("card_fingerprint"), silences: try row.decode("silences"))
-        return Found(charge: charge, token: try row.decode("fencing_token"))
     }
 
     /// Returns why `request` may not continue the stored charge, or nil if it may.
-    private func rejection(of request: PaymentStore.ChargeRequest, against found: Found) -> ChargeOutcome? {
-        if found.token > request.fencingToken { return .superseded(by: found.token) }
-        switch found.charge.state {
+    private func rejection(of request: PaymentStore.ChargeRequest, against found: Charge) -> ChargeOutcome? {
+        switch found.state {
         case .refunded, .cancelled: return .cancelled
         case .pending, .approved, .declined: break
         }
-        guard found.charge.amount == request.amount, found.charge.currency == request.currency else { return .differs }
+        guard found.amount == request.amount, found.currency == request.currency else { return .differs }
         return nil
     }
 
@@ -123,11 +115,11 @@ struct SerialPayments {
         try connection.execute("DELETE FROM cards WHERE token_digest = \(tokenDigest)")
     }
 
-    private func save(_ charge: Charge, token: Int64, isNew: Bool) throws {
+    private func save(_ charge: Charge, isNew: Bool) throws {
         guard isNew else {
             try connection.execute(
                 """
-                UPDATE charges SET state = \(charge.state), silences = \(charge.silences), fencing_token = \(token),
+                UPDATE charges SET state = \(charge.state), silences = \(charge.silences),
                     updated_at = \(now) WHERE order_id = \(charge.orderID)
                 """)
             return
@@ -137,7 +129,7 @@ struct SerialPayments {
             INSERT INTO charges (order_id, state, amount, currency, last_four, card_fingerprint, silences,
                 fencing_token, created_at, updated_at)
             VALUES (\(charge.orderID), \(charge.state), \(charge.amount), \(charge.currency), \(charge.lastFour),
-                \(charge.cardFingerprint), \(charge.silences), \(token), \(now), \(now))
+                \(charge.cardFingerprint), \(charge.silences), 0, \(now), \(now))
             """)
     }
 
