@@ -12,19 +12,67 @@ public struct SharedStock<Product: StockProduct>: Sendable {
     public let lender: StockLender<Product>?
     /// Nil except in the other partitions, which must not change the products or their supply.
     public let borrower: StockBorrower<Product>?
+    private let source: (any StockSource)?
+    private let limits: @Sendable () -> StockQueue.Settings
+    private let clock: WallClock
+
+    init(
+        table: StockTable, lender: StockLender<Product>? = nil, borrower: StockBorrower<Product>? = nil,
+        source: (any StockSource)? = nil, clock: WallClock, limits: @escaping @Sendable () -> StockQueue.Settings
+    ) {
+        self.table = borrower?.table ?? lender?.recall.table ?? table
+        self.lender = lender
+        self.borrower = borrower
+        self.source = source
+        self.limits = limits
+        self.clock = clock
+    }
+
+    /// The `waiting:` of `StockBatch.take` for a claim that waits. It is nil in a borrower, because all claims queue at the home.
+    public var queue: StockQueue.Settings? { borrower == nil ? limits() : nil }
 
     /// Runs `attempt`, which takes the claim's units with a `StockBatch` and throws the `StockError` that it gets.
     ///
-    /// A borrower that lacks the units asks the home for them, and so may run `attempt` a second time.
+    /// If the units are lacking, a borrower asks the home, and the home its `StockSource`. `attempt` then runs again.
     public func take(_ claim: StockClaim, _ attempt: () async throws -> Void) async throws {
-        guard let borrower else { return try await attempt() }
-        do {
-            guard borrower.hasShare(of: claim.lines) else { throw StockError.unconfirmed }
+        try await take(claim) { (mayTake: Bool) in
+            guard mayTake else { throw StockError.unconfirmed }
             try await attempt()
+        }
+    }
+
+    /// Is like `take(_:_:)`, for a claim that may be a repetition. One that already has its units must not ask for them again.
+    ///
+    /// - Parameter attempt: first looks for the claim's booking. If there is none and `mayTake` is false, it must throw
+    ///   `StockError.unconfirmed` instead of taking units.
+    public func take(_ claim: StockClaim, _ attempt: (_ mayTake: Bool) async throws -> Void) async throws {
+        guard let borrower else { return try await takeAtHome(claim) { try await attempt(true) } }
+        do {
+            try await attempt(borrower.hasShare(of: claim.lines))
         } catch is StockError {
-            try await borrower.borrow(for: claim, take: attempt)
+            try await borrower.borrow(for: claim) { try await attempt(true) }
         }
         borrower.record(claim.lines, isTaken: true)
+    }
+
+    /// Notifies the home soon that a claim has sold or released its reserved units, or has stopped waiting. Call it after the commit.
+    ///
+    /// - Parameter lines: the units that the claim had; none if it never got them.
+    public func didEnd(_ claimID: String, having lines: [StockClaim.Line]) {
+        if lines.isEmpty { borrower?.cancel(claimID) } else { borrower?.record(lines, isTaken: false) }
+    }
+
+    private func takeAtHome(_ claim: StockClaim, _ attempt: () async throws -> Void) async throws {
+        // The caller's deadline bounds the iterations.
+        while true {
+            do {
+                return try await attempt()
+            } catch StockError.outOfStock(let shortage) {
+                let missing: Int64 = shortage.requested - shortage.available
+                if !shortage.isUnconfirmed, try await source?.borrow(missing, of: shortage.productID) == true { continue }
+                throw StockError.outOfStock(lender?.review(shortage, of: claim.id, now: clock.milliseconds) ?? shortage)
+            }
+        }
     }
 }
 
@@ -42,6 +90,7 @@ extension ComponentContext {
         limits: @escaping @Sendable () -> StockQueue.Settings = { .init(maxLength: 1_000, timeout: 90_000) },
         needsConfirmation: Bool = false, source: (StockRecall?) -> (any StockSource)? = { _ in nil }
     ) -> SharedStock<Product> {
+        let clock: WallClock = self.clock
         let borrow = RPCMethod<StockExchange.Request, StockExchange.Response<Product>>("\(service).Borrow")
         let sync = RPCMethod<NoContent, Bool>("\(service).Sync", .idempotent)
         let peer = Peer(instance.component, key: nil, from: environment)
@@ -51,15 +100,14 @@ extension ComponentContext {
         if let borrower {
             addInternal(RPCService(service) { $0.on(sync) { _ in try await borrower.sync() } })
             run([borrower.exchanges(logger: logger)])
-            return SharedStock(table: borrower.table, lender: nil, borrower: borrower)
+            return SharedStock(table: table, borrower: borrower, clock: clock, limits: limits)
         }
         let recall = StockRecall(in: partition, table: table, database: database) { number in
             _ = try await peer.call(sync, NoContent(), at: .partition(number))
         }
         let supply: (any StockSource)? = source(recall)
-        guard let recall else { return SharedStock(table: table, lender: nil, borrower: nil) }
+        guard let recall else { return SharedStock(table: table, source: supply, clock: clock, limits: limits) }
         let lender = StockLender<Product>(recall: recall, maxQuantity: maxQuantity, source: supply)
-        let clock: WallClock = self.clock
         let lending = RPCService(service) { methods in
             methods.on(borrow) { try await lender.respond(to: $0, limits: limits(), now: clock.milliseconds) }
         }
@@ -68,6 +116,6 @@ extension ComponentContext {
             try await lender.dropAbsentClaims(now: clock.milliseconds)
         }
         run([maintenance])
-        return SharedStock(table: recall.table, lender: lender, borrower: nil)
+        return SharedStock(table: table, lender: lender, source: supply, clock: clock, limits: limits)
     }
 }

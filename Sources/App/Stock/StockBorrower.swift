@@ -81,7 +81,7 @@ public final class StockBorrower<Product: StockProduct>: Sendable {
     private static var maxCancelled: Int { 1_000 }
 
     /// The `SharedStock.table` of this partition. It notifies the borrower of the products that it must report.
-    public let table: StockTable
+    let table: StockTable
     private let gate: StockGate
     private let workingSet: StockWorkingSet = StockWorkingSet()
     private let number: Int
@@ -152,14 +152,14 @@ public final class StockBorrower<Product: StockProduct>: Sendable {
     }
 
     /// Returns whether claims may take these products from the shelf without asking the home.
-    public func hasShare(of lines: [StockClaim.Line]) -> Bool {
+    func hasShare(of lines: [StockClaim.Line]) -> Bool {
         state.withLock { state in lines.allSatisfy { state.headroom[$0.productID] != nil } }
     }
 
     /// Records that units were reserved, sold or released. It reports early if they are scarce, or half of the shelf is used.
     ///
     /// - Parameter isTaken: whether the units have just left the shelf.
-    public func record(_ lines: [StockClaim.Line], isTaken: Bool) {
+    func record(_ lines: [StockClaim.Line], isTaken: Bool) {
         let isDue: Bool = state.withLock { state in
             var isDue = false
             for line in lines {
@@ -172,7 +172,7 @@ public final class StockBorrower<Product: StockProduct>: Sendable {
     }
 
     /// Removes a claim from the home's queues with the next exchange.
-    public func cancel(_ claimID: String) {
+    func cancel(_ claimID: String) {
         state.withLock { if $0.cancelled.count < Self.maxCancelled { $0.cancelled.append(claimID) } }
     }
 
@@ -180,7 +180,7 @@ public final class StockBorrower<Product: StockProduct>: Sendable {
     ///
     /// - Parameter take: calls `StockBatch.take` without waiting, and throws the error that it returns.
     /// - Throws: `StockError`, which is `unconfirmed` if the home does not respond within 3 seconds, or another error of `take`.
-    public func borrow<Value>(for demand: StockClaim, take: () async throws -> Value) async throws -> Value {
+    func borrow<Value>(for demand: StockClaim, take: () async throws -> Value) async throws -> Value {
         let waiter = Waiter(demand: demand)
         let ticket: Int? = state.withLock { state in
             guard !state.isFailing else { return nil }

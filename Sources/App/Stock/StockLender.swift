@@ -2,8 +2,6 @@ import ApusPlacement
 import ApusPrimitives
 
 /// The home partition's side of lending. Its `StockQueue` has the claims of all partitions.
-///
-/// The parameter `now` of its methods is in milliseconds since 1970.
 public final class StockLender<Product: StockProduct>: Sendable {
     private struct Outcome: Sendable {
         var response: StockExchange.Response<Product>
@@ -15,7 +13,7 @@ public final class StockLender<Product: StockProduct>: Sendable {
 
     /// A borrower that has not reported for so many milliseconds counts as unreachable.
     private static var maxSilence: Int64 { 3_000 }
-    /// A claim that has not asked for so many milliseconds leaves the queues. A waiting saga asks at least every 5.1 seconds.
+    /// A claim that has not asked for so many milliseconds leaves the queues.
     private static var maxAbsence: Int64 { 15_000 }
     /// Shorter than the time for which a borrower waits.
     private static var sourceTimeout: Duration { .seconds(2) }
@@ -90,9 +88,7 @@ public final class StockLender<Product: StockProduct>: Sendable {
     }
 
     /// Records that a queued claim still waits. While a borrower is unreachable, a full queue or a timeout rejects no claim.
-    ///
-    /// Call it for each shortage of the home's own claims, and use the result instead.
-    public func review(_ shortage: StockError.Shortage, of claimID: String?, now: Int64) -> StockError.Shortage {
+    func review(_ shortage: StockError.Shortage, of claimID: String?, now: Int64) -> StockError.Shortage {
         var shortage = shortage
         if shortage.position != nil, let claimID {
             lastPolls.withLock { $0[claimID] = now }

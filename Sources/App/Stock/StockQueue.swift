@@ -78,7 +78,11 @@ public struct StockQueue {
         // The timeout starts when the claim joins its first queue.
         let known: Int64?? = try connection.queryValue(
             "SELECT MIN(expires_at) FROM stock_line WHERE order_id = \(claimID)")
-        let end = known.flatMap(\.self) ?? now + limits.timeout
+        let end: Int64 = min(known.flatMap(\.self) ?? .max, now + limits.timeout)
+        // A clock that was set back must not prolong the wait.
+        if case let stored?? = known, stored > end {
+            try connection.execute("UPDATE stock_line SET expires_at = \(end) WHERE order_id = \(claimID)")
+        }
         guard end > now else { return nil }
         try insert([
             Entry(productID: shortage.productID, claimID: claimID, quantity: shortage.requested, expiresAt: end)

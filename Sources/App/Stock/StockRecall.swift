@@ -12,7 +12,7 @@ public final class StockRecall: Sendable {
     /// Returns the numbers of the partitions that were removed or given up.
     let departed: @Sendable () -> [Int]
     /// The `SharedStock.table` of the home.
-    public let table: StockTable
+    let table: StockTable
     let gate: StockGate
     let database: any SQLDatabase
     private let sync: @Sendable (Int) async throws -> Void
@@ -22,6 +22,9 @@ public final class StockRecall: Sendable {
     let deficits: Locked<Set<String>> = Locked([])
     /// The state for which `settle` has last read the loans.
     let settled: Locked<(round: Int64, departed: [Int])> = Locked((0, []))
+
+    /// Whether there are other partitions. Without them, the home's table has all available units.
+    public var hasBorrowers: Bool { !borrowers().isEmpty }
 
     /// The recalled products whose units did not return with the first reports.
     var outstanding: Set<String> { awaited.withLock { $0 } }

@@ -7,7 +7,8 @@ public struct StockTable: Sendable {
     /// Runs with a product's ID in each transaction that makes its units available again. It may change the product's counters.
     public var afterReturn: (@Sendable (String, any SQLConnection) throws -> Void)?
     let name: SQLQuery
-    var isLender: Bool
+    /// True in the home partition, where a shortage must take the units of other partitions into account.
+    var isLender: Bool = false
     /// Nil except in a borrower, where each batch adds its products to it.
     var workingSet: StockWorkingSet?
     /// Nil except in `StockBorrower.table` and `StockRecall.table`.
@@ -15,12 +16,9 @@ public struct StockTable: Sendable {
 
     /// Describes an existing table.
     ///
-    /// - Parameters:
-    ///   - name: a plain SQL identifier. With any other text, statements throw `SQLError`.
-    ///   - isLender: true in the home partition, where a shortage must take the units of other partitions into account.
-    public init(_ name: String, isLender: Bool = false) {
+    /// - Parameter name: a plain SQL identifier. With any other text, statements throw `SQLError`.
+    public init(_ name: String) {
         self.name = "\(raw: name)"
-        self.isLender = isLender
     }
 
     /// Returns the partitioning of an adopted database. It has the tables for loans, and starts only the home with units.

@@ -4,7 +4,7 @@ import ApusPrimitives
 @testable import ApusApp
 @testable import ApusStock
 
-/// Follows `StockBorrower`, `StockLender` and the Shop's `InventoryService` for one product, with the real `StockPool`
+/// Follows `StockBorrower`, `StockLender` and `SharedStock` for one product, with the real `StockPool`
 /// and `StockVerification`.
 struct SimulatedInventory {
     enum Outcome { case done, unconfirmed, soldOut }
