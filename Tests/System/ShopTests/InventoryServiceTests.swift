@@ -1,22 +1,51 @@
 import ApusApp
 import ApusPrimitives
 import ApusRPC
+import ApusRuntime
 import ApusSQL
 import Testing
 
+@testable import ApusStock
 @testable import shop
 
-@Suite struct InventoryServiceTests {
-    let clock = MovableClock()
+extension InventoryService {
+    /// Creates an inventory outside an application. Without a lender or a borrower, its table is the whole stock.
+    convenience init(
+        database: any SQLDatabase, tunables: SettingValues = .defaults, clock: WallClock = .system,
+        lender: StockLender<Product>? = nil, borrower: StockBorrower<Product>? = nil,
+        isMoving: @escaping @Sendable () -> Bool = { false }, gate: RetentionGate = RetentionGate()
+    ) {
+        let stock = SharedStock(table: InventoryStore.table, lender: lender, borrower: borrower, clock: clock) {
+            InventoryTunable.queue(from: tunables)
+        }
+        self.init(database: database, stock: stock, shares: nil, clock: clock, isMoving: isMoving, gate: gate)
+    }
+}
 
+/// The result of the try of an order's reservation.
+enum TryResult: Equatable {
+    case held, soldOut, unconfirmed
+    case queued(Int64)
+
+    init(of reserve: () async throws -> Void) async throws {
+        do {
+            try await reserve()
+            self = .held
+        } catch let wait as SagaWait {
+            self = Int64(wait.reason.filter(\.isNumber)).map(Self.queued) ?? .unconfirmed
+        } catch let problem as Problem where problem.slug == "out-of-stock" {
+            self = .soldOut
+        }
+    }
+}
+
+@Suite struct InventoryServiceTests {
     func service() async throws -> InventoryService {
-        InventoryService(
-            database: try await Fixtures.database(InventoryStore.migrations), clock: clock.clock)
+        InventoryService(database: try await Fixtures.database(InventoryStore.migrations))
     }
 
-    static func request(_ order: String, _ lines: [(String, Int64)]) -> InventoryAPI.ReserveRequest {
-        InventoryAPI.ReserveRequest(
-            orderID: order, lines: lines.map { Reservation.Line(productID: $0.0, quantity: $0.1) })
+    static func lines(_ lines: [(String, Int64)]) -> [Reservation.Line] {
+        lines.map { Reservation.Line(productID: $0.0, quantity: $0.1) }
     }
 
     static func slug(_ body: () async throws -> Void) async -> String? {
@@ -58,14 +87,11 @@ import Testing
 
     @Test func `reserve, commit`() async throws {
         let service = try await service()
-        let request = Self.request("o1", [("first-light-print", 3), ("enamel-mug", 2)])
-        let held = try await service.reserve(request, token: .init(1))
-        #expect(held.state == .held)
-        #expect(try await service.reserve(request, token: .init(1)) == held)
+        let lines = Self.lines([("first-light-print", 3), ("enamel-mug", 2)])
+        for _ in 0..<2 { try await service.reserve(lines, for: "o1") }
         #expect(try await Self.stock("first-light-print", service) == Stock(available: 7, reserved: 3, sold: 0))
-        #expect(try await service.commit(orderID: "o1", token: .init(1)).state == .committed)
-        #expect(try await service.commit(orderID: "o1", token: .init(1)).state == .committed)
-        #expect(try await service.reserve(request, token: .init(1)).state == .committed)
+        for _ in 0..<2 { #expect(try await service.commit("o1").state == .committed) }
+        try await service.reserve(lines, for: "o1")
         #expect(try await Self.stock("first-light-print", service) == Stock(available: 7, reserved: 0, sold: 3))
         #expect(try await Self.stock("enamel-mug", service) == Stock(available: 3998, reserved: 0, sold: 2))
     }
@@ -73,12 +99,10 @@ import Testing
     @Test func `all or nothing`() async throws {
         let service = try await service()
         let problem = try await #require(throws: Problem.self) {
-            try await service.reserve(
-                Self.request("o1", [("enamel-mug", 2), ("first-light-print", 11)]), token: .init(1))
+            try await service.reserve(Self.lines([("enamel-mug", 2), ("first-light-print", 11)]), for: "o1")
         }
         #expect(problem.slug == "out-of-stock")
-        #expect(problem.extensions["product_id"] == "first-light-print")
-        #expect(problem.extensions["available"] == 10)
+        #expect(problem.detail == "Not enough “first-light-print” in stock: 11 requested, 10 available.")
         #expect(try await Self.stock("enamel-mug", service).reserved == 0)
         #expect(try await service.store.database.query("SELECT 1 FROM reservations").isEmpty)
     }
@@ -86,74 +110,55 @@ import Testing
     @Test(arguments: [false, true])
     func `a release returns held or sold units, and rejects later steps`(isCommitted: Bool) async throws {
         let service = try await service()
-        let request = Self.request("o1", [("first-light-print", 4)])
-        _ = try await service.reserve(request, token: .init(1))
-        if isCommitted { _ = try await service.commit(orderID: "o1", token: .init(1)) }
-        for _ in 0..<2 { #expect(try await service.release(orderID: "o1", token: .init(1)).state == .released) }
+        let lines = Self.lines([("first-light-print", 4)])
+        try await service.reserve(lines, for: "o1")
+        if isCommitted { try await service.commit("o1") }
+        for _ in 0..<2 { #expect(try await service.release("o1").state == .released) }
         #expect(try await Self.stock("first-light-print", service) == Stock(available: 10, reserved: 0, sold: 0))
-        #expect(await Self.slug { _ = try await service.reserve(request, token: .init(1)) } == "reservation-released")
-        #expect(
-            await Self.slug { _ = try await service.commit(orderID: "o1", token: .init(1)) } == "reservation-released")
+        #expect(await Self.slug { try await service.reserve(lines, for: "o1") } == "reservation-released")
+        #expect(await Self.slug { try await service.commit("o1") } == "reservation-released")
     }
 
     @Test func `a release before its reservation rejects the reservation`() async throws {
         let service = try await service()
-        #expect(try await service.release(orderID: "o1", token: .init(1)).lines.isEmpty)
-        let late = Self.request("o1", [("first-light-print", 4)])
-        #expect(await Self.slug { _ = try await service.reserve(late, token: .init(1)) } == "reservation-released")
+        #expect(try await service.release("o1").lines.isEmpty)
+        let late = Self.lines([("first-light-print", 4)])
+        #expect(await Self.slug { try await service.reserve(late, for: "o1") } == "reservation-released")
         #expect(try await Self.stock("first-light-print", service).reserved == 0)
     }
 
-    @Test func `a lease ends, and commit takes the stock again while there is any`() async throws {
+    @Test func `an expired reservation of old data takes its units again, or is released without any`() async throws {
         let service = try await service()
-        let request = Self.request("o1", [("first-light-print", 6)])
-        _ = try await service.reserve(request, token: .init(1))
-        clock.advance(seconds: 59)
-        #expect(try await service.sweep() == 0)
-        clock.advance(seconds: 1)
-        #expect(try await service.sweep() == 1)
-        #expect(try await service.sweep() == 0)
-        #expect(try await Self.stock("first-light-print", service) == Stock(available: 10, reserved: 0, sold: 0))
-        _ = try await service.reserve(Self.request("o2", [("first-light-print", 5)]), token: .init(1))
-        #expect(await Self.slug { _ = try await service.commit(orderID: "o1", token: .init(1)) } == "out-of-stock")
-        _ = try await service.release(orderID: "o2", token: .init(1))
-        #expect(try await service.commit(orderID: "o1", token: .init(1)).state == .committed)
-        #expect(try await Self.stock("first-light-print", service) == Stock(available: 4, reserved: 0, sold: 6))
-    }
-
-    @Test func `a stale fencing token is rejected by every step`() async throws {
-        let service = try await service()
-        let request = Self.request("o1", [("enamel-mug", 1)])
-        _ = try await service.reserve(request, token: .init(5))
-        let stale = "stale-fencing-token"
-        #expect(await Self.slug { _ = try await service.reserve(request, token: .init(4)) } == stale)
-        #expect(await Self.slug { _ = try await service.commit(orderID: "o1", token: .init(4)) } == stale)
-        #expect(await Self.slug { _ = try await service.release(orderID: "o1", token: .init(4)) } == stale)
-        _ = try await service.commit(orderID: "o1", token: .init(7))
-        #expect(await Self.slug { _ = try await service.release(orderID: "o1", token: .init(6)) } == stale)
+        for id in ["o1", "o2"] {
+            try await service.store.database.execute("INSERT INTO reservations VALUES (\(id), 'expired', 3, NULL, 0)")
+            try await service.store.database.execute("INSERT INTO reservation_lines VALUES (\(id), 'wind-vane', 100)")
+        }
+        let lines = Self.lines([("wind-vane", 100)])
+        try await service.reserve(lines, for: "o1")
+        try await service.commit("o1")
+        #expect(await Self.slug { try await service.reserve(lines, for: "o2") } == "out-of-stock")
+        try await service.release("o2")
+        #expect(try await Self.stock("wind-vane", service) == Stock(available: 50, reserved: 0, sold: 100))
     }
 
     @Test func `another order cannot be put under the same identifier`() async throws {
         let service = try await service()
-        _ = try await service.reserve(Self.request("o1", [("enamel-mug", 1)]), token: .init(1))
-        let other = Self.request("o1", [("enamel-mug", 2)])
-        #expect(await Self.slug { _ = try await service.reserve(other, token: .init(1)) } == "reservation-differs")
-        #expect(await Self.slug { _ = try await service.commit(orderID: "o2", token: .init(1)) } == "no-reservation")
+        try await service.reserve(Self.lines([("enamel-mug", 1)]), for: "o1")
+        let other = Self.lines([("enamel-mug", 2)])
+        #expect(await Self.slug { try await service.reserve(other, for: "o1") } == "reservation-differs")
+        #expect(await Self.slug { try await service.commit("o2") } == "no-reservation")
     }
 
     @Test(
         arguments: [
-            ("o1", [], "lines"), ("o1", [("enamel-mug", 0)], "lines[0].quantity"),
-            ("o1", [("enamel-mug", -1)], "lines[0].quantity"), ("o1", [("enamel-mug", .max)], "lines[0].quantity"),
-            ("o1", [("enamel-mug", 1), ("enamel-mug", 1)], "lines[1].product_id"),
-            ("o1", [("Enamel Mug", 1)], "lines[0].product_id"), ("", [("enamel-mug", 1)], "order_id"),
-            ("a/b", [("enamel-mug", 1)], "order_id"),
-        ] as [(String, [(String, Int64)], String)])
-    func `a wrong line is named`(order: String, lines: [(String, Int64)], field: String) async throws {
+            ([], "lines"), ([("enamel-mug", 0)], "lines[0].quantity"), ([("enamel-mug", -1)], "lines[0].quantity"),
+            ([("enamel-mug", .max)], "lines[0].quantity"),
+            ([("enamel-mug", 1), ("enamel-mug", 1)], "lines[1].product_id"),
+            ([("Enamel Mug", 1)], "lines[0].product_id"),
+        ] as [([(String, Int64)], String)])
+    func `a wrong line is named`(lines: [(String, Int64)], field: String) async throws {
         let service = try await service()
-        let problem = try await #require(throws: Problem.self) {
-            try await service.reserve(Self.request(order, lines), token: .init(1))
-        }
+        let problem = try await #require(throws: Problem.self) { try await service.reserve(Self.lines(lines), for: "o1") }
         #expect(problem.status == 422)
         #expect(problem.extensions["field"] == .string(field))
     }
@@ -163,11 +168,8 @@ import Testing
         let sold = await withTaskGroup(of: Int.self) { group in
             for order in 0..<40 {
                 group.addTask {
-                    let id = "o\(order)"
-                    let held = try? await service.reserve(
-                        Self.request(id, [("first-light-print", 1)]), token: .init(1))
-                    guard held != nil else { return 0 }
-                    return (try? await service.commit(orderID: id, token: .init(1))) == nil ? 0 : 1
+                    try? await service.reserve(Self.lines([("first-light-print", 1)]), for: "o\(order)")
+                    return (try? await service.commit("o\(order)")) == nil ? 0 : 1
                 }
             }
             return await group.reduce(0, +)
@@ -176,25 +178,19 @@ import Testing
         #expect(try await Self.stock("first-light-print", service) == Stock(available: 0, reserved: 0, sold: 10))
     }
 
-    /// Makes calls in random order, including late and duplicated ones. After each, the counters must add up and
-    /// match the reservations.
+    /// Makes calls in random order, including late and duplicated ones. The counters must then match the reservations.
     @Test(arguments: [1, 2, 3] as [UInt64])
     func `random histories keep the stock consistent`(seed: UInt64) async throws {
         let service = try await service()
         var random = SeededRandom(seed: seed)
-        for _ in 0..<400 {
-            let order = "o\(Int.random(in: 0..<12, using: &random))"
-            let token = ClaimToken(Int64.random(in: 0..<3, using: &random))
-            switch Int.random(in: 0..<5, using: &random) {
+        for round in 0..<200 {
+            let order = "o\(round / 10 + Int.random(in: 0..<6, using: &random))"
+            switch Int.random(in: 0..<4, using: &random) {
             case 0, 1:
                 let quantity = Int64.random(in: 1...5, using: &random)
-                _ = try? await service.reserve(
-                    Self.request(order, [("first-light-print", quantity), ("wind-vane", 30)]), token: token)
-            case 2: _ = try? await service.commit(orderID: order, token: token)
-            case 3: _ = try? await service.release(orderID: order, token: token)
-            default:
-                clock.advance(seconds: Int64.random(in: 0..<40, using: &random))
-                try await service.sweep()
+                try? await service.reserve(Self.lines([("first-light-print", quantity), ("wind-vane", 30)]), for: order)
+            case 2: _ = try? await service.commit(order)
+            default: try await service.release(order)
             }
         }
         try await service.store.database.read { connection in

@@ -9,6 +9,12 @@ enum InventoryRPC {
         var userKey: String { userID }
     }
 
+    static let list: RPCMethod<InventoryAPI.Listing, InventoryAPI.ProductList> = RPCMethod(
+        "shop.Inventory.List", .safe, rest: "GET /products")
+    static let product: RPCMethod<String, Product> = RPCMethod(
+        "shop.Inventory.Product", .safe, rest: "GET /products/{id}")
+
+    /// Takes the IDs of products, and returns those that exist, with the units of the caller's partition.
     static let products = RPCMethod<[String], InventoryAPI.ProductList>("shop.Inventory.Products", .safe)
     /// Like `products`, with the units of the whole shop. Only the home partition knows those.
     static let totals: RPCMethod<[String], InventoryAPI.ProductList> = RPCMethod("shop.Inventory.Totals", .safe)

@@ -1,5 +1,4 @@
 import ApusApp
-import ApusPlacement
 import ApusStock
 
 final class InventoryStore: Sendable {
@@ -12,22 +11,23 @@ final class InventoryStore: Sendable {
     let step: SQLBatch<ReservationStep, ReservationOutcome>
 
     init(
-        database: any SQLDatabase, table: StockTable? = nil, recall: StockRecall? = nil,
-        borrower: StockBorrower<Product>? = nil,
+        database: any SQLDatabase, table: StockTable = InventoryStore.table,
         isMoving: @escaping @Sendable () -> Bool = { false }, gate: RetentionGate = RetentionGate()
     ) {
         self.database = database
-        let current: StockTable = borrower?.table ?? recall?.table ?? table ?? Self.table()
-        self.table = current
+        self.table = table
         self.isMoving = isMoving
         self.gate = gate
-        step = database.batched(key: { $0.orderID }) { try ReservationStep.run($0, in: current, $1) }
+        step = database.batched(key: { $0.orderID }) { try ReservationStep.run($0, in: table, $1) }
     }
 
-    static func table(isLender: Bool = false) -> StockTable { StockTable("products", isLender: isLender) }
+    static let table: StockTable = StockTable("products")
+    static let loanMigration: SQLMigration = StockTable.loanMigration(group: "inventory-partition")
+
+    static let migrations: [SQLMigration] = tables + BackgroundTables.migrations + [PendingStock.oldRowsMigration]
 
     /// A constraint enforces `initial = available + reserved + sold` in every row.
-    static let migrations = [
+    private static let tables: [SQLMigration] = [
         SQLMigration(
             "products", group: "inventory",
             statements: [
@@ -82,7 +82,7 @@ final class InventoryStore: Sendable {
         },
         StockQueue.migration(group: "inventory-line"),
         ProductTable.migration,
-        RetentionMarks.migration(group: "inventory-retention"), RetiredStock.migration,
+        RetentionMarks.migration(group: "inventory-retention"), RetiredStock.migration, loanMigration,
     ]
 
     /// Selects at most 100 IDs: those of the first products, and those that the latest orders have reserved or wait for.
@@ -91,6 +91,15 @@ final class InventoryStore: Sendable {
         UNION SELECT product_id FROM (SELECT product_id FROM reservation_lines ORDER BY order_id DESC LIMIT 50) AS ordered
         UNION SELECT product_id FROM (SELECT product_id FROM stock_line ORDER BY order_id DESC LIMIT 25) AS queued
         """
+
+    /// Runs a step. If retention may have removed the order's reservation, it does so only while the order is pending.
+    func run(_ asked: ReservationStep) async throws -> ReservationOutcome {
+        try await gate.run(for: asked.orderID) { generation in
+            var admitted: ReservationStep = asked
+            admitted.generation = generation
+            return try await step(admitted)
+        }
+    }
 
     /// Returns those of `ids` that exist, in the same order.
     ///

@@ -1,15 +1,21 @@
 import ApusApp
 
-struct Reservation: Hashable, Sendable {
+struct Reservation: Encodable, Hashable, Sendable {
     enum State: String, Codable, Sendable, SQLBindable, SQLDecodable {
-        /// Reserved until the lease ends, if there is one. It can become committed, released or expired.
+        /// Reserved until it is committed or released.
         case held
-        /// Sold. It becomes released if the order is compensated or refunded.
+        /// Sold. It becomes released if the order is refunded.
         case committed
-        /// The lease ended and the units were returned. It can become released, or held or committed if stock is left.
+        /// Only old data has this state, in which the units were returned. The order may still reserve them again.
         case expired
         /// Final, and possibly reached before anything was reserved. Late requests are rejected.
         case released
+    }
+
+    enum CodingKeys: String, CodingKey {
+        case orderID = "order_id"
+        case state = "status"
+        case lines
     }
 
     typealias Line = StockClaim.Line
@@ -18,8 +24,6 @@ struct Reservation: Hashable, Sendable {
     let state: State
     /// Sorted by product.
     let lines: [Line]
-    /// When the lease ends, in milliseconds since 1970; nil unless held on a lease.
-    let expiresAt: Int64?
 
     /// Returns the lines sorted by product. Most orders have one line, which needs no new array.
     static func sorted(_ lines: [Line]) -> [Line] {

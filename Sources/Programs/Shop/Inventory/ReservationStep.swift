@@ -1,12 +1,13 @@
 import ApusApp
 import ApusStock
 
+/// One change of an order's reservation. Each may be repeated, and may arrive late.
 struct ReservationStep: Sendable {
     enum Action: Sendable {
-        /// Reserves all lines, which are sorted by product, or none. Repeating it renews the lease, which ends at `expiresAt`.
-        /// With `waiting`, the order joins a queue if a shortage may be temporary.
-        case reserve([Reservation.Line], expiresAt: Int64?, waiting: StockQueue.Settings?)
-        /// Sells the units. After the lease has expired, it takes them again if they are free and nobody waits.
+        /// Reserves all lines, which are sorted by product, or none. With `waiting`, the order joins a queue if a shortage may pass.
+        /// Without `mayTake`, it only finds an earlier reservation.
+        case reserve([Reservation.Line], waiting: StockQueue.Settings?, mayTake: Bool = true)
+        /// Sells the reserved units.
         case commit
         /// Returns all units of an order in any state, and rejects later steps for that order.
         case release
@@ -14,17 +15,10 @@ struct ReservationStep: Sendable {
 
     let action: Action
     let orderID: String
-    let token: Int64
     /// Milliseconds since 1970.
     let now: Int64
-    /// If false, a step that needs available units ends as `unconfirmed`.
-    var mayTake: Bool = true
     /// The retention generation in which `RetentionGate` admitted this step.
     var generation: Int64?
-
-    func taking(_ mayTake: Bool) -> Self {
-        Self(action: action, orderID: orderID, token: token, now: now, mayTake: mayTake)
-    }
 
     /// Runs the steps of different orders in the order of their arrival, and updates each product once.
     static func run(
@@ -39,13 +33,12 @@ struct ReservationStep: Sendable {
         }
         var repository = try ReservationRepository(of: productIDs, in: table, connection)
         let outcomes = try zip(steps, reservations).map { step, found -> ReservationOutcome in
-            if let found, found.token > step.token { return .superseded(by: found.token) }
             if let generation = generations[step.orderID], generation != step.generation {
                 return .retired(generation: generation)
             }
             switch step.action {
-            case .reserve(let lines, let expiresAt, let waiting):
-                return try step.reserve(lines, expiresAt: expiresAt, waiting: waiting, found, in: &repository)
+            case .reserve(let lines, let waiting, let mayTake):
+                return try step.reserve(lines, waiting: waiting, mayTake: mayTake, found, in: &repository)
             case .commit: return try step.commit(found, in: &repository)
             case .release: return try step.release(found, in: &repository)
             }
@@ -55,50 +48,34 @@ struct ReservationStep: Sendable {
     }
 
     private func reserve(
-        _ lines: [Reservation.Line], expiresAt: Int64?, waiting: StockQueue.Settings?,
-        _ found: ReservationRepository.Found?,
+        _ lines: [Reservation.Line], waiting: StockQueue.Settings?, mayTake: Bool, _ found: Reservation?,
         in repository: inout ReservationRepository
     ) throws -> ReservationOutcome {
         if let found {
             guard found.state != .released else { return .released }
             guard found.lines == lines else { return .differs }
+            guard found.state == .expired else { return .done(found) }
         }
-        let state = found?.state
-        if !mayTake, state == nil || state == .expired { return .stock(.unconfirmed) }
-        if state == nil || state == .expired,
-            let obstacle = try repository.stock.take(lines, for: orderID, to: .reserved, waiting: waiting, now: now)
-        {
+        guard mayTake else { return .stock(.unconfirmed) }
+        if let obstacle = try repository.stock.take(lines, for: orderID, to: .reserved, waiting: waiting, now: now) {
             return .stock(obstacle)
         }
-        let held = state != .committed
-        let reservation = Reservation(
-            orderID: orderID, state: held ? .held : .committed, lines: lines, expiresAt: held ? expiresAt : nil)
-        repository.put(reservation, token: token, isNew: found == nil, now: now)
-        return .done(reservation)
+        return put(.held, lines, isNew: found == nil, in: &repository)
     }
 
-    private func commit(_ found: ReservationRepository.Found?, in repository: inout ReservationRepository) throws
-        -> ReservationOutcome
-    {
+    private func commit(_ found: Reservation?, in repository: inout ReservationRepository) throws -> ReservationOutcome {
         guard let found else { return .noReservation }
         switch found.state {
-        case .held: try repository.stock.move(found.lines, from: .reserved, to: .sold)
-        case .expired where !mayTake: return .stock(.unconfirmed)
-        case .expired:
-            if let obstacle = try repository.stock.take(found.lines, for: nil, to: .sold, now: now) {
-                return .stock(obstacle)
-            }
-        case .committed: break
+        case .held:
+            try repository.stock.move(found.lines, from: .reserved, to: .sold)
+            return put(.committed, found.lines, isNew: false, in: &repository)
+        case .committed: return .done(found)
+        case .expired: return .noReservation
         case .released: return .released
         }
-        let reservation = Reservation(orderID: orderID, state: .committed, lines: found.lines, expiresAt: nil)
-        repository.put(reservation, token: token, isNew: false, now: now)
-        return .done(reservation)
     }
 
-    private func release(_ found: ReservationRepository.Found?, in repository: inout ReservationRepository) throws
-        -> ReservationOutcome
-    {
+    private func release(_ found: Reservation?, in repository: inout ReservationRepository) throws -> ReservationOutcome {
         let lines = found?.lines ?? []
         switch found?.state {
         case .held: try repository.stock.move(lines, from: .reserved, to: .available)
@@ -106,8 +83,14 @@ struct ReservationStep: Sendable {
         case .expired, .released, nil: break
         }
         repository.stock.leaveQueues(orderID)
-        let reservation = Reservation(orderID: orderID, state: .released, lines: lines, expiresAt: nil)
-        repository.put(reservation, token: token, isNew: found == nil, now: now)
+        return put(.released, lines, isNew: found == nil, in: &repository)
+    }
+
+    private func put(
+        _ state: Reservation.State, _ lines: [Reservation.Line], isNew: Bool, in repository: inout ReservationRepository
+    ) -> ReservationOutcome {
+        let reservation = Reservation(orderID: orderID, state: state, lines: lines)
+        repository.put(reservation, isNew: isNew, now: now)
         return .done(reservation)
     }
 }

@@ -34,29 +34,20 @@ extension InventoryStore {
     }
 
     /// Releases the reservation of a confirmed order. If it was removed, it is first recreated from the order's lines.
-    func takeBack(_ request: InventoryAPI.ReserveRequest, token: Int64, now: Int64, isPartitioned: Bool) async throws
-        -> ReservationOutcome
-    {
-        let id: String = request.orderID
-        return try await gate.run(for: id, expecting: .confirmed) { checked in
+    func takeBack(_ lines: [Reservation.Line], of id: String, now: Int64) async throws -> ReservationOutcome {
+        try await gate.run(for: id, expecting: .confirmed) { checked in
             try await database.transaction { [table] connection -> ReservationOutcome in
                 let (found, generations) = try ReservationRepository.findWithMarks([id], connection)
                 if found[0] == nil {
                     guard let generation = generations[id] else { return .noReservation }
                     guard generation == checked else { return .retired(generation: generation) }
-                    if isPartitioned {
-                        // The units may be in the total of a partition that the buyer has left, so they arrive as in a move.
-                        try table.countMoved(reserved: [], sold: request.lines, isArrival: true, connection)
-                    } else {
-                        try RetiredStock.add(request.lines.map { ($0.productID, -$0.quantity) }, connection)
-                    }
+                    // The units may be in the total of a partition that the buyer has left, so they arrive as in a move.
+                    try table.countMoved(reserved: [], sold: lines, isArrival: true, connection)
                     var repository = try ReservationRepository(of: [], in: table, connection)
-                    repository.put(
-                        Reservation(orderID: id, state: .committed, lines: request.lines, expiresAt: nil),
-                        token: token, isNew: true, now: now)
+                    repository.put(Reservation(orderID: id, state: .committed, lines: lines), isNew: true, now: now)
                     try repository.save()
                 }
-                let release = ReservationStep(action: .release, orderID: id, token: token, now: now)
+                let release = ReservationStep(action: .release, orderID: id, now: now)
                 return try ReservationStep.run([release], in: table, connection)[0]
             }
         }

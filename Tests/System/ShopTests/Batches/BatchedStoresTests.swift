@@ -127,7 +127,7 @@ import Testing
             engine, InventoryStore.migrations + [StockLedger.migration],
             tables: ["products", "reservations", "reservation_lines", "stock_line"])
         let products = Catalogue.entries.prefix(3).map(\.id)
-        let store = InventoryStore(database: twins.batched, table: site.map { StockLedger.table(at: $0) })
+        let store = InventoryStore(database: twins.batched, table: site.map { StockLedger.table(at: $0) } ?? InventoryStore.table)
         var (dice, seen) = (Dice(random: SeededRandom(seed: 2)), Set<String>())
         func lines(_ dice: inout Dice) -> [Reservation.Line] {
             let wanted = dice.number(0...15) == 0 ? ["nest-box", "unknown"] : dice.subset(of: products, atMost: 2)
@@ -147,11 +147,10 @@ import Testing
             let steps = dice.subset(of: Array(round..<round + 12), atMost: 12).map { order in
                 let reserve = ReservationStep.Action.reserve(
                     dice.number(0...9) == 0 ? lines(&dice) : carts[order % carts.count],
-                    expiresAt: dice.pick([nil, now + 15]),
                     waiting: dice.pick([nil, .init(maxLength: 2, timeout: 15), .init(maxLength: 9, timeout: 60)]))
                 return ReservationStep(
                     action: dice.pick([reserve, reserve, reserve, reserve, reserve, .commit, .commit, .release]),
-                    orderID: "o\(100 + order)", token: dice.pick([1, 2, 2, 2]), now: now + dice.number(0...9))
+                    orderID: "o\(100 + order)", now: now + dice.number(0...9))
             }
             seen.formUnion(
                 try await twins.compare(steps) {
@@ -159,19 +158,11 @@ import Testing
                 } single: {
                     try Self.run($0, on: InventoryOracle(connection: $1, site: site))
                 })
-            let expired = try await store.expireReservations(now: now, limit: 100)
-            let expected = try await twins.oracle.transaction {
-                try InventoryOracle(connection: $0, site: site).expireReservations(now: now, limit: 100)
-            }
-            #expect(expired == expected)
-            if expired > 0 { seen.insert("expired") }
             longestLine = max(longestLine, try await store.stock().map(\.waiting).max() ?? 0)
         }
         #expect(longestLine > 1)
         #expect(
-            seen == [
-                "done", "outOfStock", "unknownProduct", "noReservation", "released", "differs", "superseded", "expired",
-            ])
+            seen == ["done", "outOfStock", "unknownProduct", "noReservation", "released", "differs"])
     }
 
     @Test(.tags(.engines), arguments: StoreEngine.inTier)
@@ -184,7 +175,7 @@ import Testing
                 group.addTask {
                     let outcome = try await store.run(
                         ReservationStep(
-                            action: .reserve(lines, expiresAt: nil, waiting: nil), orderID: "o\(call / 2)", token: 1,
+                            action: .reserve(lines, waiting: nil), orderID: "o\(call / 2)",
                             now: 0))
                     if case .done = outcome { return call / 2 } else { return nil }
                 }
@@ -207,11 +198,10 @@ import Testing
 
     private static func run(_ step: ReservationStep, on oracle: InventoryOracle) throws -> ReservationOutcome {
         switch step.action {
-        case .reserve(let lines, let expiresAt, let waiting):
-            try oracle.reserve(
-                lines, for: step.orderID, token: step.token, expiresAt: expiresAt, now: step.now, waiting: waiting)
-        case .commit: try oracle.commit(orderID: step.orderID, token: step.token, now: step.now)
-        case .release: try oracle.release(orderID: step.orderID, token: step.token, now: step.now)
+        case .reserve(let lines, let waiting, _):
+            try oracle.reserve(lines, for: step.orderID, now: step.now, waiting: waiting)
+        case .commit: try oracle.commit(orderID: step.orderID, now: step.now)
+        case .release: try oracle.release(orderID: step.orderID, now: step.now)
         }
     }
 }

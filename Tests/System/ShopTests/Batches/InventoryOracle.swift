@@ -10,96 +10,46 @@ struct InventoryOracle {
     let connection: any SQLConnection
     let site: String?
 
-    func reserve(
-        _ lines: [Reservation.Line], for orderID: String, token: Int64, expiresAt: Int64?, now: Int64,
-        waiting: StockQueue.Settings? = nil
-    ) throws -> ReservationOutcome {
-        let lines = lines.sorted { $0.productID < $1.productID }
+    func reserve(_ lines: [Reservation.Line], for orderID: String, now: Int64, waiting: StockQueue.Settings?) throws
+        -> ReservationOutcome
+    {
         let repository = OracleRepository(connection: connection, now: now, site: site)
-        let found = try repository.find(orderID)
-        if let found {
-            if found.token > token { return .superseded(by: found.token) }
+        if let found = try repository.find(orderID) {
             guard found.state != .released else { return .released }
-            guard found.lines == lines else { return .differs }
+            return found.lines == lines ? .done(found) : .differs
         }
-        let state = found?.state
-        if state == nil || state == .expired, let obstacle = try repository.take(lines, for: orderID, to: .reserved) {
+        if let obstacle = try repository.take(lines, for: orderID, to: .reserved) {
             guard let waiting, case .stock(.outOfStock(var shortage)) = obstacle, shortage.mayPass else {
                 return obstacle
             }
             shortage.position = try repository.line.join(orderID, for: shortage, on: waiting)
             return .stock(.outOfStock(shortage))
         }
-        let held = state != .committed
-        let reservation = Reservation(
-            orderID: orderID, state: held ? .held : .committed, lines: lines, expiresAt: held ? expiresAt : nil)
-        try repository.save(reservation, token: token, isNew: found == nil)
-        return .done(reservation)
+        return try repository.save(Reservation(orderID: orderID, state: .held, lines: lines), isNew: true)
     }
 
-    func commit(orderID: String, token: Int64, now: Int64) throws -> ReservationOutcome {
+    func commit(orderID: String, now: Int64) throws -> ReservationOutcome {
         let repository = OracleRepository(connection: connection, now: now, site: site)
         guard let found = try repository.find(orderID) else { return .noReservation }
-        if found.token > token { return .superseded(by: found.token) }
-        switch found.state {
-        case .held:
-            try repository.move(found.lines, from: .reserved, to: .sold)
-        case .expired:
-            if let obstacle = try repository.take(found.lines, for: nil, to: .sold) { return obstacle }
-        case .committed: break
-        case .released: return .released
-        }
-        let reservation = Reservation(orderID: orderID, state: .committed, lines: found.lines, expiresAt: nil)
-        try repository.save(reservation, token: token, isNew: false)
-        return .done(reservation)
+        guard found.state == .held else { return found.state == .committed ? .done(found) : .released }
+        try repository.move(found.lines, from: .reserved, to: .sold)
+        return try repository.save(Reservation(orderID: orderID, state: .committed, lines: found.lines), isNew: false)
     }
 
-    func release(orderID: String, token: Int64, now: Int64) throws -> ReservationOutcome {
+    func release(orderID: String, now: Int64) throws -> ReservationOutcome {
         let repository = OracleRepository(connection: connection, now: now, site: site)
         let found = try repository.find(orderID)
-        if let found {
-            if found.token > token { return .superseded(by: found.token) }
-            switch found.state {
-            case .held: try repository.move(found.lines, from: .reserved, to: .available)
-            case .committed: try repository.move(found.lines, from: .sold, to: .available)
-            case .expired, .released: break
-            }
+        if let found, found.state != .released {
+            try repository.move(found.lines, from: found.state == .held ? .reserved : .sold, to: .available)
         }
         try repository.line.leave(orderID)
-        let reservation = Reservation(
-            orderID: orderID, state: .released, lines: found?.lines ?? [], expiresAt: nil)
-        try repository.save(reservation, token: token, isNew: found == nil)
-        return .done(reservation)
-    }
-
-    func expireReservations(now: Int64, limit: Int) throws -> Int {
-        let repository = OracleRepository(connection: connection, now: now, site: site)
-        let due = try connection.query(
-            """
-            SELECT order_id, fencing_token FROM reservations
-            WHERE state = 'held' AND expires_at <= \(now) ORDER BY expires_at LIMIT \(limit)
-            """)
-        for row in due {
-            let orderID: String = try row.decode("order_id")
-            let lines = try repository.find(orderID)?.lines ?? []
-            try repository.move(lines, from: .reserved, to: .available)
-            try repository.save(
-                Reservation(orderID: orderID, state: .expired, lines: lines, expiresAt: nil),
-                token: try row.decode("fencing_token"), isNew: false)
-        }
-        return due.count
+        let reservation = Reservation(orderID: orderID, state: .released, lines: found?.lines ?? [])
+        return try repository.save(reservation, isNew: found == nil)
     }
 }
 
 private struct OracleRepository {
     typealias Counter = StockBatch.Counter
-
-    struct Found {
-        let state: Reservation.State
-        let token: Int64
-        let expiresAt: Int64?
-        let lines: [Reservation.Line]
-    }
 
     let connection: any SQLConnection
     let now: Int64
@@ -107,17 +57,16 @@ private struct OracleRepository {
 
     var line: OracleLine { OracleLine(connection: connection, now: now) }
 
-    func find(_ orderID: String) throws -> Found? {
+    func find(_ orderID: String) throws -> Reservation? {
         let rows = try connection.query(
             """
-            SELECT state, fencing_token, expires_at, product_id, quantity
+            SELECT state, product_id, quantity
             FROM reservations LEFT JOIN reservation_lines USING (order_id)
             WHERE reservations.order_id = \(orderID) ORDER BY product_id
             """)
         guard let row = rows.first else { return nil }
-        return Found(
-            state: try row.decode("state"), token: try row.decode("fencing_token"),
-            expiresAt: try row.decode("expires_at"),
+        return Reservation(
+            orderID: orderID, state: try row.decode("state"),
             lines: try rows.filter { $0["product_id"] != .null }.map {
                 Reservation.Line(productID: try $0.decode("product_id"), quantity: try $0.decode("quantity"))
             })
@@ -170,22 +119,13 @@ private struct OracleRepository {
         }
     }
 
-    func save(_ reservation: Reservation, token: Int64, isNew: Bool) throws {
+    func save(_ reservation: Reservation, isNew: Bool) throws -> ReservationOutcome {
         let (id, state) = (reservation.orderID, reservation.state)
-        let expiresAt = reservation.expiresAt.map { SQLValue.integer($0) } ?? .null
         guard isNew else {
-            try connection.execute(
-                """
-                UPDATE reservations SET state = \(state), fencing_token = \(token), expires_at = \(expiresAt),
-                    updated_at = \(now) WHERE order_id = \(id)
-                """)
-            return
+            try connection.execute("UPDATE reservations SET state = \(state), updated_at = \(now) WHERE order_id = \(id)")
+            return .done(reservation)
         }
-        try connection.execute(
-            """
-            INSERT INTO reservations (order_id, state, fencing_token, expires_at, updated_at)
-            VALUES (\(id), \(state), \(token), \(expiresAt), \(now))
-            """)
+        try connection.execute("INSERT INTO reservations VALUES (\(id), \(state), 0, NULL, \(now))")
         for line in reservation.lines {
             try connection.execute(
                 """
@@ -193,6 +133,7 @@ private struct OracleRepository {
                 VALUES (\(id), \(line.productID), \(line.quantity))
                 """)
         }
+        return .done(reservation)
     }
 }
 
@@ -215,7 +156,8 @@ private struct OracleLine {
         // An order's queue timeout starts at its first wait for any product.
         let known: Int64?? = try connection.queryValue(
             "SELECT MIN(expires_at) FROM stock_line WHERE order_id = \(orderID)")
-        let end = known.flatMap(\.self) ?? now + terms.timeout
+        let end = min(known.flatMap(\.self) ?? .max, now + terms.timeout)
+        try connection.execute("UPDATE stock_line SET expires_at = \(end) WHERE order_id = \(orderID)")
         guard end > now else { return nil }
         try connection.execute(
             """

@@ -14,7 +14,7 @@ import Testing
     private static func buy(_ ids: [String], _ connection: any SQLConnection) throws {
         _ = try CartStore.add(ids.map { .init(userID: $0, productID: "sky-notebook", quantity: 1) }, connection)
         _ = try CartStore.checkOut(ids.map { .init(orderID: $0, userID: $0, version: 1, now: 0) }, connection)
-        try run(.reserve(lines, expiresAt: nil, waiting: nil), ids, connection)
+        try run(.reserve(lines, waiting: nil), ids, connection)
         try run(.commit, ids, connection)
     }
 
@@ -27,13 +27,13 @@ import Testing
     /// Makes all orders but the first wait in a product's queue, and then releases them.
     private static func queue(_ ids: [String], _ connection: any SQLConnection) throws {
         let all = [Reservation.Line(productID: "first-light-print", quantity: 10)]
-        try run(.reserve(all, expiresAt: nil, waiting: .init(maxLength: 100, timeout: 1)), ids, connection)
+        try run(.reserve(all, waiting: .init(maxLength: 100, timeout: 1)), ids, connection)
         try run(.release, ids, connection)
     }
 
     private static func run(_ action: ReservationStep.Action, _ ids: [String], _ connection: any SQLConnection) throws {
         _ = try ReservationStep.run(
-            ids.map { .init(action: action, orderID: $0, token: 1, now: 0) }, in: InventoryStore.table(), connection)
+            ids.map { .init(action: action, orderID: $0, now: 0) }, in: InventoryStore.table, connection)
     }
 
     private static func runAll(_ name: String, _ connection: any SQLConnection) throws {

@@ -64,8 +64,11 @@ struct CatalogEditorTests {
         let editor = CatalogEditor(database: try await engine.database(InventoryStore.migrations))
         let id = try await editor.create(.init(name: "Café crème, 1 kg", price: 0, stock: 5)).id
         #expect(id == "cafe-creme-1-kg")
-        for _ in 0..<2 { #expect(try await editor.changeStock(of: id, .init(add: 2), key: "k").available == 7) }
-        await #expect(throws: Problem.self) { try await editor.changeStock(of: id, .init(add: 3), key: "k") }
+        func add(_ units: Int64) async throws -> Int64 {
+            try await editor.changeStock(.init(id: id, add: units, idempotencyKey: "k"), by: "ada").available
+        }
+        for _ in 0..<2 { #expect(try await add(2) == 7) }
+        await #expect(throws: Problem.self) { try await add(3) }
         let invalid: [ProductChange] = [
             .init(id: id, stock: .add(.max)), .init(id: id, stock: .add(.min)), .init(id: id, stock: .add(-8)),
             .init(id: id, stock: .add(CatalogProduct.maxStock)), .init(id: id, stock: .set(-1)),

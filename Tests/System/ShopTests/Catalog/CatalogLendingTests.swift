@@ -23,13 +23,12 @@ struct CatalogLendingTests {
                     == StockWorkingSet.maxShared
             }
             try await shop.commit("B", at: 2)
-            shop.clock.advance(seconds: 61)
-            #expect(try await shop[2].sweep() == 1)
+            try await shop.release("A", at: 2)
             #expect(try await shop.audit() == [599, 0, 1])
             #expect(try await shop[1].products(ids: ["p0"], isLocal: true).first?.available == 600)
             #expect(try await shop[1].editor.product("p70")?.sold == 2)
             #expect(shop.requests.withLock { $0.map(\.reports.count).max() ?? 0 } < 200)
-            #expect(try await shop[1].stock().count <= 100)
+            #expect(try await shop[1].counters().count <= 100)
         }
     }
 
@@ -38,7 +37,7 @@ struct CatalogLendingTests {
     {
         try await LendingInventories.run(on: engine, stock: 600) { shop in
             let id = LendingInventories.product
-            let command = CatalogEditor(database: shop[1].store.database, isPartitioned: true)
+            let command = CatalogEditor(database: shop[1].store.database)
             #expect(try await shop.reserve("A", at: 2, units: 5) == .held)
             try await command.apply([ProductChange(id: id, stock: .set(0))])
             #expect(try await command.apply([ProductChange(id: id, stock: .add(1))]).first?.after.available == 1)

@@ -21,8 +21,7 @@ extension LiveTests {
     @Suite(.tags(.prove)) struct LiveCatalogTests {
         @Test(.timeLimit(.minutes(5)), arguments: Search.seeds(1, of: 1...20))
         func `the audit passes through any change, whatever is in carts and open orders`(seed: UInt64) async throws {
-            let isPartitioned = seed % 2 == 1
-            let shop = try await LiveShop(arguments: isPartitioned ? ["--partitioned"] : [])
+            let shop = try await LiveShop()
             try await shop.edit(ProductChange.samples(3))
             try await shop.start()
             try await Operator(of: shop, client: .shared).makeSignUpCheap()
@@ -37,7 +36,7 @@ extension LiveTests {
             }
             #expect(try await admin(.DELETE, "/p1") == 403)
             #expect(try await shop.command(["merchants", "add", ada.email]).status == 0)
-            let new = CatalogAPI.ProductRequest(id: "SKU_1.5", name: "Tea", price: 7, stock: 1)
+            let new = CatalogAPI.NewProduct(id: "SKU_1.5", name: "Tea", price: 7, stock: 1)
             #expect(try await [admin(.POST, "", new), admin(.POST, "", new)] == [201, 409])
 
             for id in ["p1", "sku_1.5"] { #expect(try await ada.add(id, quantity: 1).status == 200) }
@@ -59,7 +58,7 @@ extension LiveTests {
                 async let order = ada.order(card: card.rawValue, key: "\(step)")
                 switch Int.random(in: 0..<4, using: &random) {
                 case 0:
-                    let change = CatalogAPI.ProductRequest(name: "Name \(step)", price: number, withdrawn: false)
+                    let change = CatalogAPI.ProductEdit(id: id, name: "Name \(step)", price: number, withdrawn: false)
                     #expect(try await admin(.PATCH, "/\(id)", change) == 200)
                 case 1: #expect(try await admin(.POST, "/\(id)/stock", ["add": number]) == 200)
                 case 2: try await shop.edit([ProductChange(id: id, stock: .set(number), isWithdrawn: false)])
@@ -68,7 +67,7 @@ extension LiveTests {
                 if try await order.status == 409 { _ = try await ada.takeOut(id) }
                 if step == 20 {
                     let audit = try await shop.audit()
-                    #expect(isPartitioned ? audit.status == 0 : audit.output.contains("stop it first"), "\(audit)")
+                    #expect(audit.status == 0, "\(audit)")
                 }
             }
             try await eventually { try await ada.orders().allSatisfy { $0.status != "pending" } }

@@ -15,16 +15,10 @@ import Testing
 
 /// The inventories of three partitions in one process. They exchange stock only on demand, and never periodically.
 final class LendingInventories: Sendable {
-    enum Result: Equatable {
-        case held, soldOut, unconfirmed
-        case queued(Int64)
-    }
-
     struct Conditions {
         var unreachable: Set<Int> = []
         var losesResponses: Bool = false
         var leaving: Set<Int> = []
-        var isMoving: Bool = false
     }
 
     static let product: String = "wind-vane"
@@ -47,7 +41,7 @@ final class LendingInventories: Sendable {
             let logger = Logger(label: "lending") { _ in SwiftLogNoOpLogHandler() }
             for number in 2...3 {
                 tasks.addTask {
-                    try await shop[number].borrower?.exchanges(interval: .seconds(3600), logger: logger).run()
+                    try await shop[number].stock.borrower?.exchanges(interval: .seconds(3600), logger: logger).run()
                 }
             }
             _ = try await shop[1].restock(.init(productID: product, available: stock))
@@ -57,30 +51,19 @@ final class LendingInventories: Sendable {
     }
 
     func sync() async throws {
-        for number in 2...3 { try await self[number].borrower?.sync() }
+        for number in 2...3 { try await self[number].stock.borrower?.sync() }
     }
 
     func reserve(_ order: String, at number: Int, units: Int64 = 1, with others: [(String, Int64)] = []) async throws
-        -> Result
+        -> TryResult
     {
-        do {
-            let request = InventoryServiceTests.request(order, [(Self.product, units)] + others)
-            _ = try await self[number].reserve(request, token: ClaimToken(1), waits: true)
-            return .held
-        } catch let problem as Problem where problem.slug == "out-of-stock" || problem.slug == "stock-unconfirmed" {
-            guard problem.asStepError is SagaWait else { return .soldOut }
-            guard case .integer(let position) = problem.extensions["position"] else { return .unconfirmed }
-            return .queued(position)
-        }
+        let lines = InventoryServiceTests.lines([(Self.product, units)] + others)
+        return try await TryResult { try await self[number].reserve(lines, for: order) }
     }
 
-    func commit(_ order: String, at number: Int) async throws {
-        _ = try await self[number].commit(orderID: order, token: ClaimToken(1))
-    }
+    func commit(_ order: String, at number: Int) async throws { try await self[number].commit(order) }
 
-    func release(_ order: String, at number: Int) async throws {
-        _ = try await self[number].release(orderID: order, token: ClaimToken(1))
-    }
+    func release(_ order: String, at number: Int) async throws { try await self[number].release(order) }
 
     /// Runs `body`, and then sets the home's database back to its state before that. It leaves the borrowers unreachable.
     func losingCommitsOfHome(_ body: () async throws -> Void) async throws {
@@ -89,7 +72,7 @@ final class LendingInventories: Sendable {
         for table in tables { try await database.execute("CREATE TABLE old_\(table) AS SELECT * FROM \(table)") }
         try await body()
         conditions.withLock { $0.unreachable = [2, 3] }
-        for number in 2...3 { try await eventually { (try? await self[number].borrower?.sync()) == nil } }
+        for number in 2...3 { try await eventually { (try? await self[number].stock.borrower?.sync()) == nil } }
         try await database.transaction { connection in
             for table in tables {
                 try connection.execute("DELETE FROM \(table)")
@@ -103,7 +86,7 @@ final class LendingInventories: Sendable {
         var pools: [Int: [String: StockPool]] = [:]
         for number in 1...3 {
             pools[number] = try await self[number].store.database.read {
-                try InventoryStore.table().pools(at: number, $0)
+                try InventoryStore.table.pools(at: number, $0)
             }
         }
         return PartitionedStock(pools).discrepancies.map(\.description)
@@ -115,7 +98,7 @@ final class LendingInventories: Sendable {
         var pools: [Int: [String: StockPool]] = [:]
         for number in 1...3 {
             let database = self[number].store.database
-            pools[number] = try await database.read { try InventoryStore.table().pools(at: number, $0) }
+            pools[number] = try await database.read { try InventoryStore.table.pools(at: number, $0) }
             #expect(try await StockAuditor(database: database).findings(settledBefore: "0") == [])
         }
         let stock = PartitionedStock(pools)
@@ -125,30 +108,29 @@ final class LendingInventories: Sendable {
     }
 
     private func add(_ number: Int, on engine: StoreEngine) async throws {
-        let database = try await engine.database(InventoryStore.migrations + InventoryStore.partitioning.migrations)
-        try await database.transaction { try InventoryStore.partitioning.afterCreation?(number, $0) }
+        let database = try await engine.database(InventoryStore.migrations)
         let recall = StockRecall(
-            table: InventoryStore.table(), database: database, borrowers: { [2, 3] },
-            sync: { try await self[$0].borrower?.sync() })
+            table: InventoryStore.table, database: database, borrowers: { [2, 3] },
+            sync: { try await self[$0].stock.borrower?.sync() })
         let borrower = StockBorrower<Product>(
-            number, table: InventoryStore.table(), database: database,
+            number, table: InventoryStore.table, database: database,
             isLeaving: { self.conditions.withLock { $0.leaving.contains(number) } },
             call: { try await self.deliver($0) })
         let service = InventoryService(
             database: database, clock: clock.clock,
             lender: number == 1 ? StockLender(recall: recall, maxQuantity: InventoryService.maxQuantity) : nil,
-            borrower: number == 1 ? nil : borrower, isMoving: { self.conditions.withLock { $0.isMoving } })
+            borrower: number == 1 ? nil : borrower)
         services.withLock { $0.append(service) }
     }
 
     private func deliver(_ request: StockExchange.Request) async throws -> StockExchange.Response<Product> {
         let known = conditions.withLock { $0 }
-        guard !known.unreachable.contains(request.borrower), let lender = self[1].lender else {
+        guard !known.unreachable.contains(request.borrower), let lender = self[1].stock.lender else {
             throw Problem.unavailable("No route.")
         }
         requests.withLock { $0.append(request) }
         let response = try await lender.respond(
-            to: request, limits: InventoryService.lineTerms(self[1].tunables), now: clock.clock.milliseconds)
+            to: request, limits: InventoryTunable.queue(from: .defaults), now: clock.clock.milliseconds)
         guard !known.losesResponses || request.demands.isEmpty else { throw Problem.unavailable("No response.") }
         return response
     }

@@ -24,7 +24,7 @@ struct StockLendingTests {
             #expect(try await shop.audit() == [5_980, 20, 0])
             #expect(try await shop[3].product(product).price.minorUnits == 7)
             #expect(try await shop[1].product(product).available == 5_980)
-            #expect(try await shop[1].stock().first { $0.id == product }?.reserved == 20)
+            #expect(try await shop[1].counters().first { $0.id == product }?.reserved == 20)
             #expect(try await shop[1].restock(.init(productID: product, available: 3)).available == 3)
             #expect(try await shop.audit() == [3, 20, 0])
         }
@@ -37,7 +37,7 @@ struct StockLendingTests {
                 for index in 100..<160 {
                     tasks.addTask {
                         let number = index % 3 + 1
-                        var result = LendingInventories.Result.unconfirmed
+                        var result = TryResult.unconfirmed
                         try await eventually {
                             result = try await shop.reserve(
                                 "o\(index)", at: number, units: 2, with: [("enamel-mug", 1)])
@@ -67,12 +67,26 @@ struct StockLendingTests {
             try await shop.sync()
             shop.clock.advance(seconds: 16)
             #expect(try await shop.reserve("D", at: 2) == .queued(2))
-            try await shop[1].lender?.dropAbsentClaims(now: shop.clock.milliseconds)
+            try await shop[1].stock.lender?.dropAbsentClaims(now: shop.clock.milliseconds)
             #expect(try await shop.reserve("D", at: 2) == .held)
             try await shop.commit("D", at: 2)
             #expect(try await shop.audit() == [0, 0, 1])
             #expect(try await shop.reserve("E", at: 3) == .soldOut)
         }
+    }
+
+    @Test func `a repeated order finds its reservation of the last unit`() async throws {
+        try await LendingInventories.run(stock: 1) { shop in
+            for _ in 0..<2 { #expect(try await shop.reserve("A", at: 2) == .held) }
+            #expect(shop.requests.withLock { $0.flatMap(\.demands).count } == 1)
+        }
+    }
+
+    @Test func `the audit ignores the sample stock of a partition that has never run`() {
+        let unused = [product: StockPool(at: 2, available: 150)]
+        let stock = PartitionedStock([1: [product: StockPool(at: 1, available: 150)], 2: unused])
+        let row = AuditExcerpt.Product(id: product, initial: 150, available: 150, reserved: 0, sold: 0)
+        #expect(stock.total(of: row).available == 150)
     }
 
     @Test func `nothing is sold out while a partition with units is unreachable`() async throws {
@@ -107,15 +121,13 @@ struct StockLendingTests {
         async throws
     {
         try await LendingInventories.run(on: engine, stock: 60) { shop in
-            let tables = InventoryStore.partitioning.tables[0]
+            let tables = InventoryStore.reservations
             #expect(try await shop.reserve("A", at: 2, units: 2) == .held)
-            shop.conditions.withLock { $0.isMoving = true }
             try await shop[1].store.database.transaction { connection in
                 try connection.execute("INSERT INTO reservations VALUES ('A', 'held', 1, 1, 0)")
                 try connection.execute("INSERT INTO reservation_lines VALUES ('A', \(product), 2)")
                 try tables.afterInsert?([.text("A")], connection)
             }
-            #expect(try await shop[1].sweep() == 0)
             #expect(try await shop.audit() == [58, 2, 0])
             try await shop.commit("A", at: 1)
             #expect(try await shop.audit() == [58, 0, 2])
@@ -153,13 +165,13 @@ struct StockLendingTests {
             let finding = "product kite: 3 units are reserved or sold beyond the supply; set the stock to accept that"
             try await eventually {
                 try await shop.sync()
-                let deficit = try await shop[1].lender?.recall.pools(of: "kite")["kite"]?.deficit
+                let deficit = try await shop[1].stock.lender?.recall.pools(of: "kite")["kite"]?.deficit
                 return try await shop.loanFindings() == [finding] && deficit == 3
             }
             #expect(try await shop[1].product(product).price.minorUnits == 7)
             #expect(try await shop[1].product("kite").available == 0)
 
-            let command = CatalogEditor(database: shop[1].store.database, isPartitioned: true)
+            let command = CatalogEditor(database: shop[1].store.database)
             try await (usesCommand ? command : shop[1].editor).apply([ProductChange(id: "kite", stock: .set(2))])
             try await shop[1].editor.pendingStock?.applyAll()
             #expect(try await shop[1].product("kite").available == 2)
@@ -171,7 +183,7 @@ struct StockLendingTests {
     @Test func `the audit counts the units of a partition that was given up as available`() async throws {
         try await LendingInventories.run(stock: 600) { shop in
             let database = shop[1].store.database
-            let stock = PartitionedStock([1: try await database.read { try InventoryStore.table().pools($0) }])
+            let stock = PartitionedStock([1: try await database.read { try InventoryStore.table.pools($0) }])
             let rows = try await database.read { try AuditExcerpt.products(in: $0) }.filter { $0.id == product }
             try #require(rows.allSatisfy { $0.available < 600 })
             #expect(rows.map(stock.total).map { [$0.initial, $0.available] } == [[600, 600]])

@@ -1,7 +1,6 @@
 enum CatalogAPI {
-    /// The body of `POST /admin/products` and `PATCH /admin/products/{id}`.
-    struct ProductRequest: Codable, Hashable, Sendable {
-        /// A new product without an ID gets one from its name.
+    struct NewProduct: Codable, Hashable, Sendable {
+        /// Without an ID, the product gets one from its name.
         var id: String?
         var name: String?
         var description: String?
@@ -10,17 +9,25 @@ enum CatalogAPI {
         /// The available units.
         var stock: Int64?
         var withdrawn: Bool?
-
-        func change(of id: String) -> ProductChange {
-            ProductChange(
-                id: id, name: name, description: description, price: price, stock: stock.map { .set($0) },
-                isWithdrawn: withdrawn)
-        }
     }
 
-    /// The body of `POST /admin/products/{id}/stock`, which must have exactly one field.
+    /// Nil leaves a field as it is.
+    struct ProductEdit: Codable, Hashable, Sendable {
+        var id: String
+        var name: String?
+        var description: String?
+        /// The price in cents.
+        var price: Int64?
+        /// The available units.
+        var stock: Int64?
+        var withdrawn: Bool?
+    }
+
+    /// It must have exactly one of `set` and `add`.
     struct StockRequest: Codable, Hashable, Sendable {
+        var id: String
         var set: Int64?
         var add: Int64?
+        var idempotencyKey: String?
     }
 }

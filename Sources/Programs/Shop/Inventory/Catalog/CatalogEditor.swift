@@ -11,15 +11,14 @@ struct CatalogEditor: Sendable {
 
     let database: any SQLDatabase
     var clock: WallClock = .system
-    var isPartitioned: Bool = false
     /// Whether every change of stock, even a new product's, must go through `pending_stock`.
     var hasSharedSupply: Bool = false
-    /// Nil in a command, and in a shop with neither partitions nor a shared supply.
+    /// Nil in a command.
     var pendingStock: PendingStock?
 
     func product(_ id: String) async throws -> CatalogProduct? {
         await pendingStock?.recall?.refresh()
-        return try await database.read { try CatalogRow.read([id], isPartitioned: isPartitioned, $0)[id]?.projected }
+        return try await database.read { try CatalogRow.read([id], $0)[id]?.projected }
     }
 
     /// Returns a page that includes withdrawn products.
@@ -29,7 +28,7 @@ struct CatalogEditor: Sendable {
         await pendingStock?.recall?.refresh()
         return try await database.read { connection in
             let list = query.page(of: try query.rows(includingWithdrawn: true, connection))
-            let rows = try CatalogRow.read(list.products.map(\.id), isPartitioned: isPartitioned, connection)
+            let rows = try CatalogRow.read(list.products.map(\.id), connection)
             return ProductPage(
                 products: list.products.compactMap { rows[$0.id]?.projected }, nextCursor: list.nextCursor)
         }
@@ -57,7 +56,7 @@ struct CatalogEditor: Sendable {
     private func applyBatch(_ changes: ArraySlice<ProductChange>, dryRun: Bool, _ connection: any SQLConnection) throws
         -> [ProductDifference]
     {
-        let rows = try CatalogRow.read(changes.map(\.id), isPartitioned: isPartitioned, connection)
+        let rows = try CatalogRow.read(changes.map(\.id), connection)
         let differences: [ProductDifference] = try zip(changes.indices, changes).map { index, change in
             let before = rows[change.id]?.projected
             return ProductDifference(before: before, after: try change.applied(to: before, index: index))
@@ -81,6 +80,7 @@ struct CatalogEditor: Sendable {
         }
         try connection.execute(each: additions)
         try connection.execute(each: deferred)
+        if !deferred.isEmpty { try PendingStock.enqueueJob(in: connection) }
         return differences
     }
 

@@ -1,5 +1,6 @@
 import ApusApp
 import ApusPlacement
+import ApusStock
 
 /// A stored product, with the stock of all local partitions according to their latest reports.
 struct CatalogRow: Sendable {
@@ -27,16 +28,14 @@ struct CatalogRow: Sendable {
     func writeOff(for change: ProductChange.Stock?) -> Int64 { if case .set = change { oversold } else { 0 } }
 
     /// Returns those of the products that exist, by ID.
-    static func read(_ ids: [String], isPartitioned: Bool, _ connection: any SQLConnection) throws -> [String:
-        CatalogRow]
-    {
+    static func read(_ ids: [String], _ connection: any SQLConnection) throws -> [String: CatalogRow] {
         let found = try connection.query(each: ids) {
             """
             SELECT \(Product.versionedColumns), reserved, sold, units, is_total
             FROM products LEFT JOIN pending_stock ON product_id = id WHERE id = \($0)
             """
         }.joined().map(CatalogRow.init)
-        let pools = isPartitioned ? try InventoryStore.table().pools(among: found.map(\.product.id), connection) : [:]
+        let pools = try InventoryStore.table.pools(among: found.map(\.product.id), connection)
         var rows: [String: CatalogRow] = [:]
         for var row in found {
             if let pool = pools[row.product.id] {

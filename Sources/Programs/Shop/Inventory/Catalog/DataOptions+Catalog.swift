@@ -32,11 +32,11 @@ extension DataOptions {
         let stored: StoredDatabase = try await Self.openInventory(settings)
         defer { stored.close() }
         // The command may run before a start has migrated the data.
-        try await stored.database.migrate([ProductTable.migration])
+        try await stored.database.migrate(
+            [ProductTable.migration, InventoryStore.loanMigration] + BackgroundTables.migrations)
         return try await body(
             CatalogEditor(
-                database: stored.database, isPartitioned: try await stored.isPartitioned(),
-                hasSharedSupply: try await stored.hasSharedSupply()))
+                database: stored.database, hasSharedSupply: try await stored.hasSharedSupply()))
     }
 
     private static func openInventory(_ settings: DataSettings) async throws -> StoredDatabase {

@@ -5,6 +5,12 @@ import ApusStock
 ///
 /// A command cannot recall units from other partitions, and a `SharedSupply` takes one transaction for each product.
 struct PendingStock: Sendable {
+    /// Runs `applyAll`, and retries for as long as a partition is unavailable or the site is catching up.
+    static let job: JobKind<NoContent> = JobKind(
+        "apply-stock-changes",
+        retry: RetryPolicy(maxAttempts: .max, baseDelay: .milliseconds(500), maxDelay: .seconds(5)),
+        timeout: .seconds(3_600))
+
     private static let batchSize: Int = 100
 
     let database: any SQLDatabase
@@ -19,6 +25,11 @@ struct PendingStock: Sendable {
             """
     }
 
+    /// The job has no partition key, so it runs in the partition whose database has the changes.
+    static func enqueueJob(in connection: any SQLConnection) throws {
+        try job.enqueue(NoContent(), key: "all", in: connection)
+    }
+
     static func deletion(for id: String) -> SQLQuery { "DELETE FROM pending_stock WHERE product_id = \(id)" }
 
     /// Runs the transaction of an edit with the necessary units recalled. A small edit is in effect when this returns.
@@ -28,14 +39,14 @@ struct PendingStock: Sendable {
         // A recall also brings new reports, from which the response takes its counters.
         if recalled.isEmpty { await recall?.refresh() }
         let value = try await withAllUnits(of: recalled, transaction)
-        // The edit has been committed, so a failure is left to the next `applyAll`.
+        // The edit has been committed, so a failure is left to the job.
         _ = try? await applyBatch(where: "product_id IN (\(list: changes.prefix(Self.batchSize).map(\.id)))")
         await recall?.refresh()
         return value
     }
 
     func applyAll() async throws {
-        guard shares?.admits(nil) != false else { return }
+        try await shares?.waitUntilSettled(for: nil)
         while try await applyBatch(where: "1 = 1") == Self.batchSize {}
     }
 
@@ -48,7 +59,7 @@ struct PendingStock: Sendable {
         try await withAllUnits(of: ids) {
             if let shares { return try await shares.applyPending(ids) }
             try await database.transaction { connection in
-                try connection.execute(each: CatalogRow.read(ids, isPartitioned: true, connection)) { id, row in
+                try connection.execute(each: CatalogRow.read(ids, connection)) { id, row in
                     InventoryStore.addition(
                         of: row.projected.available - row.product.available + row.writeOff(for: row.pending), to: id)
                 }

@@ -1,5 +1,4 @@
 import ApusApp
-import HummingbirdCore
 
 /// Selects a page of products, in the order in which they were added.
 struct ProductQuery: Hashable, Sendable {
@@ -40,13 +39,14 @@ struct ProductQuery: Hashable, Sendable {
 }
 
 extension ProductQuery {
-    /// Reads the parameters `limit`, `cursor` and `q`.
-    ///
     /// - Throws: `Problem` 400 naming the parameter.
-    init(_ request: Request) throws {
-        limit = try request.queryNumber("limit", in: 1...Self.maxLimit, ignoresEmpty: true) ?? Self.maxLimit
-        cursor = try request.queryCode("cursor", ignoresEmpty: true)
-        let words = try request.queryValues("q").joined(separator: " ")
-        search = words.isEmpty ? nil : words
+    init(_ listing: InventoryAPI.Listing) throws {
+        limit = listing.limit ?? Self.maxLimit
+        guard (1...Self.maxLimit).contains(limit) else {
+            throw Problem.badRequest("\"limit\" must be a whole number from 1 to \(Self.maxLimit).", field: "limit")
+        }
+        // A form sends its blank fields too.
+        cursor = listing.cursor.flatMap { $0.isEmpty ? nil : $0 }
+        search = listing.search.flatMap { $0.isEmpty ? nil : $0 }
     }
 }

@@ -9,7 +9,10 @@ struct PartitionedStock: Sendable {
     /// - Parameter pools: the result of `StockTable.pools` for each partition.
     init(_ pools: [Int: [String: StockPool]]) {
         home = pools[StockPool.home] ?? [:]
-        borrowers = pools.filter { $0.key != StockPool.home }
+        // A new partition has the units of the migrations until it first runs. It never sells them, so they do not count.
+        borrowers = pools.filter { $0.key != StockPool.home }.mapValues { pools in
+            pools.filter { !$0.value.reports.isEmpty || $0.value.reserved != 0 || $0.value.sold != 0 }
+        }
     }
 
     /// Returns the row that a product would have without partitions. Units in transit count as available.

@@ -26,6 +26,7 @@ extension Product: StockProduct {
 extension StockRecall {
     /// Returns the products with the units that all partitions have available, according to their latest reports.
     func totals(of products: [Product]) async throws -> [Product] {
+        guard hasBorrowers else { return products }
         let pools = try await pools(among: products.map(\.id))
         return products.map { product in
             var product = product

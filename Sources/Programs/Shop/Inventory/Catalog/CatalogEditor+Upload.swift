@@ -5,13 +5,15 @@ import ApusText
 import HTTPTypes
 import NIOCore
 
-extension CatalogRoutes {
+extension CatalogEditor {
     private static let parameters: [String] = [
         "dry_run", "decimal", "ignore_currency", "column", "default_stock", "local_share", "encoding",
     ]
 
-    func addImport(to router: RouterGroup<ServiceContext>) {
-        router.post("/admin/products/import") { request, context -> Response in
+    /// Adds the route that imports a product file.
+    func addImport(for merchants: Audience, in app: ComponentContext) {
+        app.configure("POST /admin/products/import", maxBodyBytes: ImportSettings.maxFileBytes)
+        app.router(for: merchants).post("/admin/products/import") { request, _ -> Response in
             // Browsers and curl label CSV with many types, so only those that certainly wrap it are rejected.
             if let type = request.headers[.contentType], type.hasPrefix("multipart/") || type.contains("json") {
                 throw Problem.unsupportedMediaType(type, accepted: ["text/csv"])
@@ -19,11 +21,11 @@ extension CatalogRoutes {
             let settings = try Self.settings(of: request)
             let dryRun = try Self.flag("dry_run", of: request)
             let encoding: TextEncoding = try Self.encoding(of: request)
-            let bytes = Array(buffer: try await request.body.collect(upTo: context.maxUploadSize))
+            let bytes = Array(buffer: try await request.body.collect(upTo: ImportSettings.maxFileBytes))
             do {
                 let csv = try CSVFile(bytes, encoding: encoding, option: "the parameter encoding")
-                let file = try await editor.read(csv, settings: settings)
-                return try Response.json(try await editor.apply(file: file, dryRun: dryRun))
+                let file = try await read(csv, settings: settings)
+                return try Response.json(try await apply(file: file, dryRun: dryRun))
             } catch let error as CSVError {
                 throw Problem.unprocessable(ImportError(error).description)
             } catch let error as ImportError {
