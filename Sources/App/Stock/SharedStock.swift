@@ -69,7 +69,9 @@ public struct SharedStock<Product: StockProduct>: Sendable {
                 return try await attempt()
             } catch StockError.outOfStock(let shortage) {
                 let missing: Int64 = shortage.requested - shortage.available
-                if !shortage.isUnconfirmed, try await source?.borrow(missing, of: shortage.productID) == true { continue }
+                if !shortage.isUnconfirmed, try await source?.borrow(missing, of: shortage.productID) == true {
+                    continue
+                }
                 throw StockError.outOfStock(lender?.review(shortage, of: claim.id, now: clock.milliseconds) ?? shortage)
             }
         }

@@ -158,7 +158,9 @@ enum TryResult: Equatable {
         ] as [([(String, Int64)], String)])
     func `a wrong line is named`(lines: [(String, Int64)], field: String) async throws {
         let service = try await service()
-        let problem = try await #require(throws: Problem.self) { try await service.reserve(Self.lines(lines), for: "o1") }
+        let problem = try await #require(throws: Problem.self) {
+            try await service.reserve(Self.lines(lines), for: "o1")
+        }
         #expect(problem.status == 422)
         #expect(problem.extensions["field"] == .string(field))
     }
@@ -188,7 +190,8 @@ enum TryResult: Equatable {
             switch Int.random(in: 0..<4, using: &random) {
             case 0, 1:
                 let quantity = Int64.random(in: 1...5, using: &random)
-                try? await service.reserve(Self.lines([("first-light-print", quantity), ("wind-vane", 30)]), for: order)
+                try? await service.reserve(
+                    Self.lines([("first-light-print", quantity), ("wind-vane", 30)]), for: order)
             case 2: _ = try? await service.commit(order)
             default: try await service.release(order)
             }

@@ -56,7 +56,8 @@ extension StockError {
                     + "\(shortage.available) available.")
         case .unconfirmed: return SagaWait("stock from another partition", pause: .milliseconds(500))
         case .unknownProduct(let id):
-            return Problem("unknown-product", status: 409, title: "Unknown Product", detail: "There is no product “\(id)”.")
+            return Problem(
+                "unknown-product", status: 409, title: "Unknown Product", detail: "There is no product “\(id)”.")
         }
     }
 }

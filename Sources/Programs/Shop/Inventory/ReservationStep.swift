@@ -63,7 +63,8 @@ struct ReservationStep: Sendable {
         return put(.held, lines, isNew: found == nil, in: &repository)
     }
 
-    private func commit(_ found: Reservation?, in repository: inout ReservationRepository) throws -> ReservationOutcome {
+    private func commit(_ found: Reservation?, in repository: inout ReservationRepository) throws -> ReservationOutcome
+    {
         guard let found else { return .noReservation }
         switch found.state {
         case .held:
@@ -75,7 +76,8 @@ struct ReservationStep: Sendable {
         }
     }
 
-    private func release(_ found: Reservation?, in repository: inout ReservationRepository) throws -> ReservationOutcome {
+    private func release(_ found: Reservation?, in repository: inout ReservationRepository) throws -> ReservationOutcome
+    {
         let lines = found?.lines ?? []
         switch found?.state {
         case .held: try repository.stock.move(lines, from: .reserved, to: .available)

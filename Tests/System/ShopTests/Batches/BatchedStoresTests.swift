@@ -127,7 +127,8 @@ import Testing
             engine, InventoryStore.migrations + [StockLedger.migration],
             tables: ["products", "reservations", "reservation_lines", "stock_line"])
         let products = Catalogue.entries.prefix(3).map(\.id)
-        let store = InventoryStore(database: twins.batched, table: site.map { StockLedger.table(at: $0) } ?? InventoryStore.table)
+        let store = InventoryStore(
+            database: twins.batched, table: site.map { StockLedger.table(at: $0) } ?? InventoryStore.table)
         var (dice, seen) = (Dice(random: SeededRandom(seed: 2)), Set<String>())
         func lines(_ dice: inout Dice) -> [Reservation.Line] {
             let wanted = dice.number(0...15) == 0 ? ["nest-box", "unknown"] : dice.subset(of: products, atMost: 2)

@@ -122,7 +122,8 @@ private struct OracleRepository {
     func save(_ reservation: Reservation, isNew: Bool) throws -> ReservationOutcome {
         let (id, state) = (reservation.orderID, reservation.state)
         guard isNew else {
-            try connection.execute("UPDATE reservations SET state = \(state), updated_at = \(now) WHERE order_id = \(id)")
+            try connection.execute(
+                "UPDATE reservations SET state = \(state), updated_at = \(now) WHERE order_id = \(id)")
             return .done(reservation)
         }
         try connection.execute("INSERT INTO reservations VALUES (\(id), \(state), 0, NULL, \(now))")

@@ -34,9 +34,12 @@ struct CatalogAPITests {
             #expect(try await app.request(.patch, path, headers: headers, body: #"{"id": "tea"}"#).status == 422)
             #expect(try await app.request(.patch, path, headers: headers, body: #"{"price": 800}"#).status == 200)
             let addition = CatalogAPI.StockRequest(id: "green-tea", add: 2, idempotencyKey: "k")
-            for _ in 0..<2 { #expect(try await app.call(CatalogRPC.changeStock, addition, token: token).available == 3) }
+            for _ in 0..<2 {
+                #expect(try await app.call(CatalogRPC.changeStock, addition, token: token).available == 3)
+            }
             let file = TestUpload.raw("id,name\ngreen-tea,Sencha\n".utf8, contentType: "text/csv")
-            #expect(try await app.request(.post, "/admin/products/import", headers: headers, upload: file).status == 200)
+            #expect(
+                try await app.request(.post, "/admin/products/import", headers: headers, upload: file).status == 200)
             #expect(try await app.request(.delete, path, headers: headers).status == 204)
 
             let expected = CatalogProduct(

@@ -20,16 +20,22 @@ struct StockQueueTests {
     }
 
     private func ask(_ inventory: InventoryService, _ order: String, for units: Int64 = 1) async throws -> TryResult {
-        try await TryResult { try await inventory.reserve(InventoryServiceTests.lines([("wind-vane", units)]), for: order) }
+        try await TryResult {
+            try await inventory.reserve(InventoryServiceTests.lines([("wind-vane", units)]), for: order)
+        }
     }
 
     @Test func `a released unit goes to the head of the queue, not to a newcomer`() async throws {
         let inventory = try await inventory(units: 1)
         #expect(
-            try await [ask(inventory, "A"), ask(inventory, "C"), ask(inventory, "B")] == [.held, .queued(1), .queued(1)])
+            try await [ask(inventory, "A"), ask(inventory, "C"), ask(inventory, "B")] == [
+                .held, .queued(1), .queued(1),
+            ])
         try await inventory.release("A")
         #expect(
-            try await [ask(inventory, "D"), ask(inventory, "C"), ask(inventory, "B")] == [.queued(3), .queued(2), .held])
+            try await [ask(inventory, "D"), ask(inventory, "C"), ask(inventory, "B")] == [
+                .queued(3), .queued(2), .held,
+            ])
         try await inventory.commit("B")
         #expect(try await ask(inventory, "C") == .soldOut)
     }
