@@ -40,7 +40,19 @@ public enum BackgroundTables {
 }
 
 /// Executes each run as work on the partition key in its ID, which has the form of a saga's.
-private struct KeyedRuns: WorkflowHost {
+struct KeyedRuns: WorkflowHost {
+    /// The IDs of child runs keep only the first 200 bytes of a long ID, and these must include the key.
+    private static let maxEscapedKeyBytes: Int = 198
+
+    /// Returns the stored ID of a run, or throws `Problem` 400 for an invalid key.
+    static func id(_ keylessID: String, withKey key: String?) throws -> String {
+        let stored: String = key.map { KeyedSagaID.make(keylessID, key: $0) } ?? keylessID
+        guard KeyedSagaID.key(of: stored) == key, key?.utf8.contains(0) != true,
+            stored.utf8.count - keylessID.utf8.count - 2 <= maxEscapedKeyBytes
+        else { throw Problem.badRequest("The partition key is invalid, or too long.") }
+        return stored
+    }
+
     func execute(_ id: String, _ body: () async -> Void) async {
         await KeyScope.$key.withValue(KeyedSagaID.key(of: id)) { await body() }
     }
@@ -60,9 +72,6 @@ private struct KeyedRuns: WorkflowHost {
 }
 
 extension ComponentContext {
-    /// The IDs of child runs keep only the first 200 bytes of a long ID, and these must include the key.
-    private static let maxEscapedKeyBytes: Int = 198
-
     /// The number of jobs and workflows that an instance executes concurrently. No kind may take all of these slots, so a
     /// flood of slow ones does not delay the others.
     private static let maxRuns: Int = 320
@@ -126,11 +135,7 @@ extension ComponentContext {
             throw AppError("\(instance.component) does not declare the job or workflow '\(name)'")
         }
         let keylessID: String = try KeyedSagaID.plain(id, of: name)
-        let key: String? = try currentKey()
-        let stored: String = key.map { KeyedSagaID.make(keylessID, key: $0) } ?? keylessID
-        guard KeyedSagaID.key(of: stored) == key, key?.utf8.contains(0) != true,
-            stored.utf8.count - keylessID.utf8.count - 2 <= Self.maxEscapedKeyBytes
-        else { throw Problem.badRequest("The partition key is invalid, or too long.") }
+        let stored: String = try KeyedRuns.id(keylessID, withKey: currentKey())
         do {
             return try body(worker, stored, keylessID)
         } catch let error as WorkflowError {

@@ -42,17 +42,22 @@ public struct JobKind<Payload: Codable & Sendable>: Sendable {
 
     /// Enqueues a job from a migration or a command, which has the database of a component but does not run it.
     ///
-    /// The component finds the job within seconds, or at its next start. It must have no `partitionKey`, and
-    /// `BackgroundTables.migrations` must have run. The parameters are those of `ComponentContext.enqueue`.
+    /// The component finds the job within seconds, or at its next start. `BackgroundTables.migrations` must have run. The other
+    /// parameters are those of `ComponentContext.enqueue`.
     ///
+    /// - Parameter partitionKey: the key to which the job belongs, if the component has a `partitionKey`. The database must be
+    ///   that of the key's partition, and no resharding may be moving the key.
     /// - Throws: `Problem` 400 for an invalid key; `WorkflowError` for an invalid payload or tenant; `SQLError`.
-    public func enqueue(_ payload: Payload, key: String? = nil, delay: Duration = .zero, in sql: any SQLConnection)
-        throws
-    {
+    public func enqueue(
+        _ payload: Payload, key: String? = nil, partitionKey: String? = nil, delay: Duration = .zero,
+        in sql: any SQLConnection
+    ) throws {
         // This worker never runs, and writes only through the connection.
         let worker = try WorkflowWorker(database: MissingDatabase(of: name), owner: name)
+        if partitionKey != nil { worker.use(KeyedRuns()) }
         worker.register(job: name, retry: retry, timeout: timeout, limits: limits, tenant: tenant) { _, _ in }
-        let id: String = try KeyedSagaID.plain(key ?? ComponentContext.newJobKey(), of: name)
+        let keylessID: String = try KeyedSagaID.plain(key ?? ComponentContext.newJobKey(), of: name)
+        let id: String = try KeyedRuns.id(keylessID, withKey: partitionKey)
         try worker.replace(id, with: name, input: payload, delay: delay, in: sql)
     }
 }

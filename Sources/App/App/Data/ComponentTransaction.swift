@@ -44,27 +44,36 @@ typealias MarkedTransaction<Value: Sendable> = ComponentTransaction<MarkedWork<V
 
 extension ComponentTransaction where Output == SQLRow? {
     init<Value>(on database: any SQLDatabase, arrayBody: Shared.ArrayBody? = nil) where Input == MarkedWork<Value> {
-        self.init(on: database, key: { $0.id }, arrayBody: arrayBody) { works, sql, run in
-            // The markers at one position have the same text, and so become one statement.
-            let positions: Range<Int> = 0..<works.reduce(0) { max($0, $1.markers.count) }
-            var found: [SQLRow?] = works.map { _ in nil }
-            var newCounts: [Int] = works.map { $0.markers.count }
-            for position in positions {
-                let open: [(index: Int, lookUp: SQLQuery)] = works.indices.compactMap { index in
-                    position < newCounts[index] ? works[index].markers[position].lookUp.map { (index, $0) } : nil
-                }
-                for (item, rows) in zip(open, try sql.query(each: open.map { $0.lookUp })) where !rows.isEmpty {
-                    found[item.index] = rows[0]
-                    newCounts[item.index] = position
-                }
+        self.init(on: database, key: { $0.id }, arrayBody: arrayBody) { try MarkedWork.perform($0, in: $1, run: $2) }
+    }
+}
+
+extension MarkedWork {
+    /// Runs the works that are due, and returns for each of the others its first marker that exists.
+    ///
+    /// - Parameter run: does the works at these indices, and returns for each whether its markers are to be written.
+    static func perform(_ works: [MarkedWork], in sql: any SQLConnection, run: ([Int]) throws -> [Bool]) throws
+        -> [SQLRow?]
+    {
+        // The markers at one position have the same text, and so become one statement.
+        let positions: Range<Int> = 0..<works.reduce(0) { max($0, $1.markers.count) }
+        var found: [SQLRow?] = works.map { _ in nil }
+        var newCounts: [Int] = works.map { $0.markers.count }
+        for position in positions {
+            let open: [(index: Int, lookUp: SQLQuery)] = works.indices.compactMap { index in
+                position < newCounts[index] ? works[index].markers[position].lookUp.map { (index, $0) } : nil
             }
-            let due: [Int] = works.indices.filter { found[$0] == nil }
-            for (index, isDone) in zip(due, try run(due)) where !isDone { newCounts[index] = 0 }
-            for position in positions {
-                let new: [Int] = works.indices.filter { position < newCounts[$0] }
-                try sql.execute(each: new.compactMap { try works[$0].markers[position].insertion?() })
+            for (item, rows) in zip(open, try sql.query(each: open.map { $0.lookUp })) where !rows.isEmpty {
+                found[item.index] = rows[0]
+                newCounts[item.index] = position
             }
-            return found
         }
+        let due: [Int] = works.indices.filter { found[$0] == nil }
+        for (index, isDone) in zip(due, try run(due)) where !isDone { newCounts[index] = 0 }
+        for position in positions {
+            let new: [Int] = works.indices.filter { position < newCounts[$0] }
+            try sql.execute(each: new.compactMap { try works[$0].markers[position].insertion?() })
+        }
+        return found
     }
 }

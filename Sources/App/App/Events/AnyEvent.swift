@@ -1,4 +1,5 @@
 public import ApusMessaging
+public import ApusObservability
 
 /// A kind of event, which one component publishes and any number of others handle.
 ///
@@ -76,5 +77,22 @@ extension SQLConnection {
         let body: [UInt8] = try JSONCoding.encode(forStorage: payload)
         guard key != nil else { return try Outbox.add(body: body, to: event.topic, in: self) }
         try Outbox.add(Message(key: key, body: body), to: event.topic, in: self)
+    }
+
+    /// Publishes several events in their order, like `publish(_:_:key:)`, with one call of `Outbox.add(each:to:in:)`.
+    ///
+    /// - Parameters:
+    ///   - key: returns the key of an event.
+    ///   - id: returns the ID of its message, by which subscribers recognize a duplicate. The default is a new one.
+    ///   - trace: returns the span that has caused it, because the body of a batch has no active one.
+    /// - Throws: as `publish(_:_:key:)`, and then publishes none.
+    public func publish<Payload>(
+        _ event: Event<Payload>, each payloads: [Payload], key: (Payload) -> String? = { _ in nil },
+        id: (Payload) -> String? = { _ in nil }, trace: (Payload) -> TraceContext? = { _ in nil }
+    ) throws {
+        let messages: [Message] = try payloads.map {
+            Message(id: id($0), key: key($0), body: try JSONCoding.encode(forStorage: $0)).carrying(trace($0))
+        }
+        try Outbox.add(each: messages, to: event.topic, in: self)
     }
 }

@@ -14,7 +14,9 @@ enum KeyedSagaID {
         return "\(name)/\(id)"
     }
 
-    static func make(_ id: String, key: String) -> String { "/\(URLCoding.escape(key))/\(id)" }
+    static func make(_ id: String, key: String) -> String {
+        "/\(key.utf8.allSatisfy(isLetterOrDigit) ? key : URLCoding.escape(key))/\(id)"
+    }
 
     /// Returns the ID with which a saga named `name` was started.
     static func id(in stored: String, of name: String) -> String {
@@ -27,7 +29,15 @@ enum KeyedSagaID {
     static func key(of id: String) -> String? {
         let slash = UInt8(ascii: "/")
         guard id.utf8.first == slash else { return nil }
-        return URLCoding.decodeField(Array(id.utf8.dropFirst().prefix { $0 != slash }))
+        let escaped: Substring.UTF8View = id[...].utf8.dropFirst().prefix { $0 != slash }
+        if escaped.allSatisfy(isLetterOrDigit) { return String(decoding: escaped, as: UTF8.self) }
+        return URLCoding.decodeField(Array(escaped))
+    }
+
+    /// Most keys have only such bytes, and need none of Foundation's slow conversions.
+    private static func isLetterOrDigit(_ byte: UInt8) -> Bool {
+        (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(byte)
+            || (UInt8(ascii: "a")...UInt8(ascii: "z")).contains(byte | 0x20)
     }
 }
 

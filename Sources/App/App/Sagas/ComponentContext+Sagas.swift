@@ -17,8 +17,27 @@ extension ComponentContext {
         _ name: String, of state: State.Type, checkpoints: SagaCheckpoints = .everyStep, steps: [SagaStep<State>],
         ended: (@Sendable (State, SagaOutcome, any SQLConnection) throws -> Void)? = nil
     ) -> SagaHandle<State> {
+        saga(name, checkpoints: checkpoints, steps: steps, atEnd: ended.map { Self.writes(ending: name, with: $0) })
+    }
+
+    /// Declares a saga like `saga(_:of:checkpoints:steps:ended:)`, with one call for all sagas that end together.
+    ///
+    /// - Parameter endedEach: gets 1 to 256 sagas, so that their statements can be batched. If it throws, it runs again with fewer.
+    public func saga<State>(
+        _ name: String, of state: State.Type, checkpoints: SagaCheckpoints = .everyStep, steps: [SagaStep<State>],
+        endedEach: @escaping @Sendable ([EndedSaga<State>], any SQLConnection) throws -> Void
+    ) -> SagaHandle<State> {
+        let writes = SagaWrites<SagaEnd<State>> { ends, sql in
+            try endedEach(ends.map { EndedSaga(state: $0.state, status: $0.status, trace: $0.trace) }, sql)
+        }
+        return saga(name, checkpoints: checkpoints, steps: steps, atEnd: writes)
+    }
+
+    private func saga<State>(
+        _ name: String, checkpoints: SagaCheckpoints, steps: [SagaStep<State>], atEnd: SagaWrites<SagaEnd<State>>?
+    ) -> SagaHandle<State> {
         var saga = Saga<State>(name, steps: steps)
-        if let ended { saga.writesAtEnd = Self.writes(ending: name, with: ended) }
+        saga.writesAtEnd = atEnd
         if checkpoints != .everyStep, let step = steps.first(where: { !$0.onlyReadsState }) {
             let error = AppError(
                 "the step '\(step.name)' may change the state, so the saga '\(name)' must save it after every step")
@@ -41,6 +60,10 @@ extension ComponentContext {
         var saga: Saga<State> = saga
         // The state is then not decoded and encoded for each step.
         if saga.steps.allSatisfy(\.onlyReadsState) { saga.hasFixedState = true }
+        if saga.hasFixedState, saga.encodeFixedState == nil, (try? TypeSchema.of(State.self))?.isPlainJSON == true {
+            // It cannot fail, because a start has just encoded the state in the same way for its fingerprint.
+            saga.encodeFixedState = { (try? JSONCoding.encodeQuickly($0)) ?? [] }
+        }
         let coordinator: SagaCoordinator = parts.coordinator ?? makeCoordinator()
         if coordinator.outlines.isEmpty, let limits = parts.sagaLimits { follow(limits, in: coordinator) }
         declare("the saga '\(saga.name)'") { parts in
@@ -120,5 +143,17 @@ struct SagaLimits: Sendable {
     func apply(to coordinator: SagaCoordinator) {
         if let maxConcurrent { coordinator.update(maxConcurrent: max(1, maxConcurrent.value)) }
         if let overdueSeconds { coordinator.update(overdueAfter: .seconds(overdueSeconds.value)) }
+    }
+}
+
+extension TypeSchema {
+    /// Whether Foundation reads what the faster `JSONCoding` writes for this type. They differ in dates, for example.
+    fileprivate var isPlainJSON: Bool {
+        switch self {
+        case .bool, .integer, .string, .enumeration: true
+        case .array(let element): element.isPlainJSON
+        case .structure(let structure): structure.fields.allSatisfy(\.schema.isPlainJSON)
+        default: false
+        }
     }
 }

@@ -10,6 +10,14 @@ enum RunID {
 
     static func lookUp(_ id: String) -> SQLQuery { "SELECT fingerprint FROM apus_saga_ids WHERE id = \(id)" }
 
+    /// Finds the record of either ID. A saga from before its component had a key has the plain one.
+    static func lookUp(_ id: String, or plainID: String) -> SQLQuery {
+        """
+        SELECT fingerprint FROM apus_saga_ids WHERE id = \(id)
+        UNION ALL SELECT fingerprint FROM apus_saga_ids WHERE id = \(plainID)
+        """
+    }
+
     static func insertion(_ id: String, fingerprint: String, key: String?) -> SQLQuery {
         // A statement that is put together with `SQLQuery.trailing` would cost each start further allocations.
         guard let key else { return "INSERT INTO apus_saga_ids (id, fingerprint) VALUES (\(id), \(fingerprint))" }

@@ -16,7 +16,7 @@ public final class SagaHandle<State: Codable & Sendable>: Sendable {
     public let coordinator: SagaCoordinator
 
     private let saga: Saga<State>
-    private let app: ComponentContext
+    let app: ComponentContext
     private let former: FormerSagas
     private let starts: MarkedTransaction<Void>
     private let waiters: Locked<[String: [Signal<SagaStatus>]]> = Locked([:])
@@ -49,6 +49,13 @@ public final class SagaHandle<State: Codable & Sendable>: Sendable {
     public func start(
         id: String, _ state: State, writes: @escaping @Sendable (any SQLConnection) throws -> Void = { _ in }
     ) async throws -> Bool {
+        try await start(id: id, state: state) { key, markers in
+            try await starts(MarkedWork<Void>(id: key, markers: markers, value: ()), writes)
+        }
+    }
+
+    /// - Parameter commit: gets the stored ID, and writes the markers unless one exists, which it then returns.
+    func start(id: String, state: State, commit: (String, [Marker]) async throws -> SQLRow?) async throws -> Bool {
         try CallerTag.checkIsNamed(for: "the start of a saga")
         let scope = try app.currentKey()
         let key = try newID(of: id)
@@ -58,16 +65,12 @@ public final class SagaHandle<State: Codable & Sendable>: Sendable {
         let suffix: String = RunID.callerSuffix
         let fingerprint: String = try Fingerprint.of(state) + suffix
         // The ID outlives the saga's row, because the peers' barriers would skip the steps of a second saga with it.
-        let own = Marker(lookUp: RunID.lookUp(key)) { RunID.insertion(key, fingerprint: fingerprint, key: scope) }
-        let markers: [Marker] =
-            try scope == nil
-            ? [own] : [Marker(lookUp: RunID.lookUp(KeyedSagaID.plain(id, of: saga.name))), own]
+        let lookUp: SQLQuery =
+            try scope == nil ? RunID.lookUp(key) : RunID.lookUp(key, or: KeyedSagaID.plain(id, of: saga.name))
+        let own = Marker(lookUp: lookUp) { RunID.insertion(key, fingerprint: fingerprint, key: scope) }
         let earlier: String? = try await coordinator.start(
             saga, id: key, state: state,
-            committing: { insertion in
-                let work = MarkedWork<Void>(id: key, markers: markers + [Marker(insertion: insertion)], value: ())
-                return try await starts(work, writes)?.decode(at: 0, as: String.self)
-            })
+            committing: { try await commit(key, [own, Marker(insertion: $0)])?.decode(at: 0, as: String.self) })
         guard let earlier, earlier != fingerprint else { return earlier == nil }
         // A former fingerprint has no suffix, so only the state can be compared.
         let isFormer: Bool = Fingerprint.isFormer(earlier)

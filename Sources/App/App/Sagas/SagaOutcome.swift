@@ -27,15 +27,22 @@ public struct SagaOutcome: Codable, Hashable, Sendable {
     init(id: String, _ status: SagaStatus) {
         self.id = id
         phase = Phase(rawValue: status.phase.rawValue) ?? .running
-        guard phase == .compensated else {
-            reason = nil
-            return
-        }
+        reason = phase == .compensated ? status.rejection ?? "The step \(status.failedStep ?? "") failed." : nil
+    }
+}
+
+extension SagaStatus {
+    /// The name of the step whose failure has made the saga compensate; nil if there is none.
+    public var failedStep: String? {
         // The coordinator stores the name of the step, and the description of its error.
-        let error = status.error ?? ""
-        let step = status.steps.first { error.hasPrefix("\($0.name): ") }?.name ?? ""
-        let problem: Substring.UTF8View = error[...].utf8.dropFirst(step.isEmpty ? 0 : step.utf8.count + 2)
-        reason = Self.detail(ofClientProblem: problem) ?? "The step \(step) failed."
+        error.flatMap { error in steps.first { error.hasPrefix("\($0.name): ") }?.name }
+    }
+
+    /// The detail of the 4xx `Problem` that has rejected a step, which users may see; nil after any other failure.
+    public var rejection: String? {
+        error.flatMap {
+            Self.detail(ofClientProblem: $0[...].utf8.dropFirst(failedStep.map { $0.utf8.count + 2 } ?? 0))
+        }
     }
 
     /// Reads `4xx TITLE: DETAIL`. A regular expression would cost an eighth of a rejected request.

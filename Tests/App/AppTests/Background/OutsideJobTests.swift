@@ -22,6 +22,14 @@ struct OutsideJobTests {
         }
     }
 
+    @Test func `a job of a command belongs to its partition key`() async throws {
+        let database = try SQLiteDatabase.inMemory()
+        try await database.migrate(Letters.migrations)
+        try await database.transaction { try Letters.post.enqueue("all", key: "box", partitionKey: "a/b", in: $0) }
+        let keys = try await database.query("SELECT id, partition_key FROM apus_workflow_keys").map(\.values)
+        #expect(keys == [[.text("/a%2Fb/post/box"), .text("a/b")]])
+    }
+
     @Test func `a job that a migration has enqueued runs once the component does`() async throws {
         try await Office.test(startingAt: Date(timeIntervalSinceNow: 3_600)) { app in
             try await app.settled()
