@@ -28,6 +28,7 @@ struct Dashboard: Component {
         let buyers = PublicPages(
             name: "Apus Shop", tabs: [ConsoleTab(title: "Shop", path: "/"), ConsoleTab(title: "Sale", path: "/sale")])
         app.router.get("/sale") { _, _ in buyers.response(await pages.sale(isPublic: true), at: "/sale") }
+        OrderCSV.addRoute(to: app)
         try Storefront.add(to: app, overview: overview)
 
         let operators = PublicPages(
@@ -36,7 +37,7 @@ struct Dashboard: Component {
         app.internalRoutes { router in
             settings.addRoutes(to: router)
             router.get("/internal/overdue") { _, _ in
-                try Response.json(try await overview.overdueOrders(limit: OrderRoutes.maxRecent))
+                try Response.json(try await overview.overdueOrders(limit: OrderRPC.maxRecent))
             }
             for (verb, kind) in [("retry", SagaIntervention.Kind.retried), ("resolve", .resolved)] {
                 router.post(RouterPath("/internal/overdue/:id/:step/" + verb)) { request, context -> Response in

@@ -42,14 +42,11 @@ struct RecentOrder: Codable, Sendable {
         /// The error of its last attempt.
         let error: String?
         let byHand: ByHand?
-        /// The token that an operator needs to run the step by hand.
-        let fencingToken: Int64?
 
         enum CodingKeys: String, CodingKey {
             case step, error
             case overdueSince = "overdue_since"
             case byHand = "by_hand"
-            case fencingToken = "fencing_token"
         }
     }
 

@@ -46,13 +46,13 @@ struct OrderEvent: Codable, Sendable, Equatable {
 
     /// The ID of its message and its mail, which stays the same when the event is published again.
     var id: String { orderID + "." + kind.rawValue }
+}
 
-    static func addToOutbox(_ events: [OrderEvent], in connection: any SQLConnection) throws {
-        let headers = ["content-type": "application/json"]
-        let messages = try events.map {
-            Message(id: $0.id, key: $0.orderID, body: try JSONCoding.encodeQuickly($0), headers: headers).carrying(
-                $0.trace)
-        }
-        try Outbox.add(each: messages, to: event.name, in: connection)
+extension OrderEvent {
+    init(placing new: OrderStore.NewOrder) {
+        let order: Order = new.order
+        self.init(
+            kind: .placed, orderID: order.id, userID: order.userID, time: order.createdAt, total: order.total,
+            currency: order.currency, lines: order.lines, hasAddress: new.hasAddress, trace: new.trace)
     }
 }

@@ -29,18 +29,15 @@ protocol SharedSessions: Sendable {
 /// The orders of all deployments. `place`, `orders` and `order` replace those of `OrderService`.
 protocol SharedOrders: Sendable {
     func place(
-        user: String, card: CardNumber?, to address: Address?, key: IdempotencyKey?, if condition: CartCondition?,
-        waitingRoom: WaitingRoom
-    ) async throws -> OrderService.Placement
+        user: String, card: CardNumber?, to address: Address?, key: IdempotencyKey?, if condition: CartCondition?
+    )
+        async throws -> OrderService.Placement
     func orders(of user: String, limit: Int, after cursor: String?) async throws -> OrderService.Page
     func order(_ id: String, of user: String, waiting wait: Duration) async throws -> OrderAPI.OrderResponse
-    func publishRefund(of id: String, in orders: OrderStore, reason: String, restocks: Bool) async throws
+    func publishRefund(of id: String, reason: String, restocks: Bool) async throws
     func forget(_ user: String) async throws
     /// Returns a 409 for an order that is known here but not stored here, and otherwise nil.
     func whyMissing(_ id: String) async throws -> Problem?
-    /// Returns a service that runs the sagas once the stock is known.
-    func delaying(_ sagas: any Service) -> any Service
-    func serve(in app: ComponentContext, waitingRoom: WaitingRoom)
 }
 
 /// The stock of all deployments, as the home partition uses it.

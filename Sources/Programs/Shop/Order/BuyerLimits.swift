@@ -6,7 +6,7 @@ struct BuyerLimits: Sendable, Equatable {
     /// The maximum number of pending orders.
     var maxOpen = 0
     var maxPerMinute = 0
-    /// The maximum number of orders in the last hour that reserved stock and did not pay for it.
+    /// The maximum number of orders in the last hour that reserved stock, and whose payment then failed.
     var maxUnpaidPerHour = 0
     /// By product, the maximum number of units in all of a buyer's orders that are not cancelled.
     var maxUnits: [String: Int64] = [:]

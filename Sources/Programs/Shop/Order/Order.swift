@@ -1,4 +1,3 @@
-import ApusObservability
 import ApusSQL
 
 /// A purchase, with the prices at the time when it was placed.
@@ -23,6 +22,8 @@ struct Order: Codable, Sendable, Equatable {
     let lines: [OrderLine]
     /// Milliseconds since 1970.
     let createdAt: Int64
+
+    var quantities: [StockClaim.Line] { lines.map { StockClaim.Line(productID: $0.productID, quantity: $0.quantity) } }
 }
 
 /// A line of an order, with the product's name and price at the time when the order was placed.
@@ -40,7 +41,6 @@ struct OrderLine: Codable, Sendable, Equatable {
         case total
         case unitPrice = "unit_price"
     }
-
 }
 
 extension [OrderLine] {

@@ -1,8 +1,28 @@
 import ApusApp
 import ApusSecurity
 
-/// The bodies of the order service's routes. Coding keys are in alphabetical order, which saves the encoder from sorting them.
+/// The inputs and outputs of the order service's API. Coding keys are in alphabetical order, which saves the encoder from sorting them.
 enum OrderAPI {
+    /// The number of orders on a page, unless the request has a `limit`.
+    static let defaultPage: Int = 20
+
+    struct Listing: Codable, Sendable {
+        var limit: Int?
+        /// The `nextCursor` of the previous page.
+        var cursor: String?
+    }
+
+    struct Lookup: Codable, Sendable {
+        let id: String
+        /// How long to delay the response while the order is pending.
+        var waitMilliseconds: Int?
+
+        enum CodingKeys: String, CodingKey {
+            case id
+            case waitMilliseconds = "wait_ms"
+        }
+    }
+
     /// The current state of an order. It has the steps in `GET /orders/{id}`, but not in `GET /orders`.
     struct OrderResponse: Codable, Sendable {
         let id: String
@@ -40,32 +60,41 @@ enum OrderAPI {
 
     struct ListResponse: Codable, Sendable {
         let orders: [OrderResponse]
-        /// Null on the last page, and not absent.
-        let nextCursor: String?
+        /// Null on the last page.
+        @Nullable var nextCursor: String?
 
         enum CodingKeys: String, CodingKey {
             case nextCursor = "next_cursor"
             case orders
-        }
-
-        func encode(to encoder: any Encoder) throws {
-            var container = encoder.container(keyedBy: CodingKeys.self)
-            try container.encode(nextCursor, forKey: .nextCursor)
-            try container.encode(orders, forKey: .orders)
         }
     }
 }
 
 struct OrderRequest: Codable, Sendable {
     /// Optional if the total is 0.
-    let cardNumber: String?
+    var cardNumber: String?
     /// The total that the buyer saw, in minor units.
-    let expectedTotal: Int64?
-    let address: Address?
+    var expectedTotal: Int64?
+    var address: Address?
+    /// The header `Idempotency-Key`.
+    var key: String?
+    /// The header `If-Match`, with the entity tag of the cart that the buyer saw.
+    var ifMatch: String?
 
     enum CodingKeys: String, CodingKey {
         case address
         case cardNumber = "card_number"
         case expectedTotal = "expected_total"
+        case key = "idempotency_key"
+        case ifMatch = "if_match"
+    }
+}
+
+extension Int {
+    /// Returns the value of a request's parameter, or throws `Problem` 400 if it is out of range.
+    func checked(_ name: String, in range: ClosedRange<Int>) throws -> Int {
+        if range.contains(self) { return self }
+        throw Problem.badRequest(
+            "\"\(name)\" must be a whole number from \(range.lowerBound) to \(range.upperBound).", field: name)
     }
 }

@@ -12,6 +12,10 @@ struct OrderDraft: Codable, Sendable {
             "CREATE TABLE order_drafts (user_id TEXT PRIMARY KEY, order_id TEXT NOT NULL, draft BLOB NOT NULL)"
         ])
 
+    /// Settles the draft of a buyer, in case its request has failed to do so.
+    static let job: JobKind<Buyer> = JobKind(
+        "settle-draft", retry: RetryPolicy(maxAttempts: .max, maxDelay: .seconds(5)))
+
     let order: Order
     let state: OrderSagaState
     let key: String?
@@ -36,20 +40,7 @@ struct OrderDraft: Codable, Sendable {
     }
 
     static func find(of user: String, in connection: any SQLConnection) throws -> OrderDraft? {
-        try connection.queryOne("SELECT draft FROM order_drafts WHERE user_id = \(user)").map(decode)
-    }
-
-    /// Returns the oldest drafts whose IDs are not in `ids`.
-    static func find(outside ids: Range<String>, limit: Int, in connection: any SQLConnection) throws -> [OrderDraft] {
-        try connection.query(
-            """
-            SELECT draft FROM order_drafts WHERE order_id < \(ids.lowerBound) OR order_id >= \(ids.upperBound)
-            ORDER BY order_id LIMIT \(limit)
-            """
-        ).map(decode)
-    }
-
-    private static func decode(_ row: SQLRow) throws -> OrderDraft {
-        try JSONDecoder().decode(OrderDraft.self, from: Data(row.decode("draft", as: [UInt8].self)))
+        let bytes: [UInt8]? = try connection.queryValue("SELECT draft FROM order_drafts WHERE user_id = \(user)")
+        return try bytes.map { try JSONDecoder().decode(OrderDraft.self, from: Data($0)) }
     }
 }

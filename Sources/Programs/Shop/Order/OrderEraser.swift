@@ -15,21 +15,21 @@ struct OrderEraser: Sendable {
         var last: String?
         repeat {
             let ids: [String] = try await store.orders(of: user, before: last, limit: Self.pageSize).map(\.id)
-            if !ids.isEmpty { _ = try await payments.call(PaymentRPC.forget, ids) }
+            if !ids.isEmpty { _ = try await payments.call(PaymentRPC.forget, .init(userID: user, orderIDs: ids)) }
             last = ids.last
         } while last != nil
         try await shared?.forget(user)
         if isOpen { throw Problem.conflict("The user has an open order.") }
     }
 
-    /// Returns the reason of a cancellation without the card's digits and the merchant's words.
+    /// Returns the reason of a cancellation without the merchant's words, and the card's digits that old orders have.
     static func anonymized(_ reason: String) -> String {
         if reason.hasPrefix("The card ending in") { return "The card was declined." }
         let isMerchants: Bool = reason.hasPrefix(Refund.reasonPrefix) && !reason.hasPrefix(Refund.duplicateReason)
         return isMerchants ? Refund.orderReason(nil) : reason
     }
 
-    /// Returns whether a draft, a saga or a refund of the user is still open.
+    /// Returns whether a draft, an order or a refund of the user is still open.
     private static func erase(_ user: String, in connection: any SQLConnection) throws -> Bool {
         let own: SQLQuery = "FROM orders WHERE user_id = \(user)"
         try connection.execute("DELETE FROM order_addresses WHERE user_id = \(user)")
@@ -38,26 +38,17 @@ struct OrderEraser: Sendable {
             "UPDATE orders SET fingerprint = \([UInt8]([0])) WHERE user_id = \(user) AND fingerprint IS NOT NULL")
         try connection.execute(
             "UPDATE refunds SET reason = NULL WHERE ended_at IS NOT NULL AND order_id IN (SELECT id \(own))")
+        for row in try connection.query("SELECT id, reason \(own) AND reason IS NOT NULL") {
+            let old: String = try row.decode(at: 1)
+            let new: String = anonymized(old)
+            if new != old { try connection.execute("UPDATE orders SET reason = \(new) WHERE id = \(row.values[0])") }
+        }
         let open: SQLRow? = try connection.queryOne(
             """
             SELECT 1 FROM order_drafts WHERE user_id = \(user) UNION ALL
-            SELECT 1 FROM apus_sagas WHERE ended_at_ms IS NULL AND id IN (SELECT id \(own)) UNION ALL
+            SELECT 1 \(own) AND status = 'pending' UNION ALL
             SELECT 1 FROM refunds WHERE ended_at IS NULL AND order_id IN (SELECT id \(own)) LIMIT 1
             """)
-        // An open saga would save its error again, and only the order's reason shows which text to replace in it.
-        guard open == nil else { return true }
-        for row in try connection.query("SELECT id, reason \(own) AND reason IS NOT NULL") {
-            let id: String = try row.decode(at: 0)
-            let old: String = try row.decode(at: 1)
-            let new: String = anonymized(old)
-            guard new != old else { continue }
-            try connection.execute("UPDATE orders SET reason = \(new) WHERE id = \(id)")
-            try connection.execute(
-                """
-                UPDATE apus_sagas SET error = REPLACE(error, \(old), \(new)), steps = REPLACE(steps, \(old), \(new))
-                WHERE id = \(id)
-                """)
-        }
-        return false
+        return open != nil
     }
 }

@@ -1,6 +1,3 @@
-import ApusApp
-import ApusObservability
-
 /// All data that the saga of an order needs. It is written once, with the order.
 ///
 /// It holds a token for the card, never its number. It is a class, because every step passes it on several times.
@@ -8,7 +5,7 @@ final class OrderSagaState: Codable, Sendable {
     let orderID: String
     let userID: String
     let cartVersion: Int64
-    let lines: [Cart.Line]
+    let lines: [StockClaim.Line]
     let total: Int64
     let currency: String
     let cardToken: String
@@ -17,25 +14,17 @@ final class OrderSagaState: Codable, Sendable {
         orderID = order.id
         userID = order.userID
         self.cartVersion = cartVersion
-        lines = order.lines.map { Cart.Line(productID: $0.productID, quantity: $0.quantity) }
+        lines = order.quantities
         total = order.total
         currency = order.currency
         self.cardToken = cardToken
     }
 
-    var reservation: InventoryAPI.ReserveRequest { InventoryAPI.ReserveRequest(orderID: orderID, lines: lines) }
+    var checkout: CartRPC.Checkout { CartRPC.Checkout(orderID: orderID, userID: userID, version: cartVersion) }
+    var goods: InventoryRPC.Goods { InventoryRPC.Goods(orderID: orderID, userID: userID, lines: lines) }
 
-    private static let userMember: [UInt8] = Array(#""userID":""#.utf8)
-
-    /// Returns the user of a stored state. Members are sorted, so it is last.
-    static func userID(in stored: [UInt8]) -> String? {
-        let text: ArraySlice<UInt8> = stored.dropLast(2)
-        if let quote = text.lastIndex(of: UInt8(ascii: "\"")),
-            text[...quote].suffix(userMember.count) == userMember[...]
-        {
-            return String(decoding: text[(quote + 1)...], as: UTF8.self)
-        }
-        return userID(inUnsorted: stored)
+    var payment: PaymentRPC.Payment {
+        PaymentRPC.Payment(
+            orderID: orderID, userID: userID, amount: Money(total), currency: currency, cardToken: cardToken)
     }
-
 }

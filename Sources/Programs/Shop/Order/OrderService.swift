@@ -1,40 +1,51 @@
 import ApusApp
-import ApusCoordination
+import ApusCache
+import ApusObservability
 import ApusSecurity
 
-/// The operations on the orders of one database, independent of HTTP.
+/// The way of an order, in the sequence of this file:
+///
+/// 1. `POST /orders` reads the cart, and exchanges the card for a token.
+/// 2. One commit stores the order, its saga and the event `placed`. The request then has its response.
+/// 3. The saga takes the cart, reserves the goods, charges the card and sells the goods, or undoes what it has done.
+/// 4. The saga's last commit confirms or cancels the order, and publishes that.
+///
+/// The `Mailer` sends a mail for each of the two events.
 final class OrderService: Sendable {
+    let app: ComponentContext
+    let settings: OrderSettings
     let store: OrderStore
+    let saga: SagaHandle<OrderSagaState>
     let open: OpenOrders
-    let sagaSteps: OrderSteps
-    let coordinator: SagaCoordinator
-    let saga: Saga<OrderSagaState>
-    private let starter: SagaStarter<OrderSagaState, OrderStore.NewOrder, OrderStore.Obstacle>
-    let fingerprint: CardFingerprint
-    let clock: WallClock
-    let settings: @Sendable () -> OrderSettings
+    /// The orders that were accepted a moment ago, by ID. Their buyers ask for the outcome next, which then needs no query.
+    let justAccepted: LocalCache<String, Order>
+    let carts: Peer
+    let inventory: Peer
+    let payments: Peer
+    private let start: BatchedSagaStart<OrderSagaState, OrderStore.NewOrder>
+    private let fingerprint: CardFingerprint
 
-    init(steps: OrderSteps, config: ConfigCenter, retention: Duration?, in app: ComponentContext) {
-        sagaSteps = steps
-        store = steps.store
-        clock = steps.clock
+    var clock: WallClock { app.clock }
+
+    init(in app: ComponentContext) throws {
+        self.app = app
+        settings = OrderSettings(in: app)
+        store = OrderStore(database: app.database, partition: app.partition)
+        carts = app.peer(Carts.self)
+        inventory = app.peer(Inventory.self)
+        payments = app.peer(Payments.self)
         fingerprint = CardFingerprint(key: app.key)
-        settings = OrderSettings.reader(of: config)
-        var limits = SagaCoordinator.Settings()
-        // Sagas are kept longer than `retention`, because `OrderRetention` must first check each against its order.
-        limits.retention = Self.sagaRetention + (retention ?? .zero)
-        limits.maxConcurrent = settings().maxRunning
-        coordinator = SagaCoordinator(
-            database: steps.store.database, owner: app.sagaOwner, settings: limits,
-            wallClock: { steps.clock.milliseconds }, logger: app.logger)
-        saga = OrderSaga.definition(steps)
-        coordinator.register(saga)
-        app.partition?.admit(sagasOf: coordinator) { OrderSagaState.userID(in: $1) }
-        self.open = OpenOrders(store: steps.store, concurrency: limits.maxConcurrent)
-        coordinator.onEnd(open.ended)
-        starter = coordinator.batchedStart(saga, key: { $0.order.userID }, OrderStore.accept)
-        coordinator.onResolve { try Self.endOrder($1, resolving: $0, at: steps.clock.milliseconds, in: $2) }
+        justAccepted = LocalCache(maxWeight: 4_096, time: app.time)
+        app.configureSagas(
+            maxConcurrent: settings.maxRunning, overdueSeconds: settings.overdueSeconds,
+            retention: try app.dependency(ShopSettings.dependency).retention ?? .seconds(90 * 86_400))
+        saga = Self.declareSaga(in: app, carts: carts, inventory: inventory, payments: payments)
+        start = saga.batchedStart(key: { $0.order.userID }) { try Self.accept($0, in: $1) }
+        self.open = OpenOrders(store: store, maxRunning: settings.maxRunning, time: app.time)
+        saga.coordinator.onEnd { [open] _ in open.ended() }
     }
+
+    // MARK: 1. The request
 
     struct Placement: Sendable {
         let order: Order
@@ -51,149 +62,99 @@ final class OrderService: Sendable {
         }
     }
 
-    /// How long the steps of a finished order remain visible.
-    private static let sagaRetention: Duration = .seconds(90 * 86_400)
     /// The maximum number of attempts of a request that conflicts with concurrent requests of the same user.
-    private static let maxRounds = 8
+    private static let maxRounds: Int = 8
+
+    /// - Parameter shared: the orders of all sites, which choose the site that calls `place`; nil for a standalone shop.
+    func exposePlacing(through shared: (any SharedOrders)?) {
+        app.expose(OrderRPC.place, to: .buyers(.orders)) { [self] request in
+            let user: String = try Caller.current.user
+            let key: IdempotencyKey? = try request.key.map { try IdempotencyKey(header: $0) }
+            let card: CardNumber? = try request.cardNumber.map { try CardNumber($0, field: "card_number") }
+            let address: Address? = try request.address?.validated()
+            let condition = CartCondition(
+                tags: try CartTag.parse(ifMatch: request.ifMatch.map { [$0] } ?? []), total: request.expectedTotal)
+            let placed: Placement =
+                if let shared {
+                    try await shared.place(user: user, card: card, to: address, key: key, if: condition)
+                } else {
+                    try await place(user: user, card: card, to: address, key: key, if: condition)
+                }
+            return Reply(
+                placed.response, status: placed.isNew ? .created : .ok,
+                headers: ["Location": "/orders/\(placed.order.id)"])
+        }
+    }
 
     /// Accepts an order for what is in the user's cart now. Its saga runs on after this returns.
     ///
-    /// - Parameter card: may be nil if the total is 0.
-    /// - Parameter key: makes a repetition of the same request return the same order.
-    /// - Parameter condition: with one, the cart is taken before the order exists.
-    /// - Throws: `Problem`: 409 `cart-changed`; 502; 422 for an empty cart or a key that was used with another card; those of `BuyerLimits`; 503.
+    /// - Parameters:
+    ///   - card: may be nil if the total is 0.
+    ///   - key: makes a repetition of the same request return the same order. It is stored with the order, so it never expires.
+    ///   - condition: with one, the cart is taken before the order exists; see `OrderDraft`.
+    /// - Throws: `Problem`: 409 `cart-changed`; 422 for an empty cart or a key that was used with another card; those of
+    ///   `BuyerLimits`; 502; 503.
     func place(
         user: String, card: CardNumber?, to address: Address?, key: IdempotencyKey?, if condition: CartCondition? = nil
-    ) async throws
-        -> Placement
-    {
-        let attempt = key.map { OrderStore.Attempt(key: $0, fingerprint: fingerprint(card, address)) }
+    ) async throws -> Placement {
+        let attempt: OrderStore.Attempt? = key.map { .init(key: $0, fingerprint: fingerprint(card, address)) }
         do {
             for _ in 0..<Self.maxRounds {
-                let placed = try await coordinator.withCapacity(maxWait: open.maxAdmissionWait) {
-                    try await placeOnce(user, card, address, attempt, condition)
+                let placed: Placement? = try await saga.withCapacity(maxWait: open.maxAdmissionWait) {
+                    try await placeOnce(user: user, card: card, to: address, attempt: attempt, if: condition)
                 }
                 if let placed { return placed }
             }
-        } catch {
-            return try await placeAgain(attempt, of: user, after: error)
+            throw Problem.unavailable("Your cart keeps changing.", policy: "order.cart", retryAfter: .seconds(1))
+        } catch let problem as Problem {
+            // A repetition is usually rejected, because its order has emptied the cart.
+            guard let key, let earlier = try await store.order(of: user, key: key) else { throw problem }
+            return try await repetition(of: earlier.order, fingerprint: earlier.fingerprint, by: attempt)
         }
-        return try await placeAgain(attempt, of: user, after: Self.cartKeepsChanging)
-    }
-
-    private static let cartKeepsChanging: any Error = Problem.unavailable(
-        "Your cart keeps changing.", policy: "order.cart", retryAfter: .seconds(1))
-
-    private static let cardIsMissing: any Error = FieldErrors.fail("card_number", "is required unless the total is 0")
-
-    // The rare paths are not inlined, because their values would enlarge the async frame of every order.
-
-    /// Returns the existing order for a retry that was rejected, usually because that order has emptied the cart.
-    @inline(never)
-    private func placeAgain(_ attempt: OrderStore.Attempt?, of user: String, after error: any Error) async throws
-        -> Placement
-    {
-        guard error is Problem, let attempt, let found = try await store.order(of: user, key: attempt.key) else {
-            throw error
-        }
-        return try await repeated(found.order, found.fingerprint, attempt)
     }
 
     /// Returns nil if the cart has to be read again.
     private func placeOnce(
-        _ user: String, _ card: CardNumber?, _ address: Address?, _ attempt: OrderStore.Attempt?,
-        _ condition: CartCondition?
+        user: String, card: CardNumber?, to address: Address?, attempt: OrderStore.Attempt?,
+        if condition: CartCondition?
     ) async throws -> Placement? {
-        let settings = settings()
-        if !settings.isAccepting || !open.isKnownToBeShorter(than: settings.maxPending) {
-            try await checkCapacity(settings)
-        }
-        let cart: CartAPI.CartResponse
-        do {
-            cart = try await sagaSteps.carts.call(CartRPC.get, user)
-        } catch { throw Self.notTaken(after: error, of: "cart") }
-        if condition != nil || cart.lines.isEmpty || !cart.isSound {
-            try await check(cart, of: user, against: condition)
-        }
+        try await checkHasRoom()
+        let cart: CartAPI.CartResponse = try await carts.callBeforeOrder(CartRPC.get, Buyer(userID: user))
+        try await check(cart, of: user, against: condition)
         var token: String = ""
         if cart.total > .zero {
-            guard let card else { throw Self.cardIsMissing }
-            do {
-                token = try await sagaSteps.payments.call(PaymentRPC.tokenize, .init(cardNumber: card.digits)).cardToken
-            } catch { throw Self.notTaken(after: error, of: "payment") }
+            guard let card else { throw FieldErrors.fail("card_number", "is required unless the total is 0") }
+            token = try await payments.callBeforeOrder(PaymentRPC.tokenize, .init(userID: user, number: card.digits))
         }
         let order = Order(
             id: Identifiers.next(at: clock), userID: user, status: .pending, total: cart.total.minorUnits,
             currency: Money.currency, lines: cart.orderLines, createdAt: clock.milliseconds)
         let state = OrderSagaState(order, cartVersion: cart.version, cardToken: token)
-        let place = try await nextPlace()
         let new = OrderStore.NewOrder(
-            order: order, attempt: attempt, limits: settings.limits, place: place, address: address)
-        guard condition == nil else { return try await acceptAfterCheckOut(new, state) }
-        // The saga may end right after the commit, so remember the order first. If it is not stored, nobody has its ID.
-        if place == nil, address == nil { open.remember(order) }
-        if let obstacle = try await starter(id: order.id, state: state, new) {
-            return try await resolve(obstacle, attempt)
-        }
-        open.accepted()
-        if place != nil { await checkOutEarly(state) }
-        return Placement(order: order, isNew: true, place: place)
-    }
-
-    @inline(never)
-    private func check(_ cart: CartAPI.CartResponse, of user: String, against condition: CartCondition?) async throws {
-        let rejection = condition?.rejection(of: cart)
-        guard rejection == nil, !cart.lines.isEmpty else {
-            // A concurrent duplicate of this request may have taken the cart and still be a draft.
-            if let draft = try await store.database.read({ try OrderDraft.find(of: user, in: $0) }) {
-                try await settle(draft)
-            }
-            throw rejection ?? Problem("empty-cart", status: 422, title: "Empty Cart", detail: "The cart is empty.")
-        }
-        guard cart.isSound else { throw Problem.badGateway("The cart's prices do not add up to its total.") }
-    }
-
-    @inline(never)
-    private func acceptAfterCheckOut(_ new: OrderStore.NewOrder, _ state: OrderSagaState) async throws -> Placement? {
-        let draft = OrderDraft(
-            order: new.order, state: state, key: new.attempt?.key.text, fingerprint: new.attempt?.fingerprint ?? [],
-            hasAddress: new.address != nil)
-        let obstacle = try await store.database.transaction { connection -> OrderStore.Obstacle? in
-            if let obstacle = try OrderStore.obstacles(to: [new], in: connection)[0] { return obstacle }
-            try draft.insert(in: connection)
-            try OrderStore.insertAddresses(of: [new], in: connection)
-            return nil
-        }
-        if let obstacle { return try await resolve(obstacle, new.attempt) }
-        try await settle(draft)
-        guard try await store.order(new.order.id) != nil else { return nil }
-        let place = try await store.firstPlace(of: new.order.id)
-        return Placement(order: new.order, isNew: true, place: place)
-    }
-
-    @inline(never)
-    private func resolve(_ obstacle: OrderStore.Obstacle, _ attempt: OrderStore.Attempt?) async throws -> Placement? {
-        switch obstacle {
-        case .exists(let found, let fingerprint): return try await repeated(found, fingerprint, attempt)
-        case .rejected(let problem): throw problem
-        case .draft(let draft):
+            order: order, attempt: attempt, limits: settings.limits, place: try await nextPlace(), address: address)
+        do {
+            return try await condition == nil ? startSaga(of: new, state) : placeThroughDraft(new, state)
+        } catch OrderStore.Obstacle.exists(let earlier, let fingerprint) {
+            return try await repetition(of: earlier, fingerprint: fingerprint, by: attempt)
+        } catch OrderStore.Obstacle.limited(let problem) {
+            throw problem
+        } catch OrderStore.Obstacle.draft(let draft) {
             try await settle(draft)
             return nil
         }
     }
 
-    /// Returns nil if a new order would start immediately, even if others wait for a retry or for stock.
-    func nextPlace() async throws -> QueueEstimate.Place? {
-        coordinator.isSaturated ? try await open.queue().nextPlace : nil
+    private func check(_ cart: CartAPI.CartResponse, of user: String, against condition: CartCondition?) async throws {
+        let rejection: Problem? = condition?.rejection(of: cart)
+        guard rejection == nil, !cart.lines.isEmpty else {
+            // A concurrent duplicate of this request may have taken the cart, and still be a draft.
+            try await settleDraft(of: user)
+            throw rejection ?? Problem("empty-cart", status: 422, title: "Empty Cart", detail: "The cart is empty.")
+        }
+        guard cart.isSound else { throw Problem.badGateway("The cart's prices do not add up to its total.") }
     }
 
-    /// Takes the cart of a queued order now, because a later change would cancel the order. The saga handles errors.
-    @inline(never)
-    private func checkOutEarly(_ state: OrderSagaState) async {
-        try? await Deadline.within(.seconds(1)) { try await sagaSteps.checkOut(state) }
-    }
-
-    private func repeated(_ order: Order, _ fingerprint: [UInt8], _ attempt: OrderStore.Attempt?) async throws
+    private func repetition(of order: Order, fingerprint: [UInt8], by attempt: OrderStore.Attempt?) async throws
         -> Placement
     {
         guard let attempt, Secrets.equal(fingerprint, attempt.fingerprint) else {
@@ -202,34 +163,106 @@ final class OrderService: Sendable {
         return Placement(order: order, isNew: false, place: try await store.firstPlace(of: order.id))
     }
 
-    /// Converts a failure of `service` into `order-not-taken`. Nothing is stored yet, so the outcome is not in doubt.
-    @inline(never)
-    private static func notTaken(after error: any Error, of service: String) -> any Error {
-        guard let problem = error as? Problem, problem.status >= 500 || problem.status == 429 else { return error }
-        var rejection = Problem(
-            "order-not-taken", status: 503, title: "Order Not Taken",
-            detail: "The order was not placed and nothing was charged, because a required service is unavailable. "
-                + "Retry with the same Idempotency-Key.")
-        // The service that failed may be a dependency of the one that was called.
-        rejection.failedService = problem.failedService ?? service
-        rejection.extensions["policy"] = problem.extensions["policy"]
-        rejection.headers[ServiceResponse.failedServiceHeader] = problem.headers[ServiceResponse.failedServiceHeader]
-        return rejection.retrying(after: problem.retryAfter ?? .seconds(1))
+    // MARK: 2. The first commit
+
+    /// - Throws: `OrderStore.Obstacle`.
+    private func startSaga(of new: OrderStore.NewOrder, _ state: OrderSagaState) async throws -> Placement {
+        try await start(id: new.order.id, state, with: new)
+        open.accepted()
+        if new.place != nil {
+            // A change of the cart would cancel a queued order, so take the cart now. After a failure, the saga does that.
+            _ = try? await Deadline.within(.seconds(1), on: app.time) { [carts] in
+                try await carts.call(CartRPC.checkOutEarly, state.checkout)
+            }
+        } else if new.address == nil {
+            justAccepted.set(new.order, for: new.order.id, ttl: .seconds(2))
+        }
+        return Placement(order: new.order, isNew: true, place: new.place)
     }
 
-    @inline(never)
-    private func checkCapacity(_ settings: OrderSettings) async throws {
-        guard settings.isAccepting else {
-            throw Problem.unavailable(
-                "New orders are not accepted at the moment.", policy: "order.accepting", retryAfter: .seconds(30))
+    /// Stores the orders that have no obstacle, in the transaction that stores their sagas. Each is of another buyer.
+    static func accept(_ orders: [OrderStore.NewOrder], in sql: any SQLConnection) throws -> [OrderStore.Obstacle?] {
+        let obstacles: [OrderStore.Obstacle?] = try OrderStore.obstacles(to: orders, in: sql)
+        try insert(zip(orders, obstacles).compactMap { $1 == nil ? $0 : nil }, in: sql)
+        return obstacles
+    }
+
+    static func insert(_ orders: [OrderStore.NewOrder], in sql: any SQLConnection) throws {
+        try OrderStore.insert(orders, in: sql)
+        try publish(orders.map(OrderEvent.init(placing:)), in: sql)
+    }
+
+    // MARK: 3. The saga
+
+    /// Declares the saga, whose names are stored, and shown to buyers.
+    ///
+    /// Each peer recognizes a repeated step by the order's ID, and rejects one that arrives after its undo. The detail of a
+    /// rejection becomes the order's `reason`.
+    private static func declareSaga(in app: ComponentContext, carts: Peer, inventory: Peer, payments: Peer)
+        -> SagaHandle<OrderSagaState>
+    {
+        // This tolerates errors for about half a minute. A peer that is down costs no attempts until the deadline.
+        let retry = RetryPolicy(
+            maxAttempts: 8, baseDelay: .milliseconds(200), multiplier: 2, maxDelay: .seconds(10), jitter: .full)
+        let deadline: Duration = .seconds(120)
+        let steps: [SagaStep<OrderSagaState>] = [
+            .call(carts, CartRPC.checkOut, named: "create", retry: retry, deadline: deadline) { $0.checkout },
+            // Its confirm runs after the charge, and sells the goods.
+            .tcc(
+                inventory, InventoryRPC.reserve, named: "reserve", confirmName: "confirm", retry: retry,
+                deadline: deadline
+            ) { $0.goods },
+            .call(payments, PaymentRPC.charge, named: "charge", retry: retry, deadline: deadline) { $0.payment },
+        ]
+        return app.saga(
+            "order", of: OrderSagaState.self, checkpoints: .decisions, steps: steps,
+            endedEach: { [clock = app.clock] sagas, sql in
+                try end(sagas.map { ending(of: $0, at: clock.milliseconds) }, in: sql)
+            })
+    }
+
+    // MARK: 4. The last commit
+
+    private static func ending(of saga: EndedSaga<OrderSagaState>, at now: Int64) -> OrderStore.Ending {
+        var ending = OrderStore.Ending(id: saga.state.orderID, status: .confirmed, time: now, trace: saga.trace)
+        guard saga.status.phase == .compensated else { return ending }
+        ending.status = .cancelled
+        ending.reason = saga.status.rejection ?? "We could not process your order in time. Please order again."
+        ending.isUnpaid = saga.status.failedStep == "charge"
+        return ending
+    }
+
+    /// Confirms or cancels orders, in the transaction that stores the ends of their sagas.
+    static func end(_ endings: [OrderStore.Ending], in sql: any SQLConnection) throws {
+        try publish(OrderStore.end(endings, in: sql), in: sql)
+    }
+
+    /// Publishes events if the transaction commits. Each causes a mail, and those of one order stay in sequence.
+    static func publish(_ events: [OrderEvent], in sql: any SQLConnection) throws {
+        try sql.publish(OrderEvent.event, each: events, key: \.orderID, id: \.id, trace: \.trace)
+    }
+}
+
+extension Peer {
+    /// Calls a method while nothing of the order is stored, so that a failure leaves no doubt about the outcome.
+    ///
+    /// - Throws: `Problem` 503 `order-not-taken` if the peer is unavailable.
+    fileprivate func callBeforeOrder<Input, Output>(_ method: RPCMethod<Input, Output>, _ input: Input) async throws
+        -> Output
+    {
+        do {
+            return try await call(method, input)
+        } catch let problem as Problem where problem.status >= 500 || problem.status == 429 {
+            var rejection = Problem(
+                "order-not-taken", status: 503, title: "Order Not Taken",
+                detail: "The order was not placed and nothing was charged, because a required service is unavailable. "
+                    + "Retry with the same Idempotency-Key.")
+            // The service that failed may be a dependency of the one that was called.
+            rejection.failedService = problem.failedService ?? name
+            rejection.extensions["policy"] = problem.extensions["policy"]
+            let header: String = ServiceResponse.failedServiceHeader
+            rejection.headers[header] = problem.headers[header]
+            throw rejection.retrying(after: problem.retryAfter ?? .seconds(1))
         }
-        guard try await open.queue().length >= settings.maxPending else { return }
-        let queue = try await open.queue(isFull: true)
-        guard queue.length >= settings.maxPending else { return }
-        // Retry when half of the queue is free: soon enough to keep it busy, and late enough to be accepted.
-        let wait = queue.time(for: queue.length - settings.maxPending / 2)
-        throw Problem.unavailable(
-            "The limit of \(settings.maxPending) open orders is reached.", policy: "order.max_pending",
-            retryAfter: min(max(wait, .seconds(1)), .seconds(60)))
     }
 }

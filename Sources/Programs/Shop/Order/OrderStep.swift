@@ -1,5 +1,4 @@
 import ApusApp
-import ApusObservability
 import ApusSecurity
 import Foundation
 
@@ -32,10 +31,17 @@ struct OrderStep: Codable, Sendable, Equatable {
 }
 
 extension OrderStep {
-    init(_ status: SagaStepStatus) {
-        self.init(
-            name: status.name, phase: status.phase.rawValue, attempts: status.attempts,
-            undoAttempts: status.compensationAttempts, startedAt: status.startedAt.map(Self.text),
-            endedAt: status.endedAt.map(Self.text), retryAt: status.retryAt.map(Self.text))
+    /// Returns the steps of a saga; none if it is no longer kept.
+    static func all(of saga: SagaStatus?) -> [OrderStep] {
+        guard let saga else { return [] }
+        // A rejected step is compensated too, but only so that its peer rejects a late duplicate of its call.
+        let rejected: String? = saga.rejection == nil ? nil : saga.failedStep
+        return saga.steps.map { step in
+            let phase: SagaStepPhase = step.name == rejected && step.phase == .compensated ? .failed : step.phase
+            return OrderStep(
+                name: step.name, phase: phase.rawValue, attempts: step.attempts,
+                undoAttempts: step.compensationAttempts, startedAt: step.startedAt.map(text),
+                endedAt: step.endedAt.map(text), retryAt: step.retryAt.map(text))
+        }
     }
 }

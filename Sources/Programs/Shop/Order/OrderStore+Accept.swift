@@ -13,7 +13,7 @@ extension OrderStore {
         let address: Address?
         /// Also true if `address` is nil because the order's draft has already stored it.
         let hasAddress: Bool
-        let trace = TraceContext.active
+        let trace: TraceContext? = TraceContext.active
 
         init(
             order: Order, attempt: Attempt? = nil, limits: BuyerLimits = BuyerLimits(),
@@ -29,18 +29,13 @@ extension OrderStore {
     }
 
     /// The reason why a new order is not inserted.
-    indirect enum Obstacle: Sendable {
+    indirect enum Obstacle: Error {
         /// The user has a draft, which must be settled first.
         case draft(OrderDraft)
         /// The user's key has an order already.
         case exists(Order, fingerprint: [UInt8])
-        case rejected(Problem)
-    }
-
-    @Sendable static func accept(_ orders: [NewOrder], in connection: any SQLConnection) throws -> [Obstacle?] {
-        let found = try obstacles(to: orders, in: connection)
-        try insert(orders.indices.compactMap { found[$0] == nil ? orders[$0] : nil }, in: connection)
-        return found
+        /// The order would exceed one of the `BuyerLimits`.
+        case limited(Problem)
     }
 
     static func obstacles(to orders: [NewOrder], in connection: any SQLConnection) throws -> [Obstacle?] {
@@ -57,7 +52,7 @@ extension OrderStore {
         var found = try zip(orders, matches).map { $1.isEmpty ? nil : try predecessor(of: $0, in: connection) }
         let limited = orders.indices.filter { found[$0] == nil && orders[$0].limits != BuyerLimits() }
         let rejections = try BuyerLimits.rejections(of: limited.map { orders[$0] }, in: connection)
-        for (index, rejection) in zip(limited, rejections) { found[index] = rejection.map { .rejected($0) } }
+        for (index, rejection) in zip(limited, rejections) { found[index] = rejection.map { .limited($0) } }
         return found
     }
 
@@ -87,13 +82,6 @@ extension OrderStore {
             """
         }
         try insertAddresses(of: orders, in: connection)
-        let events = orders.map { new in
-            OrderEvent(
-                kind: .placed, orderID: new.order.id, userID: new.order.userID, time: new.order.createdAt,
-                total: new.order.total, currency: new.order.currency, lines: new.order.lines,
-                hasAddress: new.hasAddress, trace: new.trace)
-        }
-        try OrderEvent.addToOutbox(events, in: connection)
     }
 
     private static func insertion(of new: NewOrder) -> SQLQuery {

@@ -1,7 +1,7 @@
 import ApusApp
 import ApusSecurity
 
-/// The statements of the queue, the buyers' limits and the auditor.
+/// The statements of the queue and the buyers' limits.
 extension OrderStore {
     static let saleTables = SQLMigration(
         "places and unpaid orders", group: "order-sale",
@@ -26,14 +26,6 @@ extension OrderStore {
     func firstPlace(of id: String) async throws -> QueueEstimate.Place? {
         let query: SQLQuery = "SELECT position, wait_ms AS estimated_wait_ms FROM order_places WHERE order_id = \(id)"
         return try await database.query(query, as: QueueEstimate.Place.self).first
-    }
-
-    func noteUnpaid(_ id: String, of user: String, at now: Int64) async throws {
-        try await database.execute(
-            """
-            INSERT INTO unpaid_orders (user_id, order_id, noted_at) VALUES (\(user), \(id), \(now))
-            ON CONFLICT (user_id, order_id) DO NOTHING
-            """)
     }
 
     /// Returns for each order the time of the oldest of its user's last `maxUnpaidPerHour` unpaid orders. Times from before the
@@ -90,41 +82,5 @@ extension OrderStore {
         try connection.query(each: items, query).map { rows in
             try rows.first.flatMap { try $0.decode(at: 0, as: Int64?.self) }
         }
-    }
-
-    /// Returns the number of orders that ended in the second before `time`.
-    func endedCount(before time: Int64) async throws -> Int {
-        try await database.query(
-            """
-            SELECT COUNT(*) FROM apus_sagas
-            WHERE ended_at_ms BETWEEN \(time - 999) AND \(time) AND name NOT IN (\(list: RefundSaga.names))
-            """
-        )[0].decode(at: 0)
-    }
-
-    func lastEnd() async throws -> Int64? {
-        try await database.query("SELECT MAX(ended_at_ms) FROM apus_sagas WHERE ended_at_ms IS NOT NULL")[0].decode(
-            at: 0)
-    }
-
-    /// Returns the finished orders by end time. It reads the sagas, which have an index for that.
-    static func ended(
-        after last: (time: Int64, id: String), upTo time: Int64, limit: Int, in connection: any SQLConnection
-    ) throws -> [(time: Int64, id: String)] {
-        try connection.query(
-            """
-            SELECT ended_at_ms, id FROM apus_sagas WHERE ended_at_ms >= \(last.time) AND ended_at_ms <= \(time)
-                AND (ended_at_ms > \(last.time) OR id > \(last.id))
-            ORDER BY ended_at_ms, id LIMIT \(limit)
-            """
-        ).map { (try $0.decode(at: 0), try $0.decode(at: 1)) }
-    }
-
-    static func oldestOpen(in connection: any SQLConnection) throws -> String? {
-        try connection.queryValue("SELECT id FROM orders WHERE status = 'pending' ORDER BY id LIMIT 1")
-    }
-
-    static func ids(after last: String, limit: Int, in connection: any SQLConnection) throws -> [String] {
-        try connection.query("SELECT id FROM orders WHERE id > \(last) ORDER BY id LIMIT \(limit)", as: String.self)
     }
 }

@@ -2,16 +2,15 @@ import ApusApp
 import ApusObservability
 
 /// The order service's tables. Every statement about orders is here and in its extensions.
-///
-/// The transaction that gives an order a status also adds its event to the outbox.
 struct OrderStore: Sendable {
     let database: any SQLDatabase
-    /// The partition that has the database; nil for data without partitions.
+    /// The partition that has the database; nil in tests and commands.
     var partition: Partition?
 
-    static let migrations =
+    /// `Outbox.batchMigration` lets the events of a commit share one row.
+    static let migrations: [SQLMigration] =
         tables + Outbox.migrations + [saleTables, OrderDraft.migration, addressMigration, refundMigration]
-        + [Outbox.setAsideMigration, restockMigration]
+        + [Outbox.setAsideMigration, restockMigration, Outbox.batchMigration]
 
     private static let tables = [
         SQLMigration(
@@ -53,84 +52,53 @@ struct OrderStore: Sendable {
         let fingerprint: [UInt8]
     }
 
-    final class Ending: Sendable {
+    /// The outcome of an order's saga.
+    struct Ending: Sendable {
         let id: String
+        var status: Order.Status
         /// Milliseconds since 1970.
         let time: Int64
-        let trace = TraceContext.active
-
-        init(id: String, time: Int64) {
-            self.id = id
-            self.time = time
-        }
+        /// Why it is cancelled, unless the order already has a reason.
+        var reason: String?
+        /// Whether it has reserved stock and not paid for it, which counts toward `max_unpaid_per_hour`.
+        var isUnpaid: Bool = false
+        var trace: TraceContext?
     }
 
-    /// Confirms orders. It is idempotent.
-    ///
-    /// - Throws: `AppError` for an order that was cancelled.
-    @Sendable static func confirm(_ endings: [Ending], in connection: any SQLConnection) throws {
+    /// Whether the tables may also have incomplete copies of another partition's orders.
+    var isMoving: Bool { partition?.isMoving == true }
+
+    /// Returns whether the user's orders belong here at this moment.
+    func serves(_ user: String) -> Bool { partition?.serves(user) ?? true }
+
+    /// Gives orders their final status, and returns the events of those that were still pending.
+    static func end(_ endings: [Ending], in connection: any SQLConnection) throws -> [OrderEvent] {
         // "status = 'pending'" would let PostgreSQL join by a scan of `orders_pending`, with all its dead entries.
-        try end(endings, as: .confirmed, in: connection) {
+        let changed: [[SQLRow]] = try connection.query(each: endings) {
             """
-            UPDATE orders SET status = 'confirmed', reason = NULL, ended_at = \($0.time)
+            UPDATE orders SET status = \($0.status.rawValue), ended_at = \($0.time),
+                reason = CASE WHEN \($0.status.rawValue) = 'cancelled' THEN COALESCE(reason, \($0.reason)) END
             WHERE id = \($0.id) AND status <> 'confirmed' AND status <> 'cancelled'
             RETURNING user_id, total, currency, reason
             """
         }
-    }
-
-    /// Cancels the order. `reason` is used only if no rejection has been recorded.
-    func cancel(_ id: String, reason: String, at now: Int64) async throws {
-        try await database.transaction { try Self.cancel(id, reason: reason, at: now, in: $0) }
-    }
-
-    static func cancel(_ id: String, reason: String, at now: Int64, in connection: any SQLConnection) throws {
-        try end([Ending(id: id, time: now)], as: .cancelled, in: connection) {
-            """
-            UPDATE orders SET status = 'cancelled', reason = COALESCE(reason, \(reason)), ended_at = \($0.time)
-            WHERE id = \($0.id) AND status = 'pending' RETURNING user_id, total, currency, reason
-            """
-        }
-    }
-
-    /// Records a rejection before any compensation runs, so that the saga never moves forward again.
-    func recordRejection(_ reason: String, of id: String) async throws {
-        try await database.execute(
-            "UPDATE orders SET reason = COALESCE(reason, \(reason)) WHERE id = \(id) AND status = 'pending'")
-    }
-
-    func rejection(of id: String) async throws -> String? {
-        try await database.read { connection in
-            try connection.queryOne("SELECT reason FROM orders WHERE id = \(id)")?.decode("reason", as: String?.self)
-        }
-    }
-
-    /// - Parameter update: returns the user, total, currency and reason of an order that it has changed.
-    static func end(
-        _ endings: [Ending], as status: Order.Status, isRefund: Bool = false, in connection: any SQLConnection,
-        update: (Ending) -> SQLQuery
-    ) throws {
         var events: [OrderEvent] = []
-        events.reserveCapacity(endings.count)
-        for (ending, rows) in zip(endings, try connection.query(each: endings, update)) {
-            guard let row = rows.first else {
-                try expect(status, ending.id, in: connection)
-                continue
-            }
-            events.append(
-                try OrderEvent(
-                    kind: status == .confirmed ? .confirmed : .cancelled, orderID: ending.id, userID: row.decode(at: 0),
-                    time: ending.time, total: row.decode(at: 1), currency: row.decode(at: 2),
-                    reason: row.decode(at: 3, as: String?.self), refund: isRefund ? true : nil, trace: ending.trace))
+        var unpaid: [OrderEvent] = []
+        for (ending, rows) in zip(endings, changed) {
+            guard let row = rows.first else { continue }
+            let event = try OrderEvent(
+                kind: ending.status == .confirmed ? .confirmed : .cancelled, orderID: ending.id,
+                userID: row.decode(at: 0), time: ending.time, total: row.decode(at: 1), currency: row.decode(at: 2),
+                reason: row.decode(at: 3, as: String?.self), trace: ending.trace)
+            events.append(event)
+            if ending.isUnpaid { unpaid.append(event) }
         }
-        try OrderEvent.addToOutbox(events, in: connection)
-    }
-
-    private static func expect(_ status: Order.Status, _ id: String, in connection: any SQLConnection) throws {
-        let found = try connection.queryValue("SELECT status FROM orders WHERE id = \(id)", as: String.self)
-        // This should be impossible, so it must not be ignored.
-        if found != status.rawValue {
-            throw AppError("order \(id) is \(found ?? "missing") and cannot become \(status.rawValue)")
+        try connection.execute(each: unpaid) {
+            """
+            INSERT INTO unpaid_orders (user_id, order_id, noted_at) VALUES (\($0.userID), \($0.orderID), \($0.time))
+            ON CONFLICT (user_id, order_id) DO NOTHING
+            """
         }
+        return events
     }
 }

@@ -1,5 +1,4 @@
 import ApusApp
-import Foundation
 
 extension OrderStore {
     /// Is like `search`, for the data of 0.1.0 before its first start, which has no refunds and no addresses.
@@ -8,9 +7,9 @@ extension OrderStore {
         return try await search(filter, selecting: "* FROM orders") { order, _ in OrderRecord(order: order) }
     }
 
-    /// Returns false for the data of 0.2.0 and earlier before its first start, which lacks a column of a refund.
+    /// Returns false for the data of 0.3.0 and earlier before its first start, which lacks the tables of jobs.
     func canStoreRefunds() async throws -> Bool {
-        let group: String = Self.restockMigration.group
+        let group: String = BackgroundTables.migrations.last?.group ?? ""
         return try await !database.query(#"SELECT 1 FROM apus_migrations WHERE "group" = \#(group)"#).isEmpty
     }
 }
@@ -18,11 +17,4 @@ extension OrderStore {
 extension Refund {
     /// Returns false only if the row's column `restock` is 0. Commands also read the data of 0.2.0, which lacks that column.
     static func restocks(_ row: SQLRow) -> Bool { row["restock"] != .integer(0) }
-}
-
-extension OrderSagaState {
-    /// Returns the user of a state that an earlier release has stored, with its members in any order.
-    static func userID(inUnsorted stored: [UInt8]) -> String? {
-        try? JSONDecoder().decode(OrderSagaState.self, from: Data(stored)).userID
-    }
 }

@@ -10,10 +10,6 @@ enum PlantedMistake: String, CaseIterable, Codable, Sendable {
     case cartKeyIsLost
     /// The order does not remember the Idempotency-Key of its checkout.
     case orderKeyIsLost
-    /// A repeated reservation takes the stock again.
-    case reservesTwice
-    /// A repeated confirmation sells the stock again.
-    case sellsTwice
     /// A repeated compensation returns the stock again.
     case releasesTwice
     /// The compensation leaves the stock reserved.
@@ -30,8 +26,7 @@ enum PlantedMistake: String, CaseIterable, Codable, Sendable {
         switch self {
         case .cartKeyIsLost: "the order is not what the buyer chose"
         case .orderKeyIsLost: "one checkout has made two orders"
-        case .reservesTwice, .neverReleases: "the sum of open reservations"
-        case .sellsTwice: "sold is"
+        case .neverReleases: "the sum of open reservations"
         case .releasesTwice: "the print was sold twice"
         case .lacksBarrier: "holds stock for an order that is cancelled"
         case .chargesTwice: "charged another amount"
@@ -64,13 +59,6 @@ enum PlantedMistake: String, CaseIterable, Codable, Sendable {
         case .cartKeyIsLost: (.cart, "BEFORE INSERT ON cart_keys", "SELECT RAISE(IGNORE)")
         case .orderKeyIsLost:
             (.order, "AFTER INSERT ON orders", "UPDATE orders SET idempotency_key = NULL WHERE id = NEW.id")
-        case .reservesTwice:
-            (.inventory, change(of: "reservations", from: "held", to: "held"), move(from: "available", to: "reserved"))
-        case .sellsTwice:
-            (
-                .inventory, change(of: "reservations", from: "committed", to: "committed"),
-                move(from: "available", to: "sold")
-            )
         case .releasesTwice:
             (
                 .inventory, change(of: "reservations", from: "released", to: "released"),

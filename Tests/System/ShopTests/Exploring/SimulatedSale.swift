@@ -52,7 +52,7 @@ final class SimulatedSale: Sendable {
         // The sale chooses the partition of each buyer itself.
         options.faults.removeAll { $0 == .severalPartitions }
         options.setUp = { app in
-            let shop: SimulatedShop = SimulatedShop(in: app)
+            let shop: SimulatedShop = SimulatedShop(app: app)
             try await sale.prepare(shop, declinedPartition: mistake?.declinedPartition ?? 2)
             try await mistake?.plant(in: shop)
         }
@@ -64,13 +64,13 @@ final class SimulatedSale: Sendable {
     }
 
     private func prepare(_ shop: SimulatedShop, declinedPartition: Int) async throws {
-        try await shop.send("PUT", "/internal/settings/user/scrypt_log2_n", #"{"value": 10}"#)
-        try await shop.send("PUT", "/internal/settings/user/scrypt_p", #"{"value": 1}"#)
-        try await shop.send("PUT", "/internal/stock/\(Self.scarce)", #"{"available": 1}"#)
+        try await shop.app.set(UserTunable.scryptLog2N, to: 10)
+        try await shop.app.set(UserTunable.scryptP, to: 1)
         let merchant: SimulatedShop.Account = try await shop.signUp("merchant")
         let now: Int64 = WallClock.system.milliseconds
         _ = try await UserStore(database: shop.app.databases(of: ShopPart.user.rawValue)[0])
             .update(merchant.id) { $0.setMerchant(true, now: now) }
+        try await shop.post("/admin/products/\(Self.scarce)/stock", #"{"set": 1}"#, as: merchant)
 
         let map: PartitionMap = try await shop.withSnapshot { $0.map }
         var accounts: [SimulatedShop.Account] = []
@@ -79,7 +79,7 @@ final class SimulatedSale: Sendable {
         for number in 1...Self.maxSignUps where accounts.count < partitions.count {
             let account: SimulatedShop.Account = try await shop.signUp("buyer\(number)")
             guard map.partition(of: account.id) == partitions[accounts.count] else { continue }
-            try await shop.send("POST", "/cart", Self.line(Self.plentiful), as: account)
+            try await shop.post("/cart", Self.line(Self.plentiful), as: account)
             accounts.append(account)
         }
         try #require(accounts.count == partitions.count)
@@ -114,20 +114,20 @@ final class SimulatedSale: Sendable {
         if !cast.shop.app.world.faults.hasHappened { #expect(sold.count == 1, "nobody got the print") }
         guard let (buyer, promise) = sold.first else { return }
         try await unlessLoggedOut(of: cast.shop) {
-            try await cast.shop.send("POST", "/admin/orders/\(promise.id)/refund", as: cast.merchant)
+            try await cast.shop.post("/admin/orders/\(promise.id)/refund", as: cast.merchant)
             promises.withLock { $0[buyer]?.isRefunded = true }
         }
     }
 
     private func order(as buyer: Buyer, in shop: SimulatedShop) async throws {
-        try await shop.send("POST", "/cart", Self.line(Self.scarce), key: "add", as: buyer.account)
+        try await shop.post("/cart", Self.line(Self.scarce), key: "add", as: buyer.account)
         let condition: String = buyer.namesTotal ? #", "expected_total": \#(Self.total)"# : ""
         let body: String = #"{"card_number": "\#(buyer.card.rawValue)"\#(condition)}"#
         try await withThrowingDiscardingTaskGroup { tasks in
             for _ in 0..<buyer.checkouts {
                 tasks.addTask { [self] in
                     let placed: Customer.Placed =
-                        try await shop.send("POST", "/orders", body, key: "order", as: buyer.account).decode()
+                        try await shop.post("/orders", body, key: "order", as: buyer.account).decode()
                     let earlier: Promise? = promises.withLock {
                         $0.updateValue(Promise(id: placed.id), forKey: buyer.account.id)
                     }
@@ -140,7 +140,7 @@ final class SimulatedSale: Sendable {
     private func waitForOrder(of buyer: Buyer, in shop: SimulatedShop) async throws {
         while let promise = promises.withLock({ $0[buyer.account.id] }), promise.status == nil {
             let order: OrderAPI.OrderResponse =
-                try await shop.send("GET", "/orders/\(promise.id)?wait_ms=8000", as: buyer.account).decode()
+                try await shop.get("/orders/\(promise.id)?wait_ms=8000", as: buyer.account).decode()
             if order.status != .pending { promises.withLock { $0[buyer.account.id]?.status = order.status } }
         }
     }

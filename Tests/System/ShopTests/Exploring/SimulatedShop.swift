@@ -1,16 +1,11 @@
-import ApusCoordination
-import ApusGateway
-import ApusPrimitives
 import Foundation
-import ServiceLifecycle
+import HTTPTypes
 import Testing
 
 @testable import ApusTesting
 @testable import shop
 
 /// The shop in an exploration, as a client sees it.
-///
-/// The gateway needs sockets, so this client takes its place: it follows the gateway's routes, and the partition of the buyer.
 struct SimulatedShop: Sendable {
     struct Account: Sendable {
         let id: String
@@ -21,46 +16,35 @@ struct SimulatedShop: Sendable {
     private static let maxAttempts: Int = 120
 
     let app: ExploredApp
-    private let client: ServiceClient
-
-    /// Follows the registry for the rest of the simulation.
-    init(in app: ExploredApp) {
-        let logger: Logger = Logger(label: "client") { _ in TimelineLogHandler(process: "the client") }
-        let directory: ServiceDirectory = ServiceDirectory(store: app.world.store, logger: logger)
-        app.world.host.spawn { try? await directory.run() }
-        self.app = app
-        client = ServiceClient(directory: directory, logger: logger)
-    }
 
     var data: URL { app.world.dataDirectory }
 
-    /// Sends a request as the gateway would, and again until the response is not 502, 503 or 504.
+    /// Sends a request to the public port, and again until the response is not 502, 503 or 504.
     ///
     /// - Throws: the `Problem` of a status from 400 to 499; `AppError` for any other failure.
     @discardableResult
-    func send(_ method: String, _ path: String, _ json: String? = nil, key: String? = nil, as account: Account? = nil)
-        async throws -> ServiceResponse
+    func post(_ path: String, _ json: String? = nil, key: String? = nil, as account: Account? = nil) async throws
+        -> TestResponse
     {
-        var request: ServiceRequest = ServiceRequest(method, path, idempotencyKey: key, timeout: .seconds(10))
-        request.body = json.map { Array($0.utf8) }
-        if json != nil { request.headers.append(("content-type", "application/json")) }
-        if let account { request.headers.append(("authorization", "Bearer \(account.token)")) }
-        let route = GatewayRoute.shop.first {
-            switch $0.match {
-            case .exact(let whole): path == whole
-            case .prefix(let prefix): path.hasPrefix(prefix)
-            }
-        }
-        let partition: PartitionRoute? = route?.partitionKey == nil ? nil : account.map { .key($0.id) }
+        try await send(.post, path, json, key: key, as: account)
+    }
+
+    func get(_ path: String, as account: Account) async throws -> TestResponse {
+        try await send(.get, path, nil, key: nil, as: account)
+    }
+
+    private func send(_ method: HTTPRequest.Method, _ path: String, _ json: String?, key: String?, as account: Account?)
+        async throws -> TestResponse
+    {
+        var headers = HTTPFields()
+        headers[HTTPField.Name("idempotency-key")!] = key
+        headers[.authorization] = account.map { "Bearer \($0.token)" }
         var problem: Problem = .internalError()
         for _ in 0..<Self.maxAttempts {
             do {
-                let response: ServiceResponse = try await PartitionRoute.$current.withValue(partition) {
-                    // The operator's paths have no route.
-                    try await client.send(request, to: route?.service ?? ShopPart.dashboard.rawValue)
-                }
-                guard let found = response.problem else { return response }
-                problem = found
+                let response: TestResponse = try await app.request(method, path, headers: headers, body: json)
+                guard response.status >= 400 else { return response }
+                problem = response.problem ?? Problem(status: response.status)
             } catch let error as Problem {
                 problem = error
             }
@@ -74,8 +58,8 @@ struct SimulatedShop: Sendable {
     /// Signs up and logs in.
     func signUp(_ name: String) async throws -> Account {
         let login: String = #""email": "\#(name)@example.com", "password": "\#(Customer.password)""#
-        let user: UserAPI.UserResponse = try await send("POST", "/users", #"{"name": "\#(name)", \#(login)}"#).decode()
-        let tokens: Customer.Tokens = try await send("POST", "/auth/login", "{\(login)}").decode()
+        let user: UserAPI.UserResponse = try await post("/users", #"{"name": "\#(name)", \#(login)}"#).decode()
+        let tokens: Customer.Tokens = try await post("/auth/login", "{\(login)}").decode()
         return Account(id: user.id, token: tokens.access)
     }
 

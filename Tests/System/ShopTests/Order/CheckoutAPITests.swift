@@ -1,77 +1,55 @@
-import ApusApp
-import TestSupport
+import ApusTesting
+import HTTPTypes
 import Testing
 
 @testable import shop
 
 struct CheckoutAPITests {
-    private static let parts: [ShopPart] = [.user, .auth, .inventory, .cart, .payment, .order]
-    private static let mug: JSONValue = ["product_id": "enamel-mug", "quantity": 2]
     private static let address: Address = Address(
         name: "陳大文", street: "Flat 25, 12/F\r\n150 Kennedy Road", postalCode: "", city: "Wan Chai", country: "Hong Kong"
     )
 
-    @Test(arguments: ["rows", "crdt"])
-    func `a key adds to the cart once, and PUT sets the quantity`(carts: String) async throws {
-        try await ServiceBench.run([.user, .auth, .inventory, .cart], variables: ["SHOP_CARTS": carts]) {
-            bench in
-            let token: String = try await bench.newUser().tokens.accessToken
-            async let first: ServiceBench.Response = bench.post(.cart, "/cart", Self.mug, token: token)
-            async let second: ServiceBench.Response = bench.post(.cart, "/cart", Self.mug, token: token)
-            for added in try await [first, second] { #expect(try added.quantities == [2]) }
-            let other: JSONValue = ["product_id": "enamel-mug", "quantity": 3]
-            #expect(try await bench.post(.cart, "/cart", other, token: token).slug == "idempotency-key-reuse")
-            for quantity: Int64 in [1000, 1000, 1, 0, 0] {
-                let set = try await bench.call(
-                    "PUT", .cart, "/cart/enamel-mug", token: token, json: ["quantity": .integer(quantity)])
-                #expect(try set.quantities == (quantity == 0 ? [] : [quantity]))
-            }
-            #expect(try await bench.post(.cart, "/cart", Self.mug, token: token).quantities == [])
-        }
-    }
-
     @Test func `a double click orders once, and deleting the account removes the address and the card`() async throws {
-        try await ServiceBench.run(Self.parts) { bench in
-            let (user, tokens) = try await bench.newUser()
-            let token: String = tokens.accessToken
-            let tag: String? = try await bench.post(.cart, "/cart", Self.mug, token: token).headers["etag"]
-            #expect(
-                try await bench.post(.order, "/orders", JSONValue.object([:]), token: token).json["field"]
-                    == "card_number")
-            let body: OrderRequest = OrderRequest(
-                cardNumber: TestCard.declines.rawValue, expectedTotal: nil, address: Self.address)
-            async let first: ServiceBench.Response = bench.post(.order, "/orders", body, token: token, tag: tag)
-            async let second: ServiceBench.Response = bench.post(.order, "/orders", body, token: token, tag: tag)
-            let placed: [ServiceBench.Response] = try await [first, second]
-            #expect(placed.map(\.status).sorted() == [200, 201] && placed[0].body == placed[1].body)
-            let order: OrderAPI.OrderResponse = try await bench.end(of: placed[0], token: token)
+        try await Shop.test { app in
+            let ada = app.buyer(try await app.createAccount())
+            let tag = try await ada.wantMugs(2)
+            #expect(try await ada.post(nil, key: "k").decode(Problem.self).extensions["field"] == "card_number")
+            async let first = ada.post(.declines, key: "k", tag: tag, address: Self.address)
+            async let second = ada.post(.declines, key: "k", tag: tag, address: Self.address)
+            let placed = try await [first, second]
+            #expect(placed.map(\.status).sorted() == [200, 201])
+            #expect(placed[0].body == placed[1].body)
+            try await app.settled()
+            let path = try #require(placed[0].headers[.location])
+            let order = try await app.request(.get, path, as: ada.id).decode(OrderAPI.OrderResponse.self)
             #expect(order.address?.text == "陳大文, Flat 25, 12/F, 150 Kennedy Road, Wan Chai, Hong Kong")
-            #expect(order.reason?.contains("0002") == true)
+            #expect(order.status == .cancelled)
 
-            _ = try await bench.call(
-                "DELETE", .user, "/users/\(user)", token: token, json: ["password": .string(ServiceBench.password)])
-            let remains: [(ShopPart, SQLQuery)] = [
-                (.order, "order_addresses"), (.order, "orders WHERE reason LIKE '%ending in%'"),
-                (.order, "apus_sagas WHERE error LIKE '%ending in%' OR steps LIKE '%ending in%'"),
-                (.payment, "charges WHERE last_four <> ''"), (.cart, "cart_lines"), (.cart, "cart_keys"),
+            let deleted = try await app.request(
+                .delete, "/users/\(ada.id)", headers: app.beginSession().bearer, body: #"{"password": "correct horse"}"#
+            )
+            #expect(deleted.status == 204)
+            try await app.settled()
+            let remains: [(any Component.Type, SQLQuery)] = [
+                (Orders.self, "order_addresses"), (Orders.self, "unpaid_orders"),
+                (Orders.self, "orders WHERE reason LIKE '%0002%'"),
+                (Orders.self, "apus_sagas WHERE error LIKE '%0002%'"),
+                (Payments.self, "charges WHERE last_four <> ''"), (Carts.self, "cart_lines"), (Carts.self, "cart_keys"),
             ]
-            for (part, rows) in remains {
-                try await eventually {
-                    try await bench.database(part).query("SELECT 1 FROM \(rows)").isEmpty == true
-                }
+            for (component, rows) in remains {
+                #expect(try await app.rowCount(of: component, in: rows) == 0, "\(rows)")
             }
         }
     }
 
     @Test func `a free order needs no card and has no charge`() async throws {
-        try await ServiceBench.run(Self.parts) { bench in
-            _ = try await bench.database(.inventory).execute("UPDATE products SET price = 0")
-            let token: String = try await bench.newUser().tokens.accessToken
-            try await eventually { try await bench.post(.cart, "/cart", Self.mug, token: token).json["total"] == 0 }
-            let placed: ServiceBench.Response = try await bench.post(
-                .order, "/orders", JSONValue.object([:]), token: token)
-            #expect(try await bench.end(of: placed, token: token).status == .confirmed)
-            #expect(try await bench.database(.payment).query("SELECT 1 FROM charges").isEmpty == true)
+        try await Shop.test { app in
+            try await app.database(of: Inventory.self).execute("UPDATE products SET price = 0")
+            let ada = app.buyer("ada")
+            try await ada.wantMugs(2)
+            let placed = try await ada.post(nil).decode(OrderAPI.OrderResponse.self)
+            #expect(try await ada.show(placed.id, waiting: 8_000).status == .confirmed)
+            #expect(try await app.rowCount(of: Payments.self, in: "charges") == 0)
         }
     }
 
@@ -81,32 +59,5 @@ struct CheckoutAPITests {
             try Address(name: "A", street: "B", postalCode: nil, city: city, country: "C").validated()
         }
         #expect(problem?.extensions["field"] == "address.city")
-    }
-}
-
-extension ServiceBench {
-    /// Always sends the same Idempotency-Key.
-    fileprivate func post(
-        _ part: ShopPart, _ path: String, _ body: some Encodable & Sendable, token: String, tag: String? = nil
-    ) async throws -> Response {
-        try await call(
-            "POST", part, path, token: token,
-            headers: [("content-type", "application/json"), ("idempotency-key", "k"), ("if-match", tag ?? "*")],
-            body: JSONCoding.encode(body))
-    }
-
-    /// Returns the order once all sagas have ended.
-    fileprivate func end(of placed: Response, token: String) async throws -> OrderAPI.OrderResponse {
-        let path: String = try #require(placed.headers["location"])
-        try await eventually {
-            try await database(.order).query("SELECT 1 FROM apus_sagas WHERE ended_at_ms IS NULL").isEmpty
-        }
-        return try await call("GET", .order, path, token: token).decode()
-    }
-}
-
-extension ServiceBench.Response {
-    fileprivate var quantities: [Int64] {
-        get throws { try decode(as: CartAPI.CartResponse.self).lines.map(\.quantity) }
     }
 }

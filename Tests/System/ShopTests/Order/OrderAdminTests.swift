@@ -38,11 +38,9 @@ struct OrderSearchTests {
 
 extension LiveTests {
     @Suite(.tags(.system)) struct OrderAdminTests {
-        @Test(
-            .timeLimit(.minutes(3)),
-            arguments: [["--partitioned"], []].prefix(Search.count(1, of: 2)))
-        func `a merchant finds, exports and refunds orders, also while the shop is down`(flags: [String]) async throws {
-            let shop: LiveShop = try await LiveShop(arguments: flags)
+        @Test(.timeLimit(.minutes(3)))
+        func `a merchant finds, exports and refunds orders, also while the shop is down`() async throws {
+            let shop: LiveShop = try await LiveShop()
             func command(_ arguments: String..., says words: String = "", status: Int32 = 0) async throws {
                 let result: (status: Int32, output: String) = try await shop.command(arguments)
                 #expect(result.status == status && (words.isEmpty || result.output.contains(words)), "\(result)")
@@ -73,7 +71,7 @@ extension LiveTests {
                 says: "not running")
             try await command("orders", "refund", declined.id, says: "nothing to refund", status: 1)
             try await shop.start()
-            if flags == ["--partitioned"] { try await command("reshard", "--to", "2") }
+            try await command("reshard", "--to", "2")
             try await eventually { try await ada.orders().allSatisfy { $0.status == "cancelled" } }
 
             let query: String = "/admin/orders?buyer=%3Dada%2Bshop@example.com&status=refunded&from=2020-01-01&limit=1"

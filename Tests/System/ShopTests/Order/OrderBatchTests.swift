@@ -43,7 +43,7 @@ struct OrderBatchTests {
         case nil: return "accepted"
         case .draft: return "draft"
         case .exists(let order, _): return order.id
-        case .rejected(let problem):
+        case .limited(let problem):
             if case .string(let policy) = problem.extensions["policy"] { return policy }
             return problem.slug ?? ""
         }
@@ -58,7 +58,7 @@ struct OrderBatchTests {
 
     @Test(.tags(.engines), arguments: StoreEngine.inTier)
     func `a batch of orders equals the orders one by one`(engine: StoreEngine) async throws {
-        let store = OrderStore(database: try await engine.database(OrderStore.migrations + [Outbox.batchMigration]))
+        let store = OrderStore(database: try await engine.database(OrderStore.migrations))
         var (random, model, seen, number) = (SeededRandom(seed: 1), Model(), Set<String>(), 0)
         func pick(_ range: ClosedRange<Int>) -> Int { .random(in: range, using: &random) }
         for _ in 0..<50 {
@@ -72,26 +72,26 @@ struct OrderBatchTests {
                     order: Self.order(number, of: "u\(user)", products: pick(0...1) == 0 ? ["mug"] : ["mug", "cup"]),
                     attempt: key.map { .init(key: $0, fingerprint: [1]) }, limits: limits)
             }
-            let outcomes = try await store.database.transaction { try OrderStore.accept(batch, in: $0) }.map(Self.text)
+            let outcomes = try await store.database.transaction { try OrderService.accept(batch, in: $0) }.map(
+                Self.text)
             let expected = batch.map { model.accept($0) }
             try #require(outcomes == expected)
             seen.formUnion(outcomes.map { Int($0) == nil ? $0 : "exists" })
 
-            var sold: [OrderStore.Ending] = []
+            var endings: [OrderStore.Ending] = []
             for index in model.orders.indices where model.orders[index].order.status == .pending && pick(0...1) == 0 {
                 let (order, now) = (model.orders[index].order, Int64(number) * 2_000)
                 guard pick(0...4) == 0 else {
                     model.orders[index].order.status = .confirmed
-                    sold.append(.init(id: order.id, time: now))
+                    endings.append(.init(id: order.id, status: .confirmed, time: now))
                     continue
                 }
                 model.orders[index].order.status = .cancelled
                 model.orders[index].order.reason = "declined"
                 model.unpaid.append((order.userID, now))
-                try await store.cancel(order.id, reason: "declined", at: now)
-                try await store.noteUnpaid(order.id, of: order.userID, at: now)
+                endings.append(.init(id: order.id, status: .cancelled, time: now, reason: "declined", isUnpaid: true))
             }
-            try await store.database.transaction { [sold] in try OrderStore.confirm(sold, in: $0) }
+            try await store.database.transaction { [endings] in try OrderService.end(endings, in: $0) }
         }
         #expect(seen.count == 6, "\(seen)")
         #expect(try await store.recent(limit: 1_000).reversed() == model.orders.map(\.order))
@@ -101,7 +101,9 @@ struct OrderBatchTests {
 
     @Test func `concurrent orders of one buyer cannot pass a key or a limit`() async throws {
         let database = try await Fixtures.database(OrderStore.migrations)
-        let accept = database.batched(key: { $0.order.userID }, OrderStore.accept)
+        let accept = database.batched(key: { (new: OrderStore.NewOrder) in new.order.userID }) {
+            try OrderService.accept($0, in: $1)
+        }
         let attempt = IdempotencyKey("k").map { OrderStore.Attempt(key: $0, fingerprint: [1]) }
         let accepted = try await withThrowingTaskGroup(of: String?.self) { group in
             for number in 0..<40 {
@@ -118,11 +120,11 @@ struct OrderBatchTests {
 
     /// PostgreSQL keeps the plan that it made while the table was empty.
     @Test(.tags(.system)) func `the lookup of a key does not read the buyer's earlier orders`() async throws {
-        let database = try await StoreEngine.postgres.database(OrderStore.migrations + [Outbox.batchMigration])
+        let database = try await StoreEngine.postgres.database(OrderStore.migrations)
         let rowsRead = try await database.transaction { connection in
             for number in 0..<100 {
                 let attempt = IdempotencyKey("k\(number)").map { OrderStore.Attempt(key: $0, fingerprint: [1]) }
-                _ = try OrderStore.accept(
+                _ = try OrderService.accept(
                     [.init(order: Self.order(number, of: "ada"), attempt: attempt)], in: connection)
             }
             let query: SQLQuery = """
@@ -135,9 +137,9 @@ struct OrderBatchTests {
 
     @Test(.tags(.engines), arguments: StoreEngine.inTier)
     func `the contents of an order are only returned for its buyer`(engine: StoreEngine) async throws {
-        let store = OrderStore(database: try await engine.database(OrderStore.migrations + [Outbox.batchMigration]))
+        let store = OrderStore(database: try await engine.database(OrderStore.migrations))
         let order = Self.order(1, of: "ada", products: ["mug", "cup"])
-        _ = try await store.database.transaction { try OrderStore.accept([.init(order: order)], in: $0) }
+        _ = try await store.database.transaction { try OrderService.accept([.init(order: order)], in: $0) }
         let keys = [("ada", order.id), ("bob", order.id), ("ada", "none")]
         let found = try await store.contents(of: keys.map { .init(orderID: $1, userID: $0) })
         #expect(found.map(\.lines) == [order.lines, [], []])
@@ -145,23 +147,15 @@ struct OrderBatchTests {
 
     @Test(arguments: [1, 50])
     func `the number of statements does not depend on the number of orders`(count: Int) async throws {
-        let database = try await Fixtures.database(OrderStore.migrations + [Outbox.batchMigration])
+        let database = try await Fixtures.database(OrderStore.migrations)
         let orders = (0..<count).map { OrderStore.NewOrder(order: Self.order($0, of: "u\($0)")) }
         let calls = try await database.transaction { connection in
             let recorder = StatementRecorder(connection)
-            _ = try OrderStore.accept(orders, in: recorder)
-            try OrderStore.confirm(orders.map { .init(id: $0.order.id, time: 1) }, in: recorder)
+            _ = try OrderService.accept(orders, in: recorder)
+            try OrderService.end(orders.map { .init(id: $0.order.id, status: .confirmed, time: 1) }, in: recorder)
             return recorder.calls.count
         }
         // Obstacles, orders, lines and confirmations; and twice the outbox with its format.
         #expect(calls <= 8)
-    }
-
-    @Test func `remembered orders are bounded`() async throws {
-        let open = OpenOrders(store: OrderStore(database: try await Fixtures.database([])), concurrency: 1)
-        let orders = (0...2 * OpenOrders.maxRemembered).map { Self.order($0, of: "ada") }
-        for order in orders { open.remember(order) }
-        #expect(orders.count { open.remembered($0.id) != nil } == OpenOrders.maxRemembered + 1)
-        #expect(open.remembered(orders[0].id) == nil)
     }
 }

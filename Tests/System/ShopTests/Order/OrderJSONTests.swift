@@ -17,15 +17,13 @@ struct OrderJSONTests {
         String(decoding: try JSONCoding.encodeQuickly(value), as: UTF8.self)
     }
 
-    @Test func `the stored state of a saga ends with its user`() throws {
+    @Test func `the state of a saga has the members of earlier releases`() throws {
         let state = OrderSagaState(Self.order, cartVersion: 2, cardToken: "token")
-        let stored = OrderSaga.definition(nil).encodeFixedState?(state) ?? []
         #expect(
-            String(decoding: stored, as: UTF8.self) == """
+            try Self.text(state) == """
                 {"cardToken":"token","cartVersion":2,"currency":"EUR","lines":[{"product_id":"mug","quantity":3}],\
                 "orderID":"A","total":6,"userID":"ada"}
                 """)
-        #expect(OrderSagaState.userID(in: stored) == "ada")
     }
 
     @Test func `an order, a receipt and a list have their members in the order of the names`() throws {

@@ -98,14 +98,22 @@ struct OrderStoreTests {
         #expect(try await store.openIDs(upTo: 10) == ["B", "C"])
     }
 
-    @Test func theFirstReasonStays() async throws {
+    @Test func `a stored reason stays with a cancellation, and goes with a confirmation`() async throws {
+        let store = try await Self.makeStore()
+        for id in ["A", "B"] { _ = try await Self.insert(Self.order(id), into: store) }
+        try await store.database.execute("UPDATE orders SET reason = 'declined'")
+        try await store.cancel("A", reason: "unknown", at: 5)
+        try await store.confirm("B", at: 5)
+        #expect(try await store.recent(limit: 2).map(\.reason) == [nil, "declined"])
+    }
+
+    @Test func `the status of an ended order is final`() async throws {
         let store = try await Self.makeStore()
         _ = try await Self.insert(Self.order("A"), into: store)
-        try await store.recordRejection("declined", of: "A")
-        try await store.recordRejection("something else", of: "A")
-        #expect(try await store.rejection(of: "A") == "declined")
-        try await store.cancel("A", reason: "unknown", at: 5)
-        #expect(try await store.order("A", of: "ada")?.reason == "declined")
+        try await store.confirm("A", at: 1)
+        try await store.cancel("A", reason: "late", at: 3)
+        #expect(try await store.order("A", of: "ada")?.status == .confirmed)
+        #expect(try await Outbox.count(in: store.database) == 2)
     }
 
     @Test func `the database rejects a line with a wrong total`() async throws {

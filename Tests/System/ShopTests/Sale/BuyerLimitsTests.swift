@@ -19,7 +19,7 @@ struct BuyerLimitsTests {
             createdAt: second * 1000)
         return try await store.database.transaction { connection in
             guard
-                case .rejected(let problem) = try OrderStore.accept(
+                case .limited(let problem) = try OrderService.accept(
                     [.init(order: order, limits: limits)], in: connection)[0]
             else { return nil }
             return problem
@@ -39,7 +39,7 @@ struct BuyerLimitsTests {
         let limits = BuyerLimits(maxPerMinute: 1, maxUnpaidPerHour: 1)
         #expect(try await [place("Z", limits, second: 7_200), place("A", limits)] == [nil, nil])
         #expect(try await place("B", limits, second: 20)?.retryAfter == .seconds(40))
-        try await store.noteUnpaid("Z", of: "ada", at: 7_200_000)
+        try await store.cancel("Z", reason: "declined", at: 7_200_000, isUnpaid: true)
         #expect(try await place("C", limits, second: 100)?.retryAfter == .seconds(3_600))
         #expect(try await place("D", limits, second: 3_700) == nil)
     }
@@ -49,7 +49,7 @@ struct BuyerLimitsTests {
         #expect(try await [place("A", limits), place("B", limits, second: 10)] == [nil, nil])
         #expect(try await place("C", limits, second: 20)?.retryAfter == .seconds(40))
         #expect(try await place("D", limits, second: 60) == nil)
-        try await store.noteUnpaid("D", of: "ada", at: 100_000)
+        try await store.cancel("D", reason: "declined", at: 100_000, isUnpaid: true)
         #expect(try await place("E", limits, second: 200)?.retryAfter == .seconds(3_500))
         #expect(try await place("F", limits, second: 3_700) == nil)
     }

@@ -12,7 +12,7 @@ struct OrderAdmin: Sendable {
     /// Returns those of up to `UserRPC.maxIDs` users that exist.
     let users: @Sendable ([String]) async throws -> [OrderRecord.Buyer]
     let userID: @Sendable (_ email: String) async throws -> String?
-    /// Runs `OrderStore.beginRefund` on the buyer's database.
+    /// Stores a refund and its job in the buyer's database, and returns false if the order already has one.
     let beginRefund: @Sendable (Refund.Request) async throws -> Bool
     /// Returns a 409 for an order that is known here but not stored here, and otherwise nil.
     let whyMissing: Explanation
@@ -43,7 +43,7 @@ struct OrderAdmin: Sendable {
     /// Starts the refund of an order, and returns false if it already has one.
     ///
     /// - Parameter restock: whether the units go on sale again.
-    /// - Throws: `Problem` 422 for an invalid reason, or as `order` and `OrderStore.beginRefund`.
+    /// - Throws: `Problem` 422 for an invalid reason, or as `order` and `OrderStore.insertRefund`.
     func refund(_ id: String, reason typed: String?, restock: Bool, by merchant: String) async throws -> Bool {
         let reason: String = typed?.plainLine(separator: " ") ?? ""
         var errors = FieldErrors()

@@ -82,9 +82,13 @@ struct OrderDatabases: Sendable {
             guard try await store.canStoreRefunds() else {
                 throw AppError("this data has not been migrated yet; start the shop with this release first")
             }
-            return try await store.beginRefund(
-                request, with: SagaCoordinator(database: stored.database, owner: "command"),
-                at: WallClock.system.milliseconds)
+            return try await stored.database.transaction { sql in
+                guard try OrderStore.insertRefund(request, at: WallClock.system.milliseconds, in: sql) else {
+                    return false
+                }
+                try Refund.job.enqueue(request.orderKey, key: request.order.id, partitionKey: request.userKey, in: sql)
+                return true
+            }
         }
         throw OrderService.unknownOrder
     }

@@ -1,24 +1,25 @@
+import ApusApp
+
 /// The return of a confirmed order's money, with or without its stock. A copy of the order does not have its details.
 struct Refund: Codable, Sendable {
     enum Status: String, Codable, Sendable, CaseIterable {
         case pending, done
     }
 
-    /// The body of `POST /admin/orders/{id}/refund`.
-    struct Body: Codable, Sendable {
-        let reason: String?
-        /// False leaves the units sold, as for damaged goods. By default they go on sale again.
-        var restock: Bool?
-    }
-
-    struct Request: Codable, Sendable {
+    struct Request: Codable, Sendable, UserKeyed {
         let order: Order
         let reason: String?
         let requestedBy: String
-        /// False leaves the units sold; see `Body.restock`.
+        /// False leaves the units sold. By default they go on sale again.
         var restock: Bool?
+
+        var userKey: String { order.userID }
+        var orderKey: OrderRPC.OrderKey { OrderRPC.OrderKey(orderID: order.id, userID: order.userID) }
     }
 
+    /// Completes the refund of an order. It is retried until it succeeds, because the buyer is owed the money.
+    static let job: JobKind<OrderRPC.OrderKey> = JobKind(
+        "refund", retry: RetryPolicy(maxAttempts: .max, baseDelay: .milliseconds(200), maxDelay: .seconds(30)))
     /// The maximum length of a reason, in characters.
     static let maxReasonLength: Int = 500
     /// The start of every refunded order's reason. It is stored, so it must not change.
