@@ -47,19 +47,6 @@ struct SessionIssuerTests {
         func rejection(_ error: OAuthError) -> Response { Response(status: .badRequest) }
     }
 
-    struct Source: OAuthClientSource {
-        static let programName: String = "club"
-        static let applicationTitle: String = "the club"
-        static let scopeExamples: String = "read"
-        static let clientExamples: [String] = []
-
-        @Option var data: String
-
-        func withClientDatabase(_ body: (StoredDatabase) async throws -> Void) async throws {
-            try await body(StoredDatabase(Accounts.schema, of: Club.layout, at: DataLocation(data, from: "--data")))
-        }
-    }
-
     @Test func `a session is refreshed, and a logout ends it`() async throws {
         try await Club.test { app in
             let first: SessionTokens = try await app.request(.post, "/guest").decode()
@@ -142,7 +129,7 @@ struct SessionIssuerTests {
     }
 
     @Test func `the command adds and removes a client`() async throws {
-        #expect(try RootCommand<Club>.parseAsRoot(["clients", "list"]) is ClientsCommand<AppClientSource<Club>>.List)
+        #expect(try RootCommand<Club>.parseAsRoot(["clients", "list"]) is ClientsCommand<Club>.List)
         let directory = try TemporaryDirectory()
         let stored = try await StoredDatabase(
             Accounts.schema, of: Club.layout, at: DataLocation(directory.path, from: "test"), for: .maintenance,
@@ -150,9 +137,9 @@ struct SessionIssuerTests {
         defer { withExtendedLifetime(directory) { stored.close() } }
         try await stored.migrate()
         func run(_ arguments: String...) async throws {
-            let parsed = try ClientsCommand<Source>.parseAsRoot(arguments + ["--data", directory.path])
+            let parsed = try ClientsCommand<Club>.parseAsRoot(arguments)
             var command = try #require(parsed as? any AsyncParsableCommand)
-            try await command.run()
+            try await AppVariables(["APUS_DATA": directory.path]).apply { try await command.run() }
         }
         try await run("add", "Report", "--client-credentials", "--scope", "read")
         let client = try #require(try await AuthStore(database: stored.database).clients().first)

@@ -28,11 +28,11 @@ struct RootCommand<A: App>: AsyncParsableCommand {
                 Exit status: 0 on success, 64 for an invalid argument or variable, and 1 for any other error.
                 """,
             subcommands: [
-                AppRunCommand<A>.self, TokenCommand<A>.self, SagasCommand<AppSagaSource<A>>.self, BackupCommand<A>.self,
+                AppRunCommand<A>.self, TokenCommand<A>.self, SagasCommand<A>.self, BackupCommand<A>.self,
                 RestoreCommand<A>.self, AppReshardCommand<A>.self, AppPartitionsCommand<A>.self,
                 MoveCommand<A>.self, ManifestCommand<A>.self, HealthCommand<A>.self, DescribeCommand<A>.self,
                 EventsCommand<A>.self, ContractCommand<A>.self, OpenAPICommand<A>.self, SecretCommand<A>.self,
-            ] + AppClientSource<A>.commands)
+            ] + ClientsCommand<A>.ifNeeded)
         for own in A.extensions { own.configure(&root) }
         root.defaultSubcommand = root.subcommands.first
         root.subcommands += A.commands

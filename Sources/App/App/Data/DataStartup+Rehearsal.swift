@@ -3,7 +3,6 @@ import ApusPrimitives
 extension DataStartup {
     private struct Step {
         let stored: StoredDatabase
-        let additions: [SQLMigration]
         let pending: [SQLMigration]
         let isNew: Bool
     }
@@ -13,7 +12,7 @@ extension DataStartup {
     /// No transaction spans databases. Without this, a failure in one could leave another that the previous version rejects.
     func rehearse(_ databases: [StoredDatabase]) async throws {
         var steps: [Step] = []
-        for stored in databases { steps.append(try await plan(stored, adding: stored.schema.formatMigrations)) }
+        for stored in databases { steps.append(try await plan(stored)) }
         guard let first = steps.firstIndex(where: { !$0.pending.isEmpty }) else { return }
         // A first start has no previous version, but a developer must still be able to correct a migration.
         let isFirstStart: Bool = steps.allSatisfy(\.isNew)
@@ -24,7 +23,7 @@ extension DataStartup {
         var others: [StoredDatabase] = []
         defer { for stored in others { stored.close() } }
         if !isFirstStart { try await openPartitions(of: databases, into: &others) }
-        for stored in others { try await unlessUnavailable { steps.append(try await plan(stored, adding: [])) } }
+        for stored in others { try await unlessUnavailable { steps.append(try await plan(stored)) } }
         // Trying a concurrent index blocks writes, which is the lesser harm only if a failure would exclude the previous version.
         let buildsIndexes: Bool = steps.contains { !$0.isNew && $0.pending.contains { $0.compatibility == .breaking } }
         for (index, step) in steps.enumerated() {
@@ -35,24 +34,24 @@ extension DataStartup {
             func run() async throws {
                 try await explaining(at: step.stored) {
                     if step.pending.isEmpty { return try await step.stored.checkTables() }
-                    try await step.stored.rehearseMigration(adding: step.additions, buildsIndexes: buildsIndexes)
+                    try await step.stored.rehearseMigration(buildsIndexes: buildsIndexes)
                 }
             }
             if index < databases.count { try await run() } else { try await unlessUnavailable(run) }
         }
     }
 
-    private func plan(_ stored: StoredDatabase, adding additions: [SQLMigration]) async throws -> Step {
+    private func plan(_ stored: StoredDatabase) async throws -> Step {
         try await explaining(at: stored) {
             let history: MigrationHistory = try await stored.database.read { try stored.migrationHistory($0) }
-            let list: [SQLMigration] = try stored.admit(history, adding: additions)
+            let list: [SQLMigration] = try stored.admit(history)
             let pending: [SQLMigration] = try history.pending(among: list)
             for migration in history.edited(among: list) {
                 logger.warning(
                     "a migration was edited after it was applied, and does not run again",
                     metadata: ["database": "\(stored)", "migration": "\(migration.label)"])
             }
-            return Step(stored: stored, additions: additions, pending: pending, isNew: history.applied.isEmpty)
+            return Step(stored: stored, pending: pending, isNew: history.applied.isEmpty)
         }
     }
 

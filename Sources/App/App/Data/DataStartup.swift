@@ -108,7 +108,7 @@ struct DataStartup {
         let schema = stored.schema
         let keyFile = schema.hasKey ? KeyFile(schema, of: layout, with: settings) : nil
         let key = try await keyFile?.key(for: stored, in: record) ?? []
-        try await stored.migrate(adding: schema.formatMigrations)
+        try await stored.migrate()
         try await stored.checkTables()
         try await stored.checkShards()
         try await record.checkShards(of: stored)

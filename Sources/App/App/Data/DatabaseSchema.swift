@@ -25,9 +25,9 @@ public struct DatabaseSchema: Sendable {
     public let name: String
     /// The migrations that every start applies.
     public let migrations: [SQLMigration]
-    /// Further migrations that every start applies. Unlike with `migrations`, the commands also accept data without them.
-    public var formatMigrations: [SQLMigration] = []
     /// Lists of migrations that the application applies itself. A database that has the first of a list also gets the rest.
+    ///
+    /// Their tables stay in their partition.
     public var optionalMigrations: [[SQLMigration]] = []
     /// Nil for a component that has always had one database.
     public var sharding: Sharding?

@@ -27,9 +27,9 @@ extension StoredDatabase {
     /// Runs the migrations and the schema's check in a transaction that is rolled back.
     ///
     /// - Parameter buildsIndexes: with false, it ends before the first index that PostgreSQL would build concurrently.
-    func rehearseMigration(adding additions: [SQLMigration], buildsIndexes: Bool) async throws {
+    func rehearseMigration(buildsIndexes: Bool) async throws {
         let body: @Sendable (any SQLConnection) throws -> Void = { [self] connection in
-            let list: [SQLMigration] = try currentMigrations(adding: additions, connection)
+            let list: [SQLMigration] = try currentMigrations(connection)
             if schema.partitioning != nil {
                 try connection.execute(each: ChangeCapture.removal(from: self, connection))
             }
@@ -116,7 +116,7 @@ extension StoredDatabase {
 
     /// The first fenced transaction applies `fences` by itself.
     private var optionalLists: [[SQLMigration]] {
-        [schema.sharding?.migrations ?? [], schema.formatMigrations, [.fences], partitionMigrations]
+        [schema.sharding?.migrations ?? [], [.fences], partitionMigrations]
             + schema.optionalMigrations
     }
 

@@ -87,9 +87,7 @@ extension Component {
     package static var allMigrations: [SQLMigration] {
         // A service that used the libraries by hand has their migrations in its own list.
         let (first, second): ([SQLMigration], [SQLMigration]) =
-            hasStandardTables
-            ? (ComponentTables.migrations, migrations)
-            : (schema.migrations + schema.formatMigrations, ComponentTables.migrations)
+            hasStandardTables ? (ComponentTables.migrations, migrations) : (migrations, ComponentTables.migrations)
         return first + second.filter { later in !first.contains { $0.label == later.label } }
     }
 
@@ -122,14 +120,14 @@ extension Component {
         if hasStandardTables {
             schema.beforeMigration = { stored in try await stored.database.read { try checkAdoption(of: stored, $0) } }
         }
-        if case .adopted(let complete) = storage { complete(&schema) }
         guard let key = partitionKey else { return schema }
         schema.partitioning = partitioning(by: key)
         schema.check = { stored, connection in
             // The tables of a newer version have keys that this one does not know. It moves no rows while they exist.
-            let newer: [String] = try stored.migrationHistory(connection).namesUnknown(to: stored.knownMigrations)
+            // Those of optional migrations exist only in some databases, so they cannot be declared, and never move.
+            let others: [String] = try stored.migrationHistory(connection).namesUnknown(to: stored.schema.migrations)
             try key.check(
-                of: stored.schema.name, ignoring: [stored.mark.table, stored.residenceTable] + newer,
+                of: stored.schema.name, ignoring: [stored.mark.table, stored.residenceTable, stored.keyTable] + others,
                 isOnServer: stored.isOnServer, connection)
         }
         return schema

@@ -25,7 +25,7 @@ extension StoredDatabase {
             others.append(try await first.openShard(number, creates: !state.isComplete, acceptsMerged: true))
         }
         for stored in [first] + others where try await !stored.isMerged() {
-            do { try await stored.migrate(adding: sharding.migrations + schema.formatMigrations) } catch {
+            do { try await stored.migrate(adding: sharding.migrations) } catch {
                 // Another process may have migrated and retired it since the check.
                 guard try await stored.isMerged() else { throw error }
             }

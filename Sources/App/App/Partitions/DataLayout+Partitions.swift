@@ -80,7 +80,7 @@ extension StoredDatabase {
 
     /// Migrates the database and makes it part of its partition. Repeating it is harmless.
     func enroll(in catalog: PartitionCatalog, adding optional: [SQLMigration] = []) async throws {
-        try await migrate(adding: schema.formatMigrations + partitionMigrations + optional)
+        try await migrate(adding: partitionMigrations + optional)
         try await database.transaction { [self] connection in
             if let row = try PartitionFence.read(connection) {
                 guard row.identity == catalog.identity else { throw occupiedError(advice: "choose another location") }

@@ -102,7 +102,7 @@ extension [SagaDatabase] {
         var found: [(database: SagaDatabase, detail: RunDetail)] = []
         for database in self {
             guard let detail = try await database.runs().detail(RunLookup(id: id, type: nil, includesValues: true)),
-                try await database.owns(detail.summary.reference)
+                database.owns(detail.summary.reference)
             else { continue }
             found.append((database, detail))
         }

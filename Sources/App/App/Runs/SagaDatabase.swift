@@ -1,13 +1,7 @@
-public import ArgumentParser
-
-/// The flags with which `SagasCommand` finds the runs of a program.
-public protocol SagaDatabaseSource: ParsableArguments {
-    /// Opens every database that has jobs, workflows or sagas, and passes them to `body`.
-    func withSagaDatabases(_ body: ([SagaDatabase]) async throws -> Void) async throws
-}
+import ArgumentParser
 
 /// One database of a component, in which `SagasCommand` operates runs without executing them.
-public struct SagaDatabase: Sendable {
+struct SagaDatabase: Sendable {
     let stored: StoredDatabase
     let coordinator: SagaCoordinator
     /// The workers that declare the program's jobs and workflows.
@@ -15,21 +9,12 @@ public struct SagaDatabase: Sendable {
     /// Why the declarations of the program are missing.
     var registrationError: (any Error)?
     private let map: PartitionMap
-    private let key: @Sendable (String, [UInt8]) -> String?
 
-    /// Wraps a database. `key` returns the partition key of a saga, as for `Partition.admit(sagasOf:key:)`.
-    public init(
-        _ stored: StoredDatabase, map: PartitionMap,
-        key: @escaping @Sendable (_ id: String, _ state: [UInt8]) -> String?
-    ) {
+    init(_ stored: StoredDatabase, map: PartitionMap) {
         self.stored = stored
         self.map = map
-        self.key = key
         coordinator = SagaCoordinator(database: stored.database, owner: "command", logger: .silent)
     }
-
-    /// Declares a saga of the program, so that the command knows when it may be cancelled. Its steps are never called.
-    public func register<State>(_ saga: Saga<State>) { coordinator.register(saga) }
 
     /// Returns the operator of the tables that the database has. An adopted one may have none.
     ///
@@ -56,15 +41,15 @@ public struct SagaDatabase: Sendable {
     }
 
     /// Returns false if this database can only have a copy of the run.
-    func owns(_ run: RunReference) async throws -> Bool {
+    func owns(_ run: RunReference) -> Bool {
         guard run.type == .saga || KeyedSagaID.key(of: run.id) != nil, !map.partitions.isEmpty else { return true }
-        return try await stored.schema.partition == key(of: run).flatMap(map.partition) ?? 1
+        return stored.schema.partition == KeyedSagaID.key(of: run.id).flatMap(map.partition) ?? 1
     }
 
     /// - Throws: `SagaError` if the action is rejected; `AppError` during a resharding.
     func perform(_ request: RunRequest) async throws {
         try checkIsRegistered(for: request.action)
-        if try await key(of: request.run) != nil { try await checkIsNotMoving(before: request.action) }
+        if KeyedSagaID.key(of: request.run.id) != nil { try await checkIsNotMoving(before: request.action) }
         try await runs().perform(request)
     }
 
@@ -93,16 +78,10 @@ public struct SagaDatabase: Sendable {
         guard try await map.reloaded().isMoving(stored.schema.partition) else { return }
         throw AppError("partition \(stored.schema.partition) is being resharded; \(action.kind) its runs afterwards")
     }
-
-    private func key(of run: RunReference) async throws -> String? {
-        let id: String = run.id
-        guard run.type == .saga else { return KeyedSagaID.key(of: id) }
-        let rows: [SQLRow] = try await stored.database.query("SELECT state FROM apus_sagas WHERE id = \(id)")
-        return key(id, Array((try rows.first?.decode("state", as: String.self) ?? "").utf8))
-    }
 }
 
-struct AppSagaSource<A: App>: SagaDatabaseSource {
+/// The flag with which `SagasCommand` chooses the databases that have runs.
+struct AppSagaSource<A: App>: ParsableArguments {
     @Option(help: "Only the runs of this component.") var component: [String] = []
 
     func withSagaDatabases(_ body: ([SagaDatabase]) async throws -> Void) async throws {
@@ -137,7 +116,7 @@ struct AppSagaSource<A: App>: SagaDatabaseSource {
             failure = error
         }
         return databases.map { stored in
-            var database = SagaDatabase(stored, map: map) { id, _ in KeyedSagaID.key(of: id) }
+            var database = SagaDatabase(stored, map: map)
             database.registrationError = failure
             database.declaringWorkers = engines.compactMap { $0 as? WorkflowWorker }
             for case let own as SagaCoordinator in engines { database.coordinator.register(sagasOf: own) }

@@ -1,24 +1,20 @@
-public import ArgumentParser
+import ArgumentParser
 
 /// The command `runs`, which operates jobs, workflows and sagas. Every `App` has it.
-public struct SagasCommand<Source: SagaDatabaseSource>: ParsableCommand {
-    /// The name, the help text and the subcommands, of which `list` is the default.
-    public static var configuration: CommandConfiguration {
+struct SagasCommand<A: App>: ParsableCommand {
+    static var configuration: CommandConfiguration {
         CommandConfiguration(
             commandName: "runs", abstract: "Operate jobs, workflows and sagas, whether the application runs or not.",
             subcommands: [List.self, Show.self, Retry.self, Resume.self, Cancel.self, Pause.self, Unpause.self],
             defaultSubcommand: List.self)
     }
 
-    /// Creates the command for the argument parser.
-    public init() {}
-
     struct List: AsyncParsableCommand {
         static var configuration: CommandConfiguration {
             CommandConfiguration(commandName: "list", abstract: "List the newest runs, and the paused kinds.")
         }
 
-        @OptionGroup var source: Source
+        @OptionGroup var source: AppSagaSource<A>
         @OptionGroup var filter: RunFilter
         @Option(help: "The maximum number for each component and partition, 1 to 1000.") var limit: Int = 20
 
@@ -36,7 +32,7 @@ public struct SagasCommand<Source: SagaDatabaseSource>: ParsableCommand {
                 commandName: "show", abstract: "Show a run with its input, steps, results and signals.")
         }
 
-        @OptionGroup var source: Source
+        @OptionGroup var source: AppSagaSource<A>
         @Argument(help: "The ID of the run, as `runs list` shows it.") var id: String
 
         func run() async throws {
@@ -53,7 +49,7 @@ public struct SagasCommand<Source: SagaDatabaseSource>: ParsableCommand {
                 discussion: "Without an ID, --status or --unfinished, it applies to parked runs.")
         }
 
-        @OptionGroup var source: Source
+        @OptionGroup var source: AppSagaSource<A>
         @OptionGroup var selection: RunSelection
 
         func run() async throws {
@@ -66,7 +62,7 @@ public struct SagasCommand<Source: SagaDatabaseSource>: ParsableCommand {
             CommandConfiguration(commandName: "resume", abstract: "Continue jobs and workflows that have failed.")
         }
 
-        @OptionGroup var source: Source
+        @OptionGroup var source: AppSagaSource<A>
         @OptionGroup var selection: RunSelection
         @Option(help: "The first step of a workflow to run again, instead of the one that failed.") var fromStep:
             String?
@@ -85,7 +81,7 @@ public struct SagasCommand<Source: SagaDatabaseSource>: ParsableCommand {
                 discussion: "Without an ID, --status or --unfinished, it applies to parked runs.")
         }
 
-        @OptionGroup var source: Source
+        @OptionGroup var source: AppSagaSource<A>
         @OptionGroup var selection: RunSelection
 
         func run() async throws {
@@ -99,7 +95,7 @@ public struct SagasCommand<Source: SagaDatabaseSource>: ParsableCommand {
                 commandName: "pause", abstract: "Start no further attempts of a kind of job or workflow.")
         }
 
-        @OptionGroup var source: Source
+        @OptionGroup var source: AppSagaSource<A>
         @Argument(help: "The name of the job or workflow.") var kind: String
 
         func run() async throws { try await source.withSagaDatabases { try await $0.setPaused(true, kind: kind) } }
@@ -110,7 +106,7 @@ public struct SagasCommand<Source: SagaDatabaseSource>: ParsableCommand {
             CommandConfiguration(commandName: "unpause", abstract: "Let a paused kind run again.")
         }
 
-        @OptionGroup var source: Source
+        @OptionGroup var source: AppSagaSource<A>
         @Argument(help: "The name of the job or workflow.") var kind: String
 
         func run() async throws { try await source.withSagaDatabases { try await $0.setPaused(false, kind: kind) } }

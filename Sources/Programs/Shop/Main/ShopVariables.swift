@@ -19,10 +19,8 @@ struct ShopVariables: AppExtension {
             case "run": command.adding(InstanceFlags.self, DataOptions.self, ProcessFlags.self)
             case "cluster": command.adding(ClusterDefaults.self, DataOptions.self, ProcessFlags.self)
             case "backup", "restore", "move", "reshard", "partitions", "secret": command.adding(DataOptions.self)
-            case "events": command.addingToSubcommands(DataOptions.self)
+            case "events", "runs", "clients": command.addingToSubcommands(DataOptions.self)
             case "health": command.adding(HealthAddress.self)
-            case "runs": SagasCommand<DataOptions>.self
-            case "clients": ClientsCommand<DataOptions>.self
             // The shop accepts no development tokens, and its manifests are in packaging/.
             case "token", "manifest": nil
             default: command

@@ -14,7 +14,7 @@ import Testing
     }
 
     struct Letters: Component {
-        static let storage: ComponentStorage = .adopted { _ in }
+        static let storage: ComponentStorage = .adopted
         static let migrations: [SQLMigration] = Outbox.migrations + [Outbox.setAsideMigration]
         static let written = Event<String>("written")
         static let stamp = RPCMethod<String, Int>("Letters.Stamp")
@@ -99,7 +99,7 @@ import Testing
         "a step with a barrier", "a handler with an inbox", "the saga 'post'", "the job 'sort'", "a stream",
     ])
     func `a declaration that needs the standard tables fails the start`(declaration: String) async throws {
-        let kinds: [ComponentStorage] = [.stateless, .adopted { _ in }]
+        let kinds: [ComponentStorage] = [.stateless, .adopted]
         for storage in kinds {
             await expectAppError("has \(declaration), which needs the `storage` `.standard`") {
                 try await Chosen.$storage.withValue(storage) {

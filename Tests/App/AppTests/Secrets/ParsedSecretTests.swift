@@ -27,7 +27,7 @@ struct ParsedSecretTests {
         }
     }
 
-    private typealias Runs = SagasCommand<AppSagaSource<Office>>
+    private typealias Runs = SagasCommand<Office>
 
     private func run(_ root: (some ParsableCommand).Type, _ arguments: [String], _ variables: [String: String])
         async throws

@@ -1,26 +1,39 @@
 import ApusSecurity
-public import ArgumentParser
+import ArgumentParser
 
 /// The command `clients`, which manages the OAuth clients of an `AuthStore`.
 ///
 /// An `App` has it if one of its components has `AuthStore.migrations`.
-public struct ClientsCommand<Source: OAuthClientSource>: ParsableCommand {
-    /// The name, the help text and the subcommands.
-    public static var configuration: CommandConfiguration {
-        let examples: [String] = Source.clientExamples.map { "  \(Source.programName) clients add \($0)" }
-        return CommandConfiguration(
+struct ClientsCommand<A: App>: ParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
             commandName: "clients",
-            abstract: "Register, list and remove OAuth clients, also while \(Source.applicationTitle) runs.",
+            abstract: "Register, list and remove OAuth clients, also while the application runs.",
             discussion: """
                 Examples:
-                \(examples.joined(separator: "\n"))
+                  \(A.name) clients add Planner --redirect-uri https://planner.example/callback --scope read
+                  \(A.name) clients add Report --client-credentials --scope read
 
                 Exit status: 0 on success; 1 on failure (one line says why); 64 for an invalid flag.
                 """, subcommands: [Add.self, List.self, Remove.self])
     }
 
-    /// Creates the command for the argument parser.
-    public init() {}
+    /// This command, or nothing for an application without the table.
+    static var ifNeeded: [any ParsableCommand.Type] { component == nil ? [] : [Self.self] }
+
+    private static var component: (any Component.Type)? { A.components.first { $0.hasAuthStore } }
+
+    private static func withStore(_ body: (AuthStore) async throws -> Void) async throws {
+        guard let component else { throw AppError("no component has `AuthStore.migrations`") }
+        let location: DataLocation = try AppEnvironment(for: A.self).data.location
+        let stored = try await StoredDatabase(component.schema, of: A.layout, at: location).followingMoves()
+        defer { stored.close() }
+        // Migrating here would keep an older version from starting again.
+        guard try await stored.database.read({ try stored.tables($0).contains("oauth_clients") }) else {
+            throw AppError("\(stored) has no table of clients; start this version of \(A.name) on it first")
+        }
+        try await body(AuthStore(database: stored.database))
+    }
 
     struct Add: AsyncParsableCommand {
         static var configuration: CommandConfiguration {
@@ -35,7 +48,7 @@ public struct ClientsCommand<Source: OAuthClientSource>: ParsableCommand {
         @Option(help: ArgumentHelp("Where users return after the login; may be repeated.", valueName: "uri"))
         var redirectUri: [String] = []
 
-        @Option(help: ArgumentHelp("What it may ask for: \(Source.scopeExamples); may be repeated."))
+        @Option(help: "A scope that it may ask for; may be repeated.")
         var scope: [String] = []
 
         @Flag(name: .customLong("public"), help: "It cannot keep a secret: an app in a browser or on a device.")
@@ -47,11 +60,9 @@ public struct ClientsCommand<Source: OAuthClientSource>: ParsableCommand {
         @Flag(help: "It may introspect the access tokens of all clients.")
         var resourceServer: Bool = false
 
-        @OptionGroup var source: Source
-
         func run() async throws {
             let (client, secret) = try registration()
-            try await source.withStore {
+            try await ClientsCommand.withStore {
                 try await $0.add(client, now: WallClock.system.milliseconds)
             }
             print(#"{"client_id":"\#(client.id)""# + (secret.map { #","client_secret":"\#($0)""# } ?? "") + "}")
@@ -76,11 +87,9 @@ public struct ClientsCommand<Source: OAuthClientSource>: ParsableCommand {
                 abstract: "Print each client's ID, name, kind, scopes and redirect URIs, separated by tabs.")
         }
 
-        @OptionGroup var source: Source
-
         func run() async throws {
             var clients: [OAuthClient] = []
-            try await source.withStore { clients = try await $0.clients() }
+            try await ClientsCommand.withStore { clients = try await $0.clients() }
             for client in clients {
                 var kind = [client.isPublic ? "public" : "confidential"]
                 if client.actsAsItself { kind.append("client-credentials") }
@@ -99,12 +108,10 @@ public struct ClientsCommand<Source: OAuthClientSource>: ParsableCommand {
         @Argument(help: "The ID of the client.")
         var id: String
 
-        @OptionGroup var source: Source
-
         func run() async throws {
-            try await source.withStore { store in
+            try await ClientsCommand.withStore { store in
                 guard try await store.removeClient(id, now: WallClock.system.milliseconds) else {
-                    throw AppError("there is no client '\(id)'; see `\(Source.programName) clients list`")
+                    throw AppError("there is no client '\(id)'; see `\(A.name) clients list`")
                 }
             }
         }
