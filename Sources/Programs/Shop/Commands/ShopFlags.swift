@@ -37,9 +37,9 @@ struct DataOptions: VariableFlags {
 }
 
 struct ProcessFlags: VariableFlags {
-    @Option(help: .shop("address", "The address on which the gateway listens.", "APUS_HOST", default: "127.0.0.1"))
+    @Option(help: .shop("address", "The address on which the shop listens.", "APUS_HOST", default: "127.0.0.1"))
     var host: String?
-    @Option(help: .shop("number", "The port of the gateway; 0 picks a free one.", "APUS_PORT", default: "8080"))
+    @Option(help: .shop("number", "The public port; 0 picks a free one.", "APUS_PORT", default: "8080"))
     var port: String?
     @Option(
         help: .shop(
@@ -65,10 +65,7 @@ struct ProcessFlags: VariableFlags {
     @Flag(help: .shop(nil, "Use mutual TLS, and let only the order service call the payment service.", "APUS_MESH=1"))
     var mesh: Bool = false
 
-    @Flag(
-        help: .shop(
-            nil, "Partition the data by buyer, for good. Stop all processes of an existing shop first.",
-            "SHOP_PARTITIONED=1"))
+    @Flag(help: "Has no effect, because the data is always partitioned by buyer.")
     var partitioned: Bool = false
     @Option(
         help: .shop(
@@ -133,7 +130,6 @@ struct ProcessFlags: VariableFlags {
             ("--heal", "APUS_HEAL", heal),
             ("--playbooks", "APUS_PLAYBOOKS", playbooks),
             ("--mesh", "APUS_MESH", mesh ? "1" : nil),
-            ("--partitioned", "SHOP_PARTITIONED", partitioned ? "1" : nil),
             ("--retention", "SHOP_RETENTION", retention),
             ("--broker", "BROKER_URL", broker),
             ("--smtp", "SMTP_URL", smtp),
@@ -155,9 +151,9 @@ struct ProcessFlags: VariableFlags {
 
 struct InstanceFlags: VariableFlags {
     @Option(
-        help: .shop("part,…", "Run only these components; name the gateway too.", "APUS_COMPONENTS", default: "all"))
+        help: .shop("part,…", "Run only these, or `gateway`; cart, inventory, payment and order go together.", "APUS_COMPONENTS", default: "all"))
     var only: String?
-    @Option(help: .shop("plan", "1 to 16 of each component, or order=2,cart=3.", "SHOP_INSTANCES", default: "1"))
+    @Option(help: .shop("plan", "1 to 16 of each component without partitions, or user=2,auth=3.", "SHOP_INSTANCES", default: "1"))
     var instances: String?
     @Option(help: .shop("1-999", "The number of the first instance.", "SHOP_NUMBER", default: "1"))
     var number: String?

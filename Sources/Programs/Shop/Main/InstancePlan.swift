@@ -35,23 +35,29 @@ enum InstancePlan {
         }
     }
 
-    /// Reads `3`, or `order=2,inventory=3`.
+    /// Reads `3`, or `user=2,auth=3`.
     private static func counts(in variables: AppVariables, among parts: [String]) throws -> [String: Int] {
         func invalid(_ problem: String) -> AppError { .invalid("SHOP_INSTANCES: \(problem)") }
         func count(_ text: String) throws -> Int {
             if let number = Int(text), counts.contains(number) { return number }
             throw invalid("'\(text)' is not a number of instances; use 1 to \(counts.upperBound)")
         }
+        let partitioned: [String] = ShopPart.partitioned.map(\.rawValue)
         if let text = variables["SHOP_INSTANCES"], Int(text) != nil {
-            return try parts.filter { $0 != RunPlan.gateway }.reduce(into: [:]) { $0[$1] = try count(text) }
+            let number: Int = try count(text)
+            let scalable: [String] = parts.filter { $0 != RunPlan.gateway && !partitioned.contains($0) }
+            return scalable.reduce(into: [:]) { $0[$1] = number }
         }
         return try variables.list("SHOP_INSTANCES").reduce(into: [:]) { chosen, pair in
             let sides: [String] = pair.components(separatedBy: "=").map { $0.trimmingCharacters(in: .whitespaces) }
             guard sides.count == 2 else {
-                throw invalid("'\(pair)' is neither a number nor service=number; try order=2")
+                throw invalid("'\(pair)' is neither a number nor service=number; try user=2")
             }
             guard sides[0] != RunPlan.gateway else {
                 throw invalid("the gateway runs only once, because it owns the port")
+            }
+            guard !partitioned.contains(sides[0]) else {
+                throw invalid("\(sides[0]) has one instance for each partition; add partitions with `shop reshard`")
             }
             guard parts.contains(sides[0]) else { throw invalid("'\(sides[0])' is no service of this process") }
             guard chosen.updateValue(try count(sides[1]), forKey: sides[0]) == nil else {

@@ -3,6 +3,11 @@ import ApusPostgres
 
 /// The settings of the shop's databases, and the services that all components of a process share.
 struct ShopProcess: AppExtension {
+    /// Rows in one of these prove that an empty database of another component has lost its data.
+    private static let witnessTables: [ShopPart: String] = [
+        .inventory: "reservations", .payment: "ledger", .order: "orders",
+    ]
+
     func configure(_ layout: inout DataLayout) {
         layout.terms.deployment = "shop"
         // The registry has the trust domain, which cannot be used without its keys.
@@ -25,11 +30,6 @@ struct ShopProcess: AppExtension {
     }
 
     func configure(_ plan: inout RunPlan) {
-        // The shop queues requests in a `WaitingRoom`, so the hosts keep their standard limits.
-        let standard = HostSettings()
-        plan.runtime.host.maxWaitingRequests = standard.maxWaitingRequests
-        plan.runtime.host.maxConcurrentRequests = standard.maxConcurrentRequests
-        plan.runtime.host.maxConnections = standard.maxConnections
         // The events of an order come from one partition, so they stay in order while that has one owner.
         plan.runtime.prefersLocalEventLog = true
     }
@@ -48,16 +48,11 @@ struct ShopProcess: AppExtension {
         schema.optionalMigrations = [part.siteMigrations, [SiteMark.tlsMigration]]
         // A session must not outlive the loss of its account.
         if part == .auth { schema.dependencies = [Users.name] }
+        schema.witnessTable = witnessTables[part]
+        if part == .order { ReleasedOrders.upgrade(&schema) }
     }
 }
 
 extension DataLayout {
     static let shop: DataLayout = Shop.dataLayout
-}
-
-extension ComponentStorage {
-    /// Returns a database with the shop's own tables instead of the standard ones of a component.
-    static func shop(_ complete: @escaping @Sendable (inout DatabaseSchema) -> Void) -> ComponentStorage {
-        .adopted(complete)
-    }
 }

@@ -31,37 +31,19 @@ struct ShopSettings: Sendable {
         }
     }
 
-    /// Adds the startup checks that reject data which conflicts with these settings, and merges order shards.
-    func checkData(at plan: inout RunPlan) throws {
-        let (conflict, wantsPartitions) = (
-            partitionConflict(of: plan.runtime.instances), plan.runtime.data.isPartitioned
-        )
-        if wantsPartitions, let conflict { throw AppError.invalid(conflict) }
-        let check: @Sendable (StoredDatabase) async throws -> Void = { stored in
-            try await SiteMark.check(stored, against: site)
-            if let conflict, try await stored.isPartitioned() { throw AppError(conflict) }
-        }
-        for index in plan.layout.schemas.indices {
-            plan.layout.schemas[index].beforeMigration = check
-            plan.layout.schemas[index].afterMigration = { stored in
-                try await check(stored)
-                if stored.schema.name == Orders.name { try await OrderShards.merge(into: stored) }
+    /// Makes a start reject the data of another site, before and after its migrations.
+    func checkSite(in layout: inout DataLayout) {
+        for index in layout.schemas.indices {
+            let schema: DatabaseSchema = layout.schemas[index]
+            layout.schemas[index].beforeMigration = { stored in
+                try await SiteMark.check(stored, against: site)
+                try await schema.beforeMigration?(stored)
+            }
+            layout.schemas[index].afterMigration = { stored in
+                try await SiteMark.check(stored, against: site)
+                try await schema.afterMigration?(stored)
             }
         }
-    }
-
-    /// Returns the message for the first setting that cannot be used with partitioned data.
-    private func partitionConflict(of instances: [ComponentInstance]) -> String? {
-        let names: [String] = ShopPart.partitioned.map(\.rawValue)
-        let counts: [Int] = names.map { name in instances.count { $0.component == name } }
-        if counts.contains(0), counts.contains(where: { $0 > 0 }) {
-            return "--only: a process of a partitioned shop runs all or none of \(names.joined(separator: ","))"
-        }
-        if let index = counts.firstIndex(where: { $0 > 1 }) {
-            return "--instances: a partitioned shop has one instance of \(names[index]) for each partition; "
-                + "add partitions with `shop reshard`"
-        }
-        return nil
     }
 
     private static func retention(_ text: String) throws -> Duration {

@@ -7,7 +7,7 @@ import Foundation
 struct ShopVariables: AppExtension {
     func configure(_ program: inout CommandConfiguration) {
         program.version = ApusVersion.text
-        program.abstract = "An order platform on Apus: seven services, a gateway and a dashboard."
+        program.abstract = "An order platform on Apus: seven services and a dashboard."
         program.discussion = """
             `shop` alone starts all of it in one process, and prints how to place an order. Each flag has a variable; prefer \
             that for a URL with a password, because other users can see flags.
@@ -33,6 +33,9 @@ struct ShopVariables: AppExtension {
         if variables["APUS_DATA"] == nil { variables.values["APUS_DATA"] = "shop-data" }
         if variables["APUS_LOG_LEVEL"] == nil { variables.values["APUS_LOG_LEVEL"] = "notice" }
         variables.values["APUS_DEV_TOKENS"] = "0"
+        // One public port can serve neither the components of other processes, nor several instances of one.
+        let isSpread: Bool = variables["APUS_COMPONENTS"] != nil || variables["SHOP_INSTANCES"] != nil
+        if isSpread, variables["APUS_GATEWAY"] == nil { variables.values["APUS_GATEWAY"] = "1" }
         if variables["MAIL_FROM"] == nil { variables.values["MAIL_FROM"] = MailSettings.defaultSender }
         // Without a server, mails become files. The log must not get their addresses and links.
         if variables["APUS_DEV_MAIL"] == nil, try !variables.isStateless { variables.values["APUS_DEV_MAIL"] = "quiet" }
@@ -69,14 +72,18 @@ struct ShopVariables: AppExtension {
             throw AppError.invalid("SHOP_REPLICAS: a replica needs --database")
         }
         plan.runtime.data.replicas = try replicas.map { try DataLocation.address(String($0), from: "SHOP_REPLICAS") }
-        plan.runtime.data.isPartitioned = try variables.flag("SHOP_PARTITIONED") == true
         // The shop's ports must open while the control plane is down.
         plan.runtime.reservesNames = false
         // Processes already have names in a cluster (which sets APUS_GATEWAY) and as replicas on PostgreSQL alone.
-        let isNamed: Bool = variables["APUS_GATEWAY"] != nil || plan.runtime.usesPostgresEngines
+        let isNamed: Bool = AppVariables.current["APUS_GATEWAY"] != nil || plan.runtime.usesPostgresEngines
         if !isNamed || InstancePlan.variableNames.contains(where: { variables[$0] != nil }) {
             plan.runtime.instances = try InstancePlan.instances(replacing: plan.runtime)
         }
-        try ShopSettings(variables).checkData(at: &plan)
+        let names: [String] = ShopPart.partitioned.map(\.rawValue)
+        let count: Int = plan.runtime.instances.count { names.contains($0.component) }
+        guard count == 0 || count == names.count else {
+            throw AppError.invalid("APUS_COMPONENTS: a process runs all or none of \(names.joined(separator: ","))")
+        }
+        try ShopSettings(variables).checkSite(in: &plan.layout)
     }
 }
