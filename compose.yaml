@@ -69,18 +69,9 @@ services:
   auth:
     <<: *shop
     environment: {<<: *settings, APUS_COMPONENTS: auth, APUS_INTERNAL_HOST: auth}
-  cart:
+  owner:
     <<: *shop
-    environment: {<<: *settings, APUS_COMPONENTS: cart, APUS_INTERNAL_HOST: cart}
-  inventory:
-    <<: *shop
-    environment: {<<: *settings, APUS_COMPONENTS: inventory, APUS_INTERNAL_HOST: inventory}
-  payment:
-    <<: *shop
-    environment: {<<: *settings, APUS_COMPONENTS: payment, APUS_INTERNAL_HOST: payment}
-  order:
-    <<: *shop
-    environment: {<<: *settings, APUS_COMPONENTS: order, APUS_INTERNAL_HOST: order}
+    environment: {<<: *settings, APUS_COMPONENTS: "cart,inventory,payment,order", APUS_INTERNAL_HOST: owner}
   mail:
     <<: *shop
     environment: {<<: *settings, APUS_COMPONENTS: mail, APUS_INTERNAL_HOST: mail}

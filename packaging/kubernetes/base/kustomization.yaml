@@ -1,1 +1,1 @@
-resources: [control-plane, gateway, dashboard, user, auth, cart, inventory, payment, order, mail, settings.yaml, service.yaml, network-policies.yaml]
+resources: [control-plane, gateway, dashboard, user, auth, owner, settings.yaml, service.yaml, network-policies.yaml]

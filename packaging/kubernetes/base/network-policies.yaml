@@ -13,8 +13,8 @@ metadata: {name: shop}
 spec:
   podSelector: {matchLabels: {app.kubernetes.io/name: shop}}
   ingress:
+    # The gateway reaches the components on free ports, which they register.
     - from: [{podSelector: {matchLabels: {app.kubernetes.io/name: shop}}}]
-      ports: [{port: http}]
     - from: [{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: monitoring}}}]
       ports: [{port: http}]
 ---

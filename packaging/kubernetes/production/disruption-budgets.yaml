@@ -25,20 +25,5 @@ spec: {maxUnavailable: 1, selector: {matchLabels: {app.kubernetes.io/name: shop,
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
-metadata: {name: shop-cart}
-spec: {maxUnavailable: 1, selector: {matchLabels: {app.kubernetes.io/name: shop, app.kubernetes.io/component: cart}}}
----
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata: {name: shop-inventory}
-spec: {maxUnavailable: 1, selector: {matchLabels: {app.kubernetes.io/name: shop, app.kubernetes.io/component: inventory}}}
----
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata: {name: shop-payment}
-spec: {maxUnavailable: 1, selector: {matchLabels: {app.kubernetes.io/name: shop, app.kubernetes.io/component: payment}}}
----
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata: {name: shop-order}
-spec: {maxUnavailable: 1, selector: {matchLabels: {app.kubernetes.io/name: shop, app.kubernetes.io/component: order}}}
+metadata: {name: shop-owner}
+spec: {maxUnavailable: 1, selector: {matchLabels: {app.kubernetes.io/name: shop, app.kubernetes.io/component: owner}}}

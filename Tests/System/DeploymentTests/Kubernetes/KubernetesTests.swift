@@ -184,9 +184,8 @@ extension ConformanceTests {
         @Test(
             .tags(.prove),
             arguments: [
-                ("one-node", ["control-plane": 1...100, "postgres": 1...1, "shop-mail": 1...1], 11),
-                ("production", ["control-plane": 3...100, "shop-mail": 1...1], 10),
-                ("partitioned", ["shop-owner": 1...100], 6),
+                ("one-node", ["control-plane": 1...100, "postgres": 1...1, "shop-owner": 1...100], 7),
+                ("production", ["control-plane": 3...100, "shop-owner": 1...100], 6),
             ])
         func `an overlay applies without a warning, and all of its workloads are listed`(
             overlay: String, ranges: [String: ClosedRange<Int>], count: Int

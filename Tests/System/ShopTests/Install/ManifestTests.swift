@@ -9,38 +9,38 @@ import Testing
 @testable import shop
 
 @Suite(.tags(.system)) struct ManifestTests {
-    @Test(arguments: ["one-node", "production", "partitioned"])
+    @Test(arguments: ["one-node", "production"])
     func `an overlay is valid, and its selectors find their pods`(overlay: String) async throws {
         let versions = Search.isWhole ? ["1.25", "1.28", "1.31", "1.34"] : ["1.31"]
         try await ForeignProgram(["python3", Workload.script, "check", overlay] + versions).run()
     }
 
-    @Test func `the partitioned overlay has one kind of owner, whose settings the shop accepts`() async throws {
-        let workloads = try await Workload.all(of: "partitioned")
+    @Test func `the production overlay has one kind of owner, whose settings the shop accepts`() async throws {
+        let workloads = try await Workload.all(of: "production")
         let parts = ["auth", "dashboard", "gateway", "owner", "user"]
         #expect(workloads.map(\.name).sorted() == ["control-plane"] + parts.map { "shop-\($0)" })
         let owner = try #require(workloads.first { $0.name == "shop-owner" })
         let literals = owner.environment.filter { !$0.value.hasPrefix("$(") }
         let plan = try await ShopStart.plan([], literals)
-        #expect(plan.runtime.data.isPartitioned && plan.parts == ["cart", "inventory", "payment", "mail", "order"])
+        #expect(plan.parts == ["cart", "inventory", "payment", "mail", "order"])
         #expect(plan.runtime.instances[0].port == owner.readinessProbe.port)
     }
 
     /// By default this uses the overlay for one node. `make prove` uses the production overlay, with all faults.
     @Test(.tags(.prove, .heavy), .timeLimit(.minutes(20)))
     func `no accepted order is lost on the journey of the manifests`() async throws {
-        try await journey(of: Search.isWhole ? "production" : "one-node", mailIn: "shop-mail") { cluster, record in
+        try await journey(of: Search.isWhole ? "production" : "one-node") { cluster, record in
             if Search.isWhole {
                 try await disturb(cluster, record)
             } else {
-                try await cluster.roll("shop-order")
+                try await cluster.roll("shop-owner")
             }
         }
     }
 
     @Test(.tags(.prove, .heavy), .enabled(if: Search.isWhole), .timeLimit(.minutes(20)))
     func `no accepted order is lost while partitions move between pods`() async throws {
-        try await journey(of: "partitioned", mailIn: "shop-owner") { cluster, record in
+        try await journey(of: "production") { cluster, record in
             record.disturb()
             try await cluster.pods(of: "shop-owner")[0].execute(["shop", "reshard", "--to", "2"])
             try await cluster.roll("shop-owner")
@@ -50,7 +50,7 @@ import Testing
 
     /// Applies an overlay, runs `disturbance` while buyers order, and audits the data.
     private func journey(
-        of overlay: String, mailIn workload: String, disturbance: (PodCluster, Record) async throws -> Void
+        of overlay: String, disturbance: (PodCluster, Record) async throws -> Void
     ) async throws {
         try await PodCluster.isolated {
             let cluster = try await PodCluster(overlay)
@@ -72,7 +72,7 @@ import Testing
                     try await record.waitForResponses(30)
                 }
                 // Some mails may be missing, because a lost node loses its volumes.
-                let volumes = cluster.pods(of: workload).map { cluster.volume("data", of: $0.name) }
+                let volumes = cluster.pods(of: "shop-owner").map { cluster.volume("data", of: $0.name) }
                 try await eventually { try volumes.contains { try !Mails.names(in: $0).isEmpty } }
                 try await cluster.delete(
                     cluster.workloads.filter { $0.name != "control-plane" }.flatMap { cluster.pods(of: $0.name) })

@@ -6,7 +6,9 @@ import Testing
 
 /// Tests the behavior that systemd and container engines expect of the programs.
 struct ServiceManagerTests {
-    @Test(.tags(.linux), arguments: ["apus", "gateway", "inventory"])
+    private static let owner = "cart,inventory,payment,order"
+
+    @Test(.tags(.linux), arguments: ["apus", "gateway", Self.owner])
     func `a process says that it is ready, alive and stopping, and its version`(part: String) async throws {
         let (directory, ports) = (try TemporaryDirectory(), try await freePorts(2))
         let (socket, url) = (try NoticeSocket(directory.file("notify")), "http://127.0.0.1:\(ports[0])")
@@ -24,12 +26,12 @@ struct ServiceManagerTests {
         let response = try await ForeignProgram(["curl", "-si", "--noproxy", "*", "\(url)/readyz"]).run()
         #expect(response.contains("apus-version: \(ApusVersion.text)"))
         let health = ForeignProgram(settings + [program, "health"])
-        if part == "inventory" { try await eventually { try await health.outcome().status == 0 } }
+        if part == Self.owner { try await eventually { try await health.outcome().status == 0 } }
         // The socket holds only ten notices.
         while socket.next() != nil {}
         async let status = running.end()
         try await eventually { socket.next() == "STOPPING=1" }
         #expect(try await status == 0, "\(running.output)")
-        if part == "inventory" { #expect(try await health.outcome().status == 1) }
+        if part == Self.owner { #expect(try await health.outcome().status == 1) }
     }
 }

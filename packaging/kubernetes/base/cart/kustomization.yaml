@@ -1,3 +1,0 @@
-resources: [../templates/stored]
-nameSuffix: -cart
-labels: [{pairs: {app.kubernetes.io/component: cart}, includeSelectors: true}]

@@ -1,3 +1,0 @@
-resources: [../templates/stored]
-nameSuffix: -inventory
-labels: [{pairs: {app.kubernetes.io/component: inventory}, includeSelectors: true}]

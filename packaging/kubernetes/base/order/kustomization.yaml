@@ -1,3 +1,0 @@
-resources: [../templates/keyed]
-nameSuffix: -order
-labels: [{pairs: {app.kubernetes.io/component: order}, includeSelectors: true}]

@@ -1,2 +1,0 @@
-resources: [../stored]
-patches: [{path: keys.yaml}]

@@ -1,0 +1,4 @@
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: {name: shop-owner}
+spec: {replicas: 2}
