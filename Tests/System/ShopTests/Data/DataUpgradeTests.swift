@@ -7,32 +7,37 @@ import Testing
 @testable import ApusApp
 @testable import shop
 
-/// Tests that the order database of the first release gets the current formats of sagas and events.
-@Suite(.tags(.system)) struct DataUpgradeTests {
-    private let directory: TemporaryDirectory
+/// Tests the rows that the first start writes for the orders of 0.3.0. `ReleasedShopTests` runs them to their end.
+@Suite(.tags(.linux)) struct DataUpgradeTests {
+    @Test func `sagas get keys, refunds and drafts become jobs, and a second start changes nothing`() async throws {
+        let sample = try SampleDirectory()
+        try await sample.unpack("format-4/shop-data")
+        let orders = try SQLiteDatabase(path: sample.file("shop-data/order.db"))
+        defer { withExtendedLifetime(sample) { orders.close() } }
+        func texts(_ query: SQLQuery) async throws -> [String] { try await orders.query(query, as: String.self) }
+        let open: [String] = try await texts("SELECT id FROM orders WHERE status = 'pending' ORDER BY id")
+        let plainSteps = "0;create,66,1,0,0,1,;reserve,66,1,0,1,2,;charge,66,1,0,2,3,;confirm,1,1,0,3,,"
+        let decidedSteps = "0;create,66,1,0,0,1,;reserve,74,1,0,1,2,;charge,66,1,0,2,3,;confirm,17,1,0,3,,3"
+        try await orders.execute("UPDATE orders SET reason = 'No.' WHERE id IN (\(open[0]), \(open[2]))")
+        try await orders.execute("UPDATE apus_sagas SET steps = \(plainSteps) WHERE id = \(open[1])")
+        try await orders.execute("UPDATE apus_sagas SET steps = \(decidedSteps) WHERE id = \(open[2])")
+        try await orders.execute("INSERT INTO order_drafts VALUES ('ADA', 'DRAFT', \([UInt8]("{}".utf8)))")
 
-    init() throws { directory = try TemporaryDirectory() }
+        for _ in 1...2 {
+            try await ShopStart(data: URL(filePath: sample.file("shop-data"))).migrate()
+            let keyed: [String] = try await texts("SELECT '/' || user_id || '/order/' || id FROM orders ORDER BY 1")
+            #expect(try await texts("SELECT id FROM apus_sagas ORDER BY 1") == keyed)
+            #expect(try await texts("SELECT id FROM apus_saga_ids ORDER BY 1") == keyed)
+            let jobs: [String] = try await texts("SELECT name FROM apus_workflows ORDER BY 1")
+            #expect(jobs == [Refund.job.name, Refund.job.name, OrderDraft.job.name])
+            #expect(try await texts("SELECT id FROM apus_sagas WHERE error || steps LIKE '%ending in%'") == [])
 
-    private func hasCurrentFormats(_ name: String) async throws -> Bool {
-        let location = try DataLocation(directory.file(name), from: "")
-        let stored = try await StoredDatabase(ShopPart.order.schema, of: .shop, at: location)
-        defer { stored.close() }
-        return try await stored.database.read { connection in
-            try [Outbox.batchMigration, SagaCoordinator.compactMigration].allSatisfy {
-                try $0.isApplied(in: connection)
+            var sagas: [String] = []
+            for id in open.prefix(3) {
+                sagas += try await texts("SELECT phase || ' ' || steps FROM apus_sagas WHERE id LIKE \("%/" + id)")
             }
-        }
-    }
-
-    @Test func `a backup keeps the formats, and the first start upgrades them`() async throws {
-        let (data, backup) = (directory.file("old"), directory.file("backup"))
-        try await LiveShop.unpackFirstRelease(to: data)
-        try await LiveShop.expect(0, "verified", "backup", "--data", data, "--to", backup)
-        try await LiveShop.expect(0, "verified", "restore", "--from", backup, "--data", directory.file("restored"))
-        for name in ["old", "restored"] {
-            #expect(try await !hasCurrentFormats(name))
-            try await ShopStart(data: URL(filePath: directory.file(name), directoryHint: .isDirectory)).migrate()
-            #expect(try await hasCurrentFormats(name))
+            let uncertain = "0;create,195,0,0,,,;reserve,203,0,0,,,;charge,195,0,0,,,;confirm,16,0,0,,,"
+            #expect(sagas == ["compensating \(uncertain)", "running \(uncertain)", "running \(decidedSteps)"])
         }
     }
 }

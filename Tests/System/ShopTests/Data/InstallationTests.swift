@@ -85,7 +85,7 @@ import Testing
                 #expect(try await Customer.call(.shared, .POST, shop.url + "/auth/login", body: bo).status == 503)
             }
             try await server.sql("ALTER DATABASE \(name) SET default_transaction_read_only = \(setting)")
-            try await eventually { try await readiness(of: "cart-1", in: shop) == status }
+            try await eventually { try await readiness(of: "cart-1-p1", in: shop) == status }
         }
         try await shop.stop()
         let empty = try await server.newDatabase()
@@ -95,7 +95,7 @@ import Testing
         // The second directory is new, like that of a pod.
         for data in [shop.data, directory.file("pod")] {
             try await expectRejected(
-                "shop_inventory is missing", ["run", "--only", "inventory", "--data", data, "--database", url],
+                "shop_inventory is missing", ["run", "--only", "cart,inventory,payment,order", "--data", data, "--database", url],
                 by: data)
         }
     }
@@ -111,7 +111,7 @@ import Testing
         try await shell(
             "dd if=/dev/zero of=payment.db bs=4096 seek=\(page - 1) count=1 conv=notrunc", in: shop.data)
         try await shop.start()
-        #expect(try await readiness(of: "payment-1", in: shop) == 503)
+        #expect(try await readiness(of: "payment-1-p1", in: shop) == 503)
         #expect(try await readiness(of: "gateway", in: shop) == 503)
         #expect(try await readiness(of: "user-1", in: shop) == 200)
         #expect(shop.log.contains("payment.db is damaged"))

@@ -1,3 +1,4 @@
+import ApusSQL
 import TestSupport
 import TestTiers
 import Testing
@@ -23,6 +24,7 @@ extension ReleasedShopTests {
     func `a shop of format 4 finishes its orders, refunds, erasure and mails once`(name: String) async throws {
         try await MailServer.run { server in
             let shop = try await open("format-4/\(name)", arguments: Self.publicURL + ["--smtp", server.url])
+            if name == "shop-data" { try await killMigration(of: shop) }
             try await shop.start()
             var customers: [Customer] = []
             for buyer in Self.buyers { customers.append(try await buyer.logIn(at: shop)) }
@@ -62,6 +64,29 @@ extension ReleasedShopTests {
             try await checkResetLink(in: mails, at: shop)
             let audit: String = try await stopAndAudit(shop)
             if name.hasSuffix("partitions") { try await checkPartitions(of: shop, slots: [128, 128], audit: audit) }
+        }
+    }
+
+    /// Kills a start whenever it has committed a migration, until the last one is done.
+    private func killMigration(of shop: LiveShop) async throws {
+        let names = ["cart", "inventory", "payment", "order"]
+        // Without `mail`, no kill can repeat a mail that was just sent.
+        let owner = try await LiveShop(
+            arguments: ["--data", shop.data, "--only", names.joined(separator: ",")], environment: shop.environment)
+        let databases = try names.map { try SQLiteDatabase(path: "\(shop.data)/\($0).db") }
+        defer { for database in databases { database.close() } }
+        func groups() async throws -> [String] {
+            var all: [String] = []
+            for database in databases {
+                all += try await database.query(#"SELECT "group" FROM apus_migrations"#, as: String.self)
+            }
+            return all
+        }
+        while case let before = try await groups(), !before.contains("order-upgrade") {
+            try owner.launch()
+            try await eventually { try await groups().count > before.count || !owner.isRunning }
+            try #require(owner.isRunning, "\(owner.log)")
+            try await owner.kill()
         }
     }
 

@@ -41,11 +41,11 @@ import Testing
             ("format-2/shop-backup", nil),
         ] as [(String, Int?)]).prefix(Search.count(1, of: 4)))
     func `a released shop becomes two partitions whole`(name: String, mails: Int?) async throws {
-        try await check(name, mails: mails, arguments: ["--partitioned"], afterStart: reshard)
+        try await check(name, mails: mails, afterStart: reshard)
     }
 
     @Test(.tags(.prove)) func `a released shop on PostgreSQL becomes two partitions whole`() async throws {
-        try await check("format-2/shop-postgres", mails: 14, arguments: ["--partitioned"], afterStart: reshard)
+        try await check("format-2/shop-postgres", mails: 14, afterStart: reshard)
     }
 
     private func reshard(_ shop: LiveShop) async throws {
@@ -55,11 +55,11 @@ import Testing
 
     /// Checks a sample of format 1 or 2.
     private func check(
-        _ name: String, mails: Int?, arguments: [String] = [], beforeStart: (LiveShop) async throws -> Void = { _ in },
+        _ name: String, mails: Int?, beforeStart: (LiveShop) async throws -> Void = { _ in },
         afterStart: (LiveShop) async throws -> Void = { _ in }
     ) async throws {
         let isFirst = name.hasPrefix("format-1")
-        let shop = try await open(name, arguments: arguments)
+        let shop = try await open(name)
         try await beforeStart(shop)
         try await shop.start()
         try await afterStart(shop)

@@ -53,7 +53,7 @@ struct ShardMergeTests {
                 try await DataLayout.shop.backup(settings.dataSettings, to: directory.file("incomplete")) { _ in }
             }
         }
-        for _ in 0..<2 { #expect(try await !settings.migrate()) }
+        for _ in 0..<2 { try await settings.migrate() }
 
         for shard in shards {
             await #expect(throws: SQLError.self) { try await shard.database.execute(Self.insertion(of: "late")) }

@@ -10,7 +10,7 @@ struct FailedStartTests {
     @Test(arguments: ["messages", "mail"])
     func `a start that fails releases the data directory`(blocked: String) async throws {
         let directory = try TemporaryDirectory()
-        let settings = ShopStart(data: directory.url, variables: ["APUS_COMPONENTS": "inventory,mail"])
+        let settings = ShopStart(data: directory.url, variables: ["APUS_COMPONENTS": "user,mail"])
         let logger = Logger(label: "test")
         try Data().write(to: directory.url.appending(path: blocked))
         await #expect(throws: AppError.self) { try await settings.process(logger: logger) }

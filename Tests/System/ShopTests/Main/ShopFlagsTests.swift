@@ -17,7 +17,8 @@ struct ShopFlagsTests {
         let plan = try await ShopStart.plan()
         #expect(plan.port.host == "127.0.0.1" && plan.port.port == 8080 && plan.port.logLevel == .notice)
         #expect(plan.runtime.data.directory.lastPathComponent == "shop-data")
-        #expect(plan.runtime.instances.map(\.id) == ShopPart.allCases.map { "\($0)-1" } + ["gateway-1"])
+        #expect(plan.runtime.instances.map(\.id) == ShopPart.allCases.map { "\($0)-1" })
+        #expect(!plan.hasGateway)
         #expect(plan.runtime.controlPlane == nil)
     }
 
@@ -68,12 +69,11 @@ struct ShopFlagsTests {
     }
 
     @Test func `instances are chosen, counted, numbered and named`() async throws {
-        #expect(
-            try await ids("--only order,inventory --instances 2") == [
-                "inventory-1", "inventory-2", "order-1", "order-2",
-            ])
-        let numbered = try await ids("--only order,gateway --instances order=2 --number 3 --endpoints a:1")
-        #expect(numbered == ["order-3", "order-4", "gateway-3"])
+        let doubled = try await ids("--only user,cart,inventory,payment,order --instances 2 --partitioned")
+        #expect(doubled == ["user-1", "user-2", "cart-1", "inventory-1", "payment-1", "order-1"])
+        let numbered = try await ids("--only user,gateway --instances user=2 --number 3 --endpoints a:1")
+        #expect(numbered == ["user-3", "user-4", "gateway-3"])
+        #expect(try await ids("--instances auth=2").last == "gateway-1")
         #expect(try await ids("--only mail --name pod-7") == ["mail-1-pod-7"])
         #expect(try await ids("--only mail --internal-host 10.0.0.5") == ["mail-1-10.0.0.5"])
         #expect(try await ids("--endpoints a:1", ["APUS_COMPONENTS": "mail", "APUS_INSTANCE": "other"]) == ["mail-1"])
@@ -86,9 +86,11 @@ struct ShopFlagsTests {
         (["--only", "order,"], "there is no component ''"),
         (["--instances", "17"], "--instances: '17' is not a number of instances; use 1 to 16"),
         (["--instances", "order"], "is neither a number nor service=number"),
-        (["--instances", "order=1,order=2"], "'order' is given twice"),
+        (["--instances", "user=1,user=2"], "'user' is given twice"),
         (["--instances", "gateway=2"], "the gateway runs only once"),
-        (["--only", "user", "--instances", "order=2"], "'order' is no service of this process"),
+        (["--only", "user", "--instances", "auth=2"], "'auth' is no service of this process"),
+        (["--instances", "order=2"], "--instances: order has one instance for each partition"),
+        (["--only", "cart,order"], "--only: a process runs all or none of cart,inventory,payment,order"),
         (["--log-level", "loud"], "--log-level: \"loud\" is not one of trace"),
         (["--cors-origins", "https://a.example,b.example"], "--cors-origins: CORS origins: 'b.example' has no scheme"),
         (["--number", "2"], "--number: multiple processes need a shared control plane"),

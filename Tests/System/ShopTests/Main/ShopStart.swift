@@ -22,7 +22,6 @@ struct ShopStart: Sendable {
 
     var data: URL
     var database: PostgresAddress?
-    var isPartitioned = false
     var variables: [String: String] = ["APUS_PORT": "0"]
     var clock = WallClock.system
 
@@ -47,26 +46,21 @@ struct ShopStart: Sendable {
         return result.withLock { $0 }!
     }
 
-    /// Opens the data as a start does, and returns whether it is partitioned.
-    @discardableResult
-    func migrate() async throws -> Bool {
-        let process = try await plan()
-        let opened = try await AppData(
-            process.layout, settings: process.runtime.data, opening: process.parts, logger: Logger(label: "test"))
-        await opened.close()
-        return opened.isPartitioned
-    }
+    /// Opens the data as a start does.
+    func migrate() async throws { _ = try await plan().migrate(logger: Logger(label: "test")) }
 
-    /// Creates a shop without orders, with the databases that `--order-shards` of 0.3.0 has left.
+    /// Creates a shop without orders or partitions, with the databases that `--order-shards` of 0.3.0 has left.
     func createShards(_ count: Int) async throws {
-        try await migrate()
+        let process = try await plan()
+        try await AppData(process.layout, settings: process.runtime.data, opening: process.parts, logger: .silent)
+            .close()
         let first = try await StoredDatabase(ShopPart.order.schema, of: .shop, at: location)
         defer { first.close() }
         try await first.migrate(adding: OrderShards.migrations)
         for number in 2...count {
             let shard = try await first.openShard(number, creates: true)
             defer { shard.close() }
-            try await shard.migrate(adding: OrderShards.migrations + first.schema.formatMigrations)
+            try await shard.migrate(adding: OrderShards.migrations)
         }
         try await first.database.execute("INSERT INTO order_shards VALUES (\(count), '', 1)")
         try await first.database.execute(
@@ -89,7 +83,6 @@ struct ShopStart: Sendable {
         var all = variables
         all["APUS_DATA"] = data.path
         all["DATABASE_URL"] = database?.secretURL
-        all["SHOP_PARTITIONED"] = "\(isPartitioned)"
         var plan = try await Self.plan([], all)
         plan.runtime.clock = clock
         return plan
