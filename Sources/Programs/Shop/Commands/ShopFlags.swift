@@ -151,9 +151,13 @@ struct ProcessFlags: VariableFlags {
 
 struct InstanceFlags: VariableFlags {
     @Option(
-        help: .shop("part,…", "Run only these, or `gateway`; cart, inventory, payment and order go together.", "APUS_COMPONENTS", default: "all"))
+        help: .shop(
+            "part,…", "Run only these, or `gateway`; cart, inventory, payment and order go together.",
+            "APUS_COMPONENTS", default: "all"))
     var only: String?
-    @Option(help: .shop("plan", "1 to 16 of each component without partitions, or user=2,auth=3.", "SHOP_INSTANCES", default: "1"))
+    @Option(
+        help: .shop(
+            "plan", "1 to 16 of each component without partitions, or user=2,auth=3.", "SHOP_INSTANCES", default: "1"))
     var instances: String?
     @Option(help: .shop("1-999", "The number of the first instance.", "SHOP_NUMBER", default: "1"))
     var number: String?

@@ -95,7 +95,8 @@ import Testing
         // The second directory is new, like that of a pod.
         for data in [shop.data, directory.file("pod")] {
             try await expectRejected(
-                "shop_inventory is missing", ["run", "--only", "cart,inventory,payment,order", "--data", data, "--database", url],
+                "shop_inventory is missing",
+                ["run", "--only", "cart,inventory,payment,order", "--data", data, "--database", url],
                 by: data)
         }
     }
