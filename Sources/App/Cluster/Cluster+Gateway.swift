@@ -10,26 +10,24 @@ import ServiceLifecycle
 
 extension Cluster {
     func gatewaySettings(for plan: RunPlan) throws -> GatewaySettings {
-        var settings: GatewaySettings = routes == nil ? .passingAll : GatewaySettings()
+        let port: HostSettings = plan.port
+        guard port.rpcPort == nil else { throw AppError.invalid("APUS_RPC_PORT: a gateway has only an HTTP port") }
+        var settings: GatewaySettings = .passingAll
         settings.listeners = [
-            GatewayListener(
-                name: GatewayPolicy.listener, host: plan.port.host, port: plan.port.port, tls: plan.port.tls)
+            GatewayListener(name: GatewayPolicy.listener, host: port.host, port: port.port, tls: port.tls)
         ]
-        if routes == nil {
-            let port: HostSettings = plan.port
-            guard port.rpcPort == nil else { throw AppError.invalid("APUS_RPC_PORT: a gateway has only an HTTP port") }
-            // The ports behind it check the origin.
-            settings.allowedOrigins = ["*"]
-            (settings.maxHeaderBytes, settings.maxTargetBytes) = (port.maxHeaderBytes, port.maxTargetBytes)
-            settings.drainTimeout = port.drainTimeout
-            settings.shutdownDelay = port.deregistrationDelay
-        }
-        settings.trustForwarded = plan.port.trustedProxies > 0
-        settings.idleTimeout = plan.port.idleTimeout
-        settings.allowedHosts = plan.port.allowedHosts
-        settings.metricsToken = plan.port.metricsToken
-        settings.acceptsMirroredWrites = plan.port.acceptsMirroredWrites
-        settings.maxConnections = plan.port.maxConnections
+        // The ports behind it check the origin.
+        settings.allowedOrigins = ["*"]
+        settings.maxHeaderBytes = port.maxHeaderBytes
+        settings.maxTargetBytes = port.maxTargetBytes
+        settings.drainTimeout = port.drainTimeout
+        settings.shutdownDelay = port.deregistrationDelay
+        settings.trustForwarded = port.trustedProxies > 0
+        settings.idleTimeout = port.idleTimeout
+        settings.allowedHosts = port.allowedHosts
+        settings.metricsToken = port.metricsToken
+        settings.acceptsMirroredWrites = port.acceptsMirroredWrites
+        settings.maxConnections = port.maxConnections
         settings.connectsInProcess = true
         settings.eventLoopGroup = MultiThreadedEventLoopGroup.singleton.next()
         try configureGateway(&settings, plan.variables)
@@ -39,26 +37,18 @@ extension Cluster {
     /// Adds the ports behind the gateway, and returns the gateway if this process runs it.
     func addGateway(to process: inout RunningProcess) async throws -> Gateway? {
         let runtime: AppRuntime = process.assembly.runtime
-        let hosts: [ServiceHost] = routes == nil ? try await addPublicHosts(to: &process) : []
+        let hosts: [ServiceHost] = try await addPublicHosts(to: &process)
         guard process.plan.parts.contains(RunPlan.gateway) else { return nil }
         var settings: GatewaySettings = try gatewaySettings(for: process.plan)
         settings.mutualTLS = (runtime.mesh?.own as? MeshMember)?.tls
         settings.installationSecret = runtime.secret
-        let gateway: Gateway
-        if let routes {
-            gateway = Gateway(
-                routes: routes, directory: runtime.directory, settings: settings, health: Self.health(of: runtime),
-                logger: runtime.logger)
-        } else {
-            let upstreams = try await process.plan.app.describe(secrets: .current).components.map {
-                let name: String = RunPlan.publicName(of: $0.name)
-                return ($0.routes, UpstreamCluster(name: name, source: .registry(service: name, labels: [:])))
-            }
-            gateway = Gateway(
-                policy: try GatewayPolicy(forwarding: upstreams, hasDocument: true), directory: runtime.directory,
-                settings: settings,
-                metrics: ApusObservability.current, health: Self.health(of: runtime), logger: runtime.logger)
+        let policy: GatewayPolicy = try await GatewayPolicy(of: process.plan.app) { component in
+            let name: String = RunPlan.publicName(of: component)
+            return UpstreamCluster(name: name, source: .registry(service: name, labels: [:]))
         }
+        let gateway = Gateway(
+            policy: policy, directory: runtime.directory, settings: settings, metrics: ApusObservability.current,
+            health: Self.health(of: runtime), logger: runtime.logger)
         try runtime.immediateContext.cluster.gateway.withLock { $0 = gateway }
         let service: any Service = gateway.starting {
             try await runtime.mesh?.own.waitUntilReady()

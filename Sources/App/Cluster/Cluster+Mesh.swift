@@ -21,7 +21,7 @@ extension Cluster {
             throw AppError.invalid(
                 "APUS_MESH: with APUS_STATELESS, no directory keeps the keys; set APUS_MESH_AUTHORITY")
         }
-        guard routes != nil || variables["APUS_MESH_POLICY"] == nil else {
+        guard variables["APUS_MESH_POLICY"] == nil else {
             throw AppError.invalid("APUS_MESH_POLICY: the policies are in mesh/policy.yaml of the data directory")
         }
         settings.directories.append(Self.meshDirectory)
@@ -35,7 +35,7 @@ extension Cluster {
         let names: [String] = settings.instances.map(\.component)
         return try Self.namingMesh {
             let proof: IdentitySettings? = try IdentitySettings(environment: settings.variables.values)
-            let hasPublicHosts: Bool = try routes == nil && hasGateway(in: settings.variables)
+            let hasPublicHosts: Bool = try hasGateway(in: settings.variables)
             let hasHosts: Bool = names.contains { $0 != RunPlan.gateway }
             let hasPartitions: Bool =
                 settings.data.isPartitioned && layout.schemas.contains { names == [$0.name] && $0.partitioning != nil }

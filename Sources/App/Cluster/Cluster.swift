@@ -6,6 +6,7 @@ import ApusMesh
 import ApusObservability
 import ApusPrimitives
 public import ArgumentParser
+import NIOCore
 
 /// Lets an application join the mesh, run a gateway and a console in its process, and start itself as a cluster.
 ///
@@ -17,10 +18,6 @@ public import ArgumentParser
 /// It adds the command `cluster`. The rest is off until `APUS_MESH`, `APUS_GATEWAY` or `APUS_CONSOLE_PORT` is set. List it
 /// before extensions that use `AppContext.cluster`.
 public struct Cluster: AppExtension {
-    /// The routes of a gateway that is always there, and that forwards to the components' `internalRoutes`.
-    ///
-    /// With nil, `APUS_GATEWAY=1` gives the application a gateway for its exposed methods and public routes.
-    public var routes: [GatewayRoute]?
     /// Changes the settings of the gateway. An error ends the start, before any data is opened.
     public var configureGateway: @Sendable (inout GatewaySettings, AppVariables) throws -> Void = { _, _ in }
     /// Istio's policies as YAML, in the namespace with the application's name. They follow one that requires mutual TLS.
@@ -30,7 +27,9 @@ public struct Cluster: AppExtension {
     /// The components without partitions that `cluster` runs in the processes which own the partitions.
     public var partitionCompanions: [any Component.Type] = []
     /// Returns further lines for the operator, which are printed once a process or a cluster is ready.
-    public var greeting: @Sendable (Opening) -> String? = { _ in nil }
+    ///
+    /// With a greeting, a process without a gateway lists its instances too.
+    public var greeting: (@Sendable (Opening) -> String?)?
 
     /// Creates the extension with its defaults.
     public init() {}
@@ -39,7 +38,6 @@ public struct Cluster: AppExtension {
 
     public func configure(_ plan: inout RunPlan) throws {
         if try ConsolePlan(plan.variables) != nil { plan.runtime.directories.append(ConsolePlan.directory) }
-        if routes != nil { plan.runtime.host.gatewayReach = .outsideInternal }
         guard plan.hasGateway else { return }
         _ = try gatewaySettings(for: plan)
         _ = try Self.publicOrigin(in: plan.variables)
@@ -65,11 +63,7 @@ public struct Cluster: AppExtension {
 }
 
 extension Cluster: ClusterExtension {
-    package var hasOwnRoutes: Bool { routes != nil }
-
-    package func hasGateway(in variables: AppVariables) throws -> Bool {
-        try hasOwnRoutes || variables.flag("APUS_GATEWAY") == true
-    }
+    package func hasGateway(in variables: AppVariables) throws -> Bool { try variables.flag("APUS_GATEWAY") == true }
 
     package func serve(_ process: inout RunningProcess) async throws {
         let runtime: AppRuntime = process.assembly.runtime
@@ -97,10 +91,21 @@ extension Cluster: ClusterExtension {
         if let credentials = context.credentials {
             notes.append { credentials.instructions(includesControlPlane: runtime.settings.controlPlane == nil) }
         }
-        guard process.plan.hasGateway else { return process.announcements += notes }
-        TelemetryRecorder.origin = Self.origin(of: process.plan, isPartitioned: runtime.data.isPartitioned)
-        process.announcements.append { [plan = process.plan, notes] in
-            var opening: Opening = try await Opening(plan, runtime: runtime, gateway: gateway, routes: routes)
+        if process.plan.hasGateway {
+            TelemetryRecorder.origin = Self.origin(of: process.plan, isPartitioned: runtime.data.isPartitioned)
+        } else if greeting == nil {
+            return process.announcements += notes
+        } else {
+            // The opening replaces the line with the address of the public port.
+            process.announcements = []
+        }
+        process.announcements.append { [plan = process.plan, host = process.publicPort, notes] in
+            var port: Int? = try await gateway?.boundAddress.port
+            if let host {
+                try await host.waitUntilReady()
+                port = try await host.boundAddress.port
+            }
+            var opening: Opening = try await Opening(plan, runtime: runtime, publicPort: port)
             for note in notes { opening.notes.append(try await note()) }
             return opening.text(greeting: greeting)
         }

@@ -127,7 +127,7 @@ struct LocalCluster: Sendable {
         let after: [String] = ground.map(\.name)
         var plans: [ServicePlan] = roles.map { role in
             let logs: [String] = Self.logOwners(in: plan).filter(role.components.contains)
-            let probed: String = cluster.routes == nil ? RunPlan.publicName(of: role.components[0]) : role.components[0]
+            let probed: String = RunPlan.publicName(of: role.components[0])
             // The messages in a log are read only by its own instance.
             let range: ClosedRange<Int> = (logs.isEmpty ? 1 : Self.replicas)...Self.maxReplicas
             return ServicePlan(role.name, replicas: Self.replicas, replicaRange: range, after: after) { number in

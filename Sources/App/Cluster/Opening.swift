@@ -1,16 +1,14 @@
 public import ApusApp
 import ApusCoordination
-import ApusGateway
 import ApusPrimitives
 import ApusText
 import Foundation
-import NIOCore
 
-/// A process behind a gateway, or a whole cluster, that has become ready.
+/// A process, or a whole cluster, that has become ready.
 public struct Opening: Sendable {
     /// The settings of the process, or those that the processes of the cluster share.
     public let settings: RuntimeSettings
-    /// The addresses of the gateways. There are none if this process lacks the gateway, or a component that has a route.
+    /// The addresses for clients. There are none if this process lacks the gateway or a component.
     public internal(set) var urls: [String] = []
     /// The instances with the addresses of their private ports.
     public internal(set) var instances: [(id: String, url: String)] = []
@@ -38,8 +36,10 @@ public struct Opening: Sendable {
         )
     }
 
-    /// Waits until the components of a process and its gateway are ready.
-    init(_ plan: RunPlan, runtime: AppRuntime, gateway: Gateway?, routes: [GatewayRoute]?) async throws {
+    /// Waits until the components of a process are ready.
+    ///
+    /// - Parameter publicPort: nil for a process whose gateway is in another one.
+    init(_ plan: RunPlan, runtime: AppRuntime, publicPort: Int?) async throws {
         try await runtime.waitUntilReady()
         var logs: [ServiceInstance] = []
         for log in runtime.eventLogs { logs.append(try await log.registration) }
@@ -50,10 +50,12 @@ public struct Opening: Sendable {
                 .filter { instance in instance.partition.map { "\(own.id)-p\($0.number)" } == instance.id }
                 .map { ($0.id, AppProcess.url(host: $0.host, port: $0.port)) }
         }
-        if let port = try await gateway?.boundAddress.port, let own = settings.instances.last {
-            let url: String = plan.port.localURL(port: port)
-            let routed: [String] = routes?.map(\.service) ?? plan.app.components.map { $0.name }
-            if routed.allSatisfy(plan.parts.contains) { urls = [url] } else { instances.append((own.id, url)) }
+        if let url = publicPort.map(plan.port.localURL), let last = settings.instances.last {
+            if plan.app.components.allSatisfy({ plan.parts.contains($0.name) }) {
+                urls = [url]
+            } else {
+                instances.append((plan.hasGateway ? last.id : RunPlan.publicName(of: plan.app.name), url))
+            }
         }
         add(urls.isEmpty ? "Part of the \(noun) is running" : "Services", instances.map { [$0.id, $0.url] })
     }
@@ -68,9 +70,9 @@ public struct Opening: Sendable {
         lists.append((["\(heading):"] + lines).joined(separator: "\n"))
     }
 
-    func text(greeting: (Opening) -> String?) -> String {
+    func text(greeting: ((Opening) -> String?)?) -> String {
         let open: String? = urls.isEmpty ? nil : "The \(noun) is open at \(urls.joined(separator: " and "))"
-        let paragraphs: [String?] = lists + [notes.isEmpty ? nil : notes.joined(separator: "\n"), open, greeting(self)]
+        let paragraphs: [String?] = lists + [notes.isEmpty ? nil : notes.joined(separator: "\n"), open, greeting?(self)]
         return paragraphs.compactMap(\.self).joined(separator: "\n\n")
     }
 }

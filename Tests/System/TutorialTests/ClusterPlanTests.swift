@@ -21,20 +21,6 @@ struct ClusterPlanTests {
         static let extensions: [any AppExtension] = [Cluster()]
     }
 
-    private struct Routed: App {
-        static let components: [any Component.Type] = [Counter.self]
-        static var extensions: [any AppExtension] {
-            var cluster = Cluster()
-            cluster.routes = []
-            return [cluster]
-        }
-    }
-
-    @Test func `the hosts behind a gateway with its own routes count it among the proxies`() async throws {
-        let plan = try await AppVariables(["APUS_TRUSTED_PROXIES": "1"]).apply { try await RunPlan(Routed.self) }
-        #expect(plan.runtime.host.trustedProxies == 2)
-    }
-
     private func plan(_ variables: [String: String]) async throws -> RunPlan {
         try await AppVariables(variables).apply { try await RunPlan(Tally.self) }
     }
@@ -51,18 +37,14 @@ struct ClusterPlanTests {
         #expect(settings.trustForwarded)
         #expect(settings.maxHeaderBytes == 65_536)
         #expect(settings.shutdownDelay == .seconds(3))
-
-        var routed = Cluster()
-        routed.routes = []
-        #expect(try routed.gatewaySettings(for: proxied).trustForwarded)
-        #expect(try routed.gatewaySettings(for: proxied).idleTimeout > .seconds(600))
+        #expect(settings.idleTimeout > .seconds(600))
     }
 
     /// A stateless process needs a `DATABASE_URL`, which libpq parses.
     @Test(
         .tags(.engines),
         arguments: Tier.cases(
-            ["APUS_RPC_PORT=9000 APUS_GATEWAY=1", "APUS_MESH_POLICY=policy.yaml APUS_MESH=1"],
+            ["APUS_RPC_PORT=9000 APUS_GATEWAY=1", "APUS_MESH_POLICY=policy.yaml APUS_MESH=1", "APUS_CORS_ORIGINS=a.example"],
             system: ["APUS_MESH=1 APUS_STATELESS=1", "APUS_CONSOLE_PORT=9000 APUS_STATELESS=1"]))
     func `a variable that cannot take effect is named`(assignments: String) async throws {
         let pairs = assignments.split(separator: " ").map { $0.split(separator: "=").map { String($0) } }

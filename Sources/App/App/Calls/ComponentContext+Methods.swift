@@ -56,8 +56,12 @@ extension ComponentContext {
 
     private func addPublic(_ service: RPCService, for audience: Audience) {
         let checked = restricting(service, to: audience)
-        let routes = service.signatures.filter { $0.streaming == .none }.map {
-            AppDescription.Route(method: $0.restMethod, path: $0.restPath, for: audience)
+        let routes: [AppDescription.Route] = service.signatures.filter { $0.streaming == .none }.map { method in
+            var route = AppDescription.Route(method: method.restMethod, path: method.restPath, for: audience)
+            if method.headers.contains(where: { $0.name.lowercased() == IdempotencyKey.headerName.lowercased() }) {
+                route.takesIdempotencyKey = true
+            }
+            return route
         }
         declare { parts in
             parts.exposed.append(checked)

@@ -142,7 +142,7 @@ struct AppEnvironment: Sendable {
         if cluster == nil, let name = wanted.first {
             throw AppError.invalid("\(name): add `Cluster()`, of the product ApusCluster, to `App.extensions`")
         }
-        settings.usesCluster = try !wanted.isEmpty || cluster?.hasGateway(in: variables) == true
+        settings.usesCluster = !wanted.isEmpty
         settings.broker = try url("BROKER_URL").map { try RuntimeSettings.broker($0, from: "BROKER_URL") }
         do {
             settings.controlPlane = try ControlPlaneAccess(environment: variables.values)
@@ -161,8 +161,6 @@ struct AppEnvironment: Sendable {
         settings.host.rateLimit = nil
         settings.host.advertisedHost = nil
         settings.host.gatewayReach = .probes
-        // The gateway appends to X-Forwarded-For, by which a host tells anonymous callers apart.
-        if cluster?.hasOwnRoutes == true { settings.host.trustedProxies += 1 }
         // The ports close one after the other, so a delay for a load balancer would be repeated for each component.
         settings.host.deregistrationDelay = min(settings.host.deregistrationDelay, HostSettings().deregistrationDelay)
         // Their addresses would be mistaken for that of the public port.

@@ -120,7 +120,7 @@ public final class ComponentContext: @unchecked Sendable {
 
     /// Adds routes to the component's private HTTP port, for peers.
     ///
-    /// A request through a gateway gets 404, unless the application has `Cluster.routes` and the path is not below `/internal`.
+    /// A request through a gateway gets 404.
     public func internalRoutes(_ add: @escaping (Router<ServiceContext>) throws -> Void) {
         declare { $0.internalRoutes.append(add) }
     }

@@ -37,6 +37,8 @@ package struct AppDescription: Codable, Equatable, Sendable {
         package var scope: String?
         /// The audience as the contract has it, unless `needsToken` and `scope` say all about it.
         package var audience: String?
+        /// True for a method with the header `Idempotency-Key`, and otherwise nil.
+        package var takesIdempotencyKey: Bool?
         /// The percent-encoded path and query of a valid request, if the component declares an example.
         package var exampleTarget: String?
         /// The header lines of that request; nil if it has none.

@@ -75,8 +75,6 @@ package typealias ProcessMesh = (
 
 /// The interface to `ApusCluster`, so that a small application compiles neither the mesh nor the gateway.
 package protocol ClusterExtension: AppExtension {
-    /// Whether the gateway has routes of its own, which lead to the components' private ports.
-    var hasOwnRoutes: Bool { get }
     func hasGateway(in variables: AppVariables) throws -> Bool
     /// Adds the directory of the mesh and the certificate of the event logs, for every command.
     func configureMesh(_ settings: inout RuntimeSettings) throws

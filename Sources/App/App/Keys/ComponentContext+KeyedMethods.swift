@@ -35,7 +35,7 @@ extension ComponentContext {
         }
         // Calls have no headers, so a second method marks those that were forwarded.
         let forwarded = RPCMethod<Input, Output>(signature.name + "AfterForwarding", like: method)
-        let keyed: PartitionedMethod<Input, Output> = PartitionedMethod(forwarded: forwarded, run: run) {
+        let keyed: PartitionedMethod<Input, Output> = PartitionedMethod(run: run) {
             try await owner.call(forwarded, $0, by: $1)
         }
         addInternal(

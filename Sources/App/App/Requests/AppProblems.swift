@@ -28,6 +28,14 @@ package enum AppProblems {
 
     /// Is like `translate`, for the public port, whose clients must not learn the addresses of peers.
     static func translateForClients(_ error: any Error, _ logger: Logger) -> any Error {
-        PeerProblems.hiding(translate(error, logger), behind: "A part of the application is unavailable.", logger)
+        let error: any Error = translate(error, logger)
+        guard var problem = error as? Problem, problem.failedService != nil, problem.slug == nil else { return error }
+        // A 503 is routine under overload.
+        logger.log(
+            level: problem.status == 503 ? .debug : .warning, "a call to another service failed",
+            metadata: ["error": "\(problem)"])
+        problem.detail = "A part of the application is unavailable."
+        problem.upstreamStatus = nil
+        return problem
     }
 }

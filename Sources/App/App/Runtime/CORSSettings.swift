@@ -18,6 +18,14 @@ public struct CORSSettings: Sendable {
         self.allowsCredentials = allowsCredentials
     }
 
+    /// Throws `AppError.invalid`, which names `source`, for an origin that these settings cannot allow.
+    func check(_ origins: [String], from source: String) throws {
+        for origin in origins
+        where origin == "*" ? allowsCredentials : origin.wholeMatch(of: /[a-z][a-z0-9+.\-]*:\/\/[^\/A-Z]+/) == nil {
+            throw AppError.invalid("\(source): '\(origin)' is not like https://app.example, or * without credentials")
+        }
+    }
+
     /// Returns the headers of a response to a page of this origin, or nil unless it is allowed.
     func headers(for origin: String) -> HTTPFields? {
         let isAllowed: Bool = origins.contains { pattern in
@@ -40,12 +48,7 @@ struct CORSHandler: RouterMiddleware {
     private let settings: CORSSettings
 
     init(_ settings: CORSSettings) throws {
-        for origin in settings.origins
-        where origin == "*"
-            ? settings.allowsCredentials : origin.wholeMatch(of: /[a-z][a-z0-9+.\-]*:\/\/[^\/A-Z]+/) == nil
-        {
-            throw AppError.invalid("CORS: '\(origin)' is not like https://app.example, or * without credentials")
-        }
+        try settings.check(settings.origins, from: "CORS")
         self.settings = settings
     }
 

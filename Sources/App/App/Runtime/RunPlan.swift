@@ -21,7 +21,11 @@ public struct RunPlan: Sendable {
     /// - Parameter names: the parts to run, in any case. The default is `APUS_COMPONENTS`, or all.
     package init(_ app: any App.Type, running names: [String] = []) async throws {
         self.app = app
-        environment = try await AppEnvironment(for: app).resolvingInternalHost()
+        var given: AppVariables = .current
+        // Extensions see the same variable, whichever way the parts were chosen.
+        if !names.isEmpty { given.values["APUS_COMPONENTS"] = names.joined(separator: ",") }
+        environment = try await AppEnvironment(for: app, given).resolvingInternalHost()
+        try app.cors.check(environment.corsOrigins, from: "APUS_CORS_ORIGINS")
         let variables: AppVariables = environment.variables
         hasGateway = try app.cluster?.hasGateway(in: variables) == true
         let known: [String] = app.components.map { $0.name } + (hasGateway ? [Self.gateway] : [])

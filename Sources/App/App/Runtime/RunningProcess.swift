@@ -62,7 +62,7 @@ package struct RunningProcess: Sendable {
     private mutating func addPublicPort() throws {
         let served: [String] = assembly.contexts.map(\.instance.component)
         if let name = plan.parts.first(where: { !served.contains($0) }) {
-            throw AppError("\(name) has partitions but no `partitionKey`, so only the routes of a `Cluster` reach it")
+            throw AppError("\(name) has partitions but no `partitionKey`, so the public port cannot reach it")
         }
         let host: ServiceHost = try publicHost(plan.app.name, id: plan.id, of: assembly.contexts, settings: plan.port)
         publicPort = host

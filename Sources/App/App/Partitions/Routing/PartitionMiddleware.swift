@@ -1,21 +1,18 @@
 /// Keeps the key of each request in its partition while the handler runs, or forwards the request to the key's owner.
 ///
 /// A request is forwarded at most once, also when its handler throws `WrongPartition`. After that, it gets 503.
-public struct PartitionMiddleware: RouterMiddleware {
-    /// The request context of a `ServiceHost`.
-    public typealias Context = ServiceContext
+struct PartitionMiddleware: RouterMiddleware {
+    typealias Context = ServiceContext
 
     private let partition: Partition
     private let service: String
     private let client: ServiceClient
     private let key: @Sendable (Request) async throws -> String?
 
-    /// Creates the middleware for one partition.
-    ///
     /// - Parameters:
     ///   - service: the name under which the host registers.
     ///   - key: returns nil for a request that needs no pass. It may read the body. Its error is the response.
-    public init(
+    init(
         _ partition: Partition, service: String, client: ServiceClient,
         key: @escaping @Sendable (Request) async throws -> String?
     ) {
@@ -26,7 +23,7 @@ public struct PartitionMiddleware: RouterMiddleware {
     }
 
     /// Calls `next` with a pass for the request's key, or returns the response of the key's owner.
-    public func handle(
+    func handle(
         _ request: Request, context: ServiceContext,
         next: @concurrent (Request, ServiceContext) async throws -> Response
     ) async throws -> Response {
@@ -45,6 +42,6 @@ public struct PartitionMiddleware: RouterMiddleware {
 }
 
 extension PartitionPass {
-    /// The pass that `PartitionMiddleware` holds for the current request. A handler may end it before a long wait.
+    /// The pass for the key of the current request. A handler may end it before a long wait.
     @TaskLocal public static var current: PartitionPass?
 }

@@ -90,9 +90,13 @@ final class PartitionForwardingTests {
     @Test func `a method runs at the owner of its key, and is forwarded only once`() async throws {
         try await withPartition { partition in
             try await stage.start("two", RoutingStage.partition(2, keys: "bob"))
-            let who = PartitionedMethod(
-                RoutingStage.who, in: partition, service: "api", client: stage.client(), key: { $0 },
-                work: { _ in "one" })
+            let client = stage.client()
+            let who = PartitionedMethod<String, String> { key, isForwarded in
+                try await partition.enter(key, isForwarded: isForwarded).end()
+                return "one"
+            } forward: {
+                try await client.call(RoutingStage.who, $0, of: "api", at: $1)
+            }
             let owners = try await [who("ann"), who("bob"), who.receive("ann")]
             #expect(owners == ["one", "two", "one"])
             let problem = await #expect(throws: Problem.self) { try await who.receive("bob") }
